@@ -20,6 +20,7 @@ from pages.workflows.states import (
     COLORS,
     OPEN,
     duration_of,
+    is_approval_step,
     seconds_of,
     short_error,
     step_needing_attention,
@@ -91,6 +92,17 @@ def _latest_run(
     with st.container(horizontal=True, vertical_alignment="center", key="beside_latest_run"):
         st.markdown(text, width="content")
         console.link("Open latest run", PAGE, id=workflow["id"], run=run["id"])
+        if waiting := [
+            other
+            for other in runs
+            if other is not run
+            and any(
+                state["status"] == "waiting" and is_approval_step(workflow, step)
+                for step, state in other["node_states"].items()
+            )
+        ]:
+            label = "Open the run that is waiting for approval"
+            console.link(label, PAGE, id=workflow["id"], run=waiting[-1]["id"])
 
 
 def grid_data(

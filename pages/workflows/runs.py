@@ -146,7 +146,10 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
         return
     with card(plain(name), key="workflow_step"):
         st.markdown(f"{status_badge(state['status'])} {duration_of(state)}")
-        if detail := detail_of(workflow["nodes"].get(name, {})):
+        if is_approval_step(workflow, name):
+            question = workflow["nodes"][name].get("config", {}).get("message")
+            st.markdown(plain(question or "Should the workflow continue?"))
+        elif detail := detail_of(workflow["nodes"].get(name, {})):
             st.code(detail, language=None, wrap_lines=True)
         for label, time in (
             ("Started", state.get("started_at")),
@@ -193,11 +196,10 @@ def _approval_form(
         "workflow:approve", run["namespace"]
     ):
         return
-    question = workflow["nodes"][name].get("config", {}).get("message")
-    st.markdown(plain(question or "Should the workflow continue?"))
     note = st.text_input("Note", key=f"note_{run['id']}_{name}")
     step = workflow["id"], run["id"], name
-    if st.button("Approve", type="primary"):
+    buttons = st.container(horizontal=True)
+    if buttons.button("Approve", type="primary"):
         _submit(
             console,
             f"Approve_{run['id']}_{name}",
@@ -205,7 +207,7 @@ def _approval_form(
                 *step, {"note": note}, idempotency_key=key
             ),
         )
-    if st.button("Reject"):
+    if buttons.button("Reject"):
         _submit(
             console,
             f"Reject_{run['id']}_{name}",

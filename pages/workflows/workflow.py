@@ -123,13 +123,12 @@ def _workflow(console: Console, workflow: types.Workflow) -> None:
     with top:
         with header(f"{namespace}/{workflow['name']}", caption):
             _back_button(console)
+            new_trigger_button(console, workflow)
             if console.may("workflow:delete", namespace):
                 _delete_button(console, workflow)
             if console.may("job:trigger", namespace):
                 _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
-        with st.container(horizontal=True, vertical_alignment="center"):
-            new_trigger_button(console, workflow)
-            started_by(console, workflow)
+        started_by(console, workflow)
         if not draft:  # the editor checks the unsaved text instead
             show_missing_prerequisites(console, workflow)
     if draft:
