@@ -52,6 +52,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
     [
         "",
         "jobs",
+        "upcoming",
         "job?id={job}",
         "editor",
         "editor?id={job}",
@@ -60,6 +61,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "workflow",
         "calendars",
         "secrets",
+        "connections",
         "resources",
         "resources?new=rule",
         "people",
@@ -71,6 +73,9 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "timeline",
         "calendar",
         "live",
+        "channels",
+        "rules",
+        "event_log",
         "anomalies",
         "anomalies?finding={finding}",
         "anomalies?job={job}",
@@ -88,6 +93,7 @@ def names(node: Node, ended: dict[str, str]) -> dict[str, str]:
         "sql",
         "sql?query=lateness-by-hour",
         "cluster",
+        "workers",
     ],
 )
 def test_page_has_no_serious_accessibility_violations(
