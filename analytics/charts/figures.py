@@ -144,7 +144,7 @@ def load(measure: Json, zone: str) -> Figure:
     history = curve(
         [clock.position(point["at"]) for point in past], [point["value"] for point in past], GREY
     )
-    history |= {"name": "was", "showlegend": True, "hoverinfo": "x+y+name", "mode": "lines"}
+    history |= {"name": "actual", "showlegend": True, "hoverinfo": "x+y+name", "mode": "lines"}
     return time_figure(
         [*_forecast_traces(ahead, clock, 1), history], clock, measure["unit"], height=300
     )

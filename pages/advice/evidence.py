@@ -78,21 +78,27 @@ def _turnaround_ms(slot: types.TimeSlot) -> float:
 
 
 def attempts_figure(change: types.RecommendedRetries) -> Figure:
-    """Chart how many runs succeeded and failed at each retry."""
-    attempts = change["attempts"]
+    """Chart how many runs failed at their first attempt, and the results of each retry."""
+    retries = change["attempts"]
+    first = {"attempt": retries[0]["attempt"] - 1, "tried": retries[0]["tried"], "cured": 0}
+    attempts = [first, *retries]
     names = [f"Attempt {row['attempt']}" for row in attempts]
     series = (
         ("succeeded", "success", [row["cured"] for row in attempts]),
-        ("failed again", "failed", [row["tried"] - row["cured"] for row in attempts]),
+        ("failed", "failed", [row["tried"] - row["cured"] for row in attempts]),
     )
     bars = [
-        {"type": "bar", "name": name, "x": names, "y": runs, "width": 0.3}
+        {"type": "bar", "name": name, "x": names, "y": runs, "width": 0.4}
+        | {"text": [f"{count:,}" if count else "" for count in runs], "textposition": "inside"}
+        | {"insidetextfont": {"color": "#0B0E14", "size": 13}}
         | {"marker": {"color": STATUS_COLOR[status]}}
         for name, status, runs in series
     ]
     figure = category_figure(bars, height=HEIGHT_PX)
     figure["layout"]["barmode"] = "stack"
-    figure["layout"]["yaxis"] |= count_axis(attempts[0]["tried"]) | {"title": {"text": "runs"}}
+    figure["layout"]["yaxis"] |= count_axis(attempts[0]["tried"]) | {
+        "title": {"text": "retried runs"}
+    }
     return figure
 
 

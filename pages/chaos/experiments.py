@@ -165,7 +165,13 @@ def _begin(console: Console, name: str) -> None:
             lambda key: console.client.experiments.run(name, idempotency_key=key),
         )
 
-    confirm_button("Start experiment", "begin", f"For {spec['duration']}, {effect}.", begin)
+    confirm_button(
+        "Start experiment",
+        "begin",
+        f"For {spec['duration']}, {effect}.",
+        begin,
+        ":material/play_arrow:",
+    )
 
 
 def _stop_button(console: Console, name: str, label: str, act: Callable[[str], object]) -> None:

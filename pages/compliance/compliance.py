@@ -73,7 +73,7 @@ def _controls(report: types.FrameworkReport) -> None:
             badge = BADGES[control["status"]].format(status_label(control))
             name = f"**{plain(control['control_id'])}** {plain(control['control_name'])}"
             st.markdown(f"{badge} {name}")
-            fix = control["remediation"] and f" **Remediation:** {plain(control['remediation'])}"
+            fix = control["remediation"] and f"  \n**Remediation:** {plain(control['remediation'])}"
             st.caption(f"{plain(control['evidence'])}{fix}")
     st.caption(
         "This is evidence for an auditor. It is not a certification, and it does not cover the "

@@ -152,10 +152,10 @@ def _totals(summary: types.CostSummary) -> None:
             help=f"The change in cost is relative to {beside}",
             border=True,
         )
-        st.metric("Runs", f"{summary['execution_count']:,}", border=True)
-        st.metric("Retries", dollars(parts["retries"]), border=True)
+        st.metric("Runs", f"{summary['execution_count']:,}", border=True, height="stretch")
+        st.metric("Cost of retries", dollars(parts["retries"]), border=True, height="stretch")
         if parts["idle"]:
-            st.metric("Idle machines", dollars(parts["idle"]), border=True)
+            st.metric("Idle machines", dollars(parts["idle"]), border=True, height="stretch")
 
 
 def _change_reasons(console: Console, period: str, summary: types.CostSummary) -> None:

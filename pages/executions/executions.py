@@ -75,7 +75,7 @@ def render(console: Console) -> None:
                     options=STATUSES,
                     color=["blue", "gray", "green", "red", "violet", "gray", "orange"],
                 ),
-                "reason": st.column_config.TextColumn(width=290),
+                "reason": st.column_config.TextColumn(width=250),
             },
         )
     _paging(page, cursors)

@@ -215,7 +215,7 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
         if forecast["by_share"] is not None:
             due = clock(forecast["by"], console.zone)[11:16]
             st.metric(f"Finished by {due}", percent(forecast["by_share"]))
-        often = f"Ends last in {percent(decider['share'])} of nights"
+        often = f"Last to finish, on {percent(decider['share'])} of nights"
         st.metric(often, decider["job_name"] or decider["job_id"])
     if ends := forecast.get("ends"):  # nodes of earlier releases do not report this
         explore(

@@ -91,7 +91,7 @@ def _all_that_match(
 
 def _filters(console: Console) -> tuple[dict[str, Any], str]:
     """Show the job filters, and return the `GET /api/v1/jobs` parameters and sort order."""
-    with st.container(horizontal=True, vertical_alignment="bottom", wrap=False, key="filters_jobs"):
+    with st.container(horizontal=True, wrap=False, key="filters_jobs"):
         search = st.text_input(
             "Search",
             key="jobs_q",
@@ -137,8 +137,8 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
         {
             "job": [job["name"] for job in jobs],
             "enabled": [switch_label(job) for job in jobs],
-            "last runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
-            "last": [[latest_run(job)[0]] for job in jobs],
+            "recent runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
+            "last result": [[latest_run(job)[0]] for job in jobs],
             "schedule": [_schedule_text(job) for job in jobs],
             "next run": [console.time_of(job, job["next_run"]) for job in jobs],
             "last run": [console.time_of(job, latest_run(job)[1]) for job in jobs],
@@ -161,10 +161,10 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
             alt=f"{counted(len(jobs), 'job')} with their schedules and latest runs",
             column_config={
                 "job": link_column(console, "job", [job["id"] for job in jobs], key="jobs"),
-                "last": st.column_config.MultiselectColumn(
-                    options=STATUSES, color=COLORS, width=80
+                "last result": st.column_config.MultiselectColumn(
+                    options=STATUSES, color=COLORS, width=85
                 ),
-                "last runs": st.column_config.ImageColumn(
+                "recent runs": st.column_config.ImageColumn(
                     width=125,
                     help=(
                         "The last 20 runs. A bar's height is the run's duration, and "

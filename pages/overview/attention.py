@@ -125,7 +125,8 @@ def _incident_problems(
         detail = incident["cause"]
         if len(incident["jobs"]) == 1:  # a link is too narrow for the whole title
             (job,) = incident["jobs"]
-            title, detail = job, f"{title.removeprefix(job).strip(' :')}: {detail}"
+            summary = title.removeprefix(job).strip(" :")
+            title, detail = job, f"{summary}: {detail.removeprefix('missed: ')}"
         yield Problem(":orange-badge[incident]", title, detail, opened, page, params)
 
 

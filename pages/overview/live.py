@@ -86,8 +86,13 @@ def _filters(console: Console) -> dict[str, Any]:
             placeholder="job, error or node",
             width=200,
         )
-        kinds = st.pills(
-            "Kind", list(KINDS), selection_mode="multi", key="live_kind", bind="query-params"
+        kinds = st.multiselect(
+            "Event type",
+            list(KINDS),
+            key="live_kind",
+            bind="query-params",
+            placeholder="any",
+            width=360,
         )
     return {
         "kind": ",".join(KINDS[kind] for kind in kinds) or None,
@@ -118,8 +123,10 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
         empty_state("Nothing yet", "Events appear here as they happen.", key="live")
         return
     _table(console, feed)
-    state = "paused" if paused else "as they happen"
-    st.caption(f"the newest {len(feed.events)} · {state} · choose a row to open it")
+    state = " Updates are paused." if paused else ""
+    st.caption(
+        f"Showing the latest {counted(len(feed.events), 'event')}. Select a row to open it.{state}"
+    )
 
 
 def _open(console: Console, feed: Feed) -> None:
@@ -147,7 +154,7 @@ def _table(console: Console, feed: Feed) -> None:
             "namespace": [event["namespace"] or "–" for event in events],
             "status": [[event["status"]] if event["status"] else [] for event in events],
             "attempt": [str(event["attempt"] or "") for event in events],
-            "what": [without_ids(event["text"]) for event in events],
+            "details": [without_ids(event["text"]) for event in events],
             "by": [event["actor"] or event["node_id"] for event in events],
         }
     )
@@ -163,13 +170,13 @@ def _table(console: Console, feed: Feed) -> None:
             alt=f"{counted(len(events), 'event')}, the newest first",
             column_config={
                 "time": st.column_config.TextColumn(width=80),
-                "event": st.column_config.TextColumn(width=110),
+                "event": st.column_config.TextColumn(width=100),
                 "job": st.column_config.TextColumn(width=150),
                 "namespace": st.column_config.TextColumn(width=100),
                 "status": st.column_config.MultiselectColumn(
                     options=STATUSES, color=COLORS, width=100
                 ),
                 "attempt": st.column_config.TextColumn(width=70),
-                "what": st.column_config.TextColumn(width="large"),
+                "details": st.column_config.TextColumn(width=370),
             },
         )

@@ -39,6 +39,7 @@ FROM, TO = "timeline_from", "timeline_to"
 COLORS: Final = ["red", "orange", "blue", "gray", "violet", "green", "gray"]
 
 Window = tuple[datetime, datetime]
+_HINT: Final = "click a bar to open it, drag to zoom in · an orange line shows a late start"
 
 
 def render(console: Console) -> None:
@@ -86,7 +87,7 @@ def _show_window(since: datetime, until: datetime) -> None:
 
 
 def _filters(console: Console) -> dict[str, Any]:
-    with st.container(horizontal=True, vertical_alignment="bottom", key="filters_timeline"):
+    with st.container(horizontal=True, key="filters_timeline"):
         search = st.text_input(
             "Job", key="timeline_q", bind="query-params", placeholder="namespace/name", width=200
         )
@@ -140,7 +141,7 @@ def _board(
     span = format_time_range(board["since"], board["until"], console.zone)
     with card(
         span,
-        " · ".join(filter(None, [lanes_note, "click a bar to open it, drag to zoom in"])),
+        " · ".join(filter(None, [lanes_note, _HINT])),
         key="timeline",
     ):
         event = st.vega_lite_chart(

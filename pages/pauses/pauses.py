@@ -75,13 +75,13 @@ def _table(console: Console, pauses: list[types.Pause]) -> None:
                 "job" if pause["job_name"] else describe_pause_scope(pause) for pause in pauses
             ],
             "job": [pause["job_name"] or None for pause in pauses],
-            "from": [clock(pause["from"], console.zone) for pause in pauses],
             "until": [
                 clock(pause["until"], console.zone) if pause["until"] else OPEN_END
                 for pause in pauses
             ],
-            "by": [pause["by"] for pause in pauses],
             "note": [pause["note"] for pause in pauses],
+            "from": [clock(pause["from"], console.zone) for pause in pauses],
+            "by": [pause["by"] for pause in pauses],
         }
     )
     st.dataframe(

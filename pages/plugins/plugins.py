@@ -34,9 +34,9 @@ LABELS: Final = {"on": "enabled", "resting": "suspended", "off": "disabled"}
 NUMBERS: Final = {
     "calls": st.column_config.NumberColumn("calls", format="localized"),
     "faults": st.column_config.NumberColumn("errors", format="localized"),
-    "mean_us": st.column_config.NumberColumn("mean", format="%d us"),
-    "p99_us": st.column_config.NumberColumn("99th percentile", format="%d us"),
-    "most_us": st.column_config.NumberColumn("maximum", format="%d us"),
+    "mean_us": st.column_config.NumberColumn("mean", format="%d µs"),
+    "p99_us": st.column_config.NumberColumn("99th percentile", format="%d µs"),
+    "most_us": st.column_config.NumberColumn("maximum", format="%d µs"),
     "instructions": st.column_config.NumberColumn("instructions", format="localized"),
 }
 
@@ -172,4 +172,4 @@ def _format_micros(took_us: int) -> str:
     """
     if not took_us:
         return ""
-    return f"{took_us} us" if took_us < 1_000 else f"{took_us / 1_000:.1f} ms"
+    return f"{took_us} µs" if took_us < 1_000 else f"{took_us / 1_000:.1f} ms"

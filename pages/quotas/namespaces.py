@@ -44,7 +44,7 @@ def render(console: Console) -> None:
         pass
     namespaces = console.client.namespaces.use_of()["namespaces"]
     listed = [usage for usage in namespaces if console.namespace in ("", usage["name"])]
-    left, right = st.columns([3, 2])
+    left, right = st.columns([7, 3])
     with left:
         if listed:
             _table(listed)
@@ -252,7 +252,7 @@ def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
 def _semaphore_form(console: Console) -> None:
     with card("Create or edit a semaphore", key="semaphore_form"):
         with st.form("semaphore", border=False):
-            row = st.columns([2, 2, 1])
+            row = st.columns(3)
             name = row[0].text_input("Name", placeholder="db-load")
             namespace = row[1].text_input(
                 "Namespace", console.default_namespace_for("semaphore:create")

@@ -158,7 +158,7 @@ def _status_text(console: Console, region: types.RegionStatus) -> str:
         parts.append("is back, and will take back all its jobs within 5 minutes")
     takeovers = [f"{plain(name)} runs {jobs:,}" for name, jobs in region["elsewhere"].items()]
     if takeovers:
-        parts.append(f"of its jobs, {' and '.join(takeovers)}")
+        parts.append(f"{' and '.join(takeovers)} of its jobs")
     if region["why"]:
         parts.append(plain(region["why"]))
     return " · ".join(parts)

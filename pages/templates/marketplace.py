@@ -46,7 +46,7 @@ def render(console: Console) -> None:
 
 
 def _templates(console: Console) -> None:
-    with st.container(horizontal=True, vertical_alignment="bottom", key="market_filters"):
+    with st.container(horizontal=True, key="market_filters"):
         search = st.text_input(
             "Search",
             key="market_q",
@@ -79,7 +79,7 @@ def _templates(console: Console) -> None:
         return
     for name, templates in groupby(matches, lambda template: template["category"]):
         in_category = list(templates)
-        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[{len(in_category)}]")
+        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[({len(in_category)})]")
         _cards(console, in_category, name)
 
 

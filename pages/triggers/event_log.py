@@ -9,7 +9,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import counted
-from app.console.widgets.layout import empty_state, header, tall
+from app.console.widgets.layout import empty_state, header
 from pages.triggers.event_table import event_table
 
 PAGE = Page(
@@ -32,8 +32,8 @@ def render(console: Console) -> None:
         text = "When a trigger receives an event, it is listed here with the run that it started."
         empty_state("No events yet", text, key="event_log")
         return
-    with tall("event_log"):
-        event_table(console, log["events"], key="event_log_table", height="stretch")
+    height = "content" if len(log["events"]) < 15 else 620
+    event_table(console, log["events"], key="event_log_table", height=height)
     st.caption(
         f"Showing the latest {counted(len(log['events']), 'event')}. To search all of them, query "
         "the table `events` on the SQL page."

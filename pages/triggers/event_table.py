@@ -66,6 +66,7 @@ def event_table(
         alt=f"{counted(len(events), 'event')}, newest first",
         column_config={
             "run": link_column(console, "execution", runs, key=key),
+            "reason": st.column_config.TextColumn(width=150),
             "result": st.column_config.MultiselectColumn(
                 options=list(RESULTS), color=list(RESULTS.values())
             ),

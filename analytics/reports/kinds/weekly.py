@@ -127,7 +127,7 @@ def _figures(now: Totals, before: Totals) -> tuple[Figure, ...]:
 
 def _describe_skips(now: Totals) -> str:
     return (
-        f"{count_with_noun(now.skipped, 'fire')} skipped, "
+        f"{count_with_noun(now.skipped, 'run')} skipped, "
         f"{count_with_noun(now.retried, 'run')} needed "
         f"more than one attempt, {count_with_noun(now.cancelled, 'run')} cancelled."
     )

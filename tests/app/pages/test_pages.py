@@ -105,7 +105,7 @@ def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> No
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:
     assert node.client.jobs.read(JOB)["last_run"] is None
     table = node.pages.open("jobs.jobs", jobs_q=facts.BEST_HOUR.name).dataframe[0].value
-    assert table["last"].tolist() in ([["success"]], [["failed"]])
+    assert table["last result"].tolist() in ([["success"]], [["failed"]])
     assert table["last run"].tolist() != ["–"]
 
 

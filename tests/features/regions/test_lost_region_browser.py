@@ -43,7 +43,7 @@ def test_lost_region_is_shown_without_a_reload(
     with console_of(served, tmp_path) as console:
         page.goto(f"{console.url}/regions")
         idle(page)
-        taken_over = page.get_by_text("of its jobs, eu runs 1")
+        taken_over = page.get_by_text("eu runs 1 of its jobs")
         expect(page.get_by_text("us · 1")).to_be_visible()  # on the map
         expect(taken_over).to_have_count(0)
         lose_region(served.door)

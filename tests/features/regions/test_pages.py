@@ -56,7 +56,7 @@ def test_the_page_shows_takeovers_and_isolation(
     monkeypatch.setattr(module_node.door.context.get(coordinator), "membership_status", isolated)
     at = module_pages.open("regions.regions")
     assert "eu runs no shared jobs now" in at.error[0].value
-    assert "of its jobs, eu runs 4" in unescaped_texts(at)
+    assert "eu runs 4 of its jobs" in unescaped_texts(at)
     assert "[silent] **ap** is not responding" in texts(at)
     assert r"no \*answer\*" in texts(at), "errors from other regions are not Markdown"
     press(at, "Show jobs")
