@@ -16,6 +16,7 @@ from engine.core.containment import contained
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.history.readable import Readable
+from engine.model.demo import is_demo_resource
 from engine.model.incident import AlertKind
 from engine.state.view import View
 
@@ -82,7 +83,11 @@ class BudgetMonitor:
             return
         evaluator = BudgetEvaluator(cost_data, now)
         for budget in budgets:
-            keys = [f"budget:{rule.key}:{COST_KEY_PREFIX}{budget.name}" for rule in rules]
+            keys = [
+                f"budget:{rule.key}:{COST_KEY_PREFIX}{budget.name}"
+                for rule in rules
+                if rule.is_demo or not is_demo_resource(budget)
+            ]
             with contained("budget", budget.name) as outcome:
                 yield from _budget_alerts(evaluator.evaluate(budget), keys, now)
             if outcome.error is not None:  # its state is unknown, so its incidents stay open

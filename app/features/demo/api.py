@@ -17,13 +17,14 @@ from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.config.load import HttpServerSettings, split_address
 from app.features.demo.history import import_history
-from app.features.demo.ownership import TAGS, demo_job, is_demo_job
+from app.features.demo.ownership import demo_job
 from app.features.demo.removal import remove_demo
 from app.features.demo.schemas import DemoCleared, DemoLoaded
 from app.formats.document import parse
 from engine.core.clock import DAY_US
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
+from engine.model.demo import TAGS, is_demo_job
 from engine.model.jobs.job import Document
 
 if TYPE_CHECKING:

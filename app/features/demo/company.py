@@ -10,7 +10,7 @@ from typing import Final
 
 from analytics.demo import facts
 from analytics.demo.generator import current_duration_s
-from app.features.demo.ownership import NOTE, TAGS
+from app.features.demo.ownership import NOTE
 from app.features.templates.marketplace import job_from_template
 from app.formats.definitions import read_yaml
 from app.formats.document import parse
@@ -19,6 +19,7 @@ from engine.core.clock import DAY_US, HOUR_US, rfc3339
 from engine.core.ids import Instant
 from engine.model.calendar import Calendar
 from engine.model.calendar_document import parse_calendar
+from engine.model.demo import TAGS
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.bin import KEY

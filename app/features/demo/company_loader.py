@@ -18,20 +18,14 @@ from app.features.calendars.writes import CalendarWrites
 from app.features.demo.company import NAMESPACES, TEMPLATE_NAMESPACE, Company, read_company
 from app.features.demo.company_activity import BACKUP, CompanyActivity
 from app.features.demo.history import import_history
-from app.features.demo.ownership import (
-    TAGS,
-    demo_job,
-    has_demo_note,
-    is_demo_job,
-    is_demo_resource,
-    is_demo_template,
-)
+from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
 from app.features.demo.schemas import DemoLoaded
 from app.features.sql.writes import SavedQueryWrites
 from app.features.templates.writes import TemplateWrites
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
 from engine.core.ids import sub_request_id
+from engine.model.demo import TAGS, is_demo_job, is_demo_resource
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.bin import KEY

@@ -7,18 +7,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from app.features.calendars.writes import CalendarWrites
-from app.features.demo.ownership import (
-    has_demo_note,
-    is_demo_job,
-    is_demo_resource,
-    is_demo_template,
-)
+from app.features.demo.ownership import has_demo_note, is_demo_template
 from app.features.demo.schemas import DemoCleared
 from app.features.notifications.writes import IncidentWrites
 from app.features.sql.writes import SavedQueryWrites
 from app.features.templates.writes import TemplateWrites
 from app.writes.refused import Refused
 from engine.core.ids import JobId, sub_request_id
+from engine.model.demo import is_demo_job, is_demo_resource
 from engine.model.jobs.job_references import deletion_order
 from engine.model.templates.template import template_id
 from engine.model.workflows.workflow import workflow_id

@@ -52,7 +52,7 @@ def active_batches(
         opened[execution.job_id].append(execution)
     for rule in rules:
         with contained("alert rule", rule.key) as outcome:
-            jobs = [job for job in view.jobs() if job.enabled and rule.spec.covers(job)]
+            jobs = [job for job in view.jobs() if job.enabled and rule.covers(job)]
             if len(jobs) > JOBS_MAX:
                 refused.append(_too_many(rule, len(jobs), now))
                 continue

@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import DAY_US
 from engine.core.containment import contained
 from engine.core.ids import Instant
+from engine.model.demo import is_demo_job, is_demo_resource
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.rule import RuleSpec, minute_of
@@ -23,12 +24,28 @@ _MINUTE_US: Final = 60_000_000
 
 
 class Rule(NamedTuple):
-    """An alert rule. `overrides` are rules that take precedence over it; see `applies_to`."""
+    """An alert rule.
+
+    Attributes:
+        overrides: the rules that take precedence over it; see `applies_to`.
+        is_demo: the demo company created the rule.
+        demo_namespaces: the namespaces of the demo company, if it is loaded.
+    """
 
     key: str
     namespace: str
     spec: RuleSpec
     overrides: tuple[RuleSpec, ...] = ()
+    is_demo: bool = False
+    demo_namespaces: frozenset[str] = frozenset()
+
+    def covers(self, job: Job) -> bool:
+        """Return whether the alert rule selects a job.
+
+        The demo company's failures are fictional, so only its own rules select its jobs.
+        """
+        is_fictional = job.namespace in self.demo_namespaces and is_demo_job(job)
+        return (self.is_demo or not is_fictional) and self.spec.covers(job)
 
     def applies_to(self, job: Job, kind: AlertKind) -> bool:
         """Return whether the alert rule reports this kind of alert for a job.
@@ -36,7 +53,7 @@ class Rule(NamedTuple):
         A rule named `default` yields to other rules that name the job, but only for the kinds of
         alert that they report. A deadline for a job therefore does not silence its failures.
         """
-        return self.spec.covers(job) and not any(
+        return self.covers(job) and not any(
             _reports(override, kind) and override.covers(job) for override in self.overrides
         )
 
@@ -52,15 +69,21 @@ def _reports(spec: RuleSpec, kind: AlertKind) -> bool:
 
 def rules_of(view: View) -> list[Rule]:
     """Return all enabled alert rules, including the built-in default if it applies."""
+    demo = frozenset(
+        namespace.name for namespace in view.resources("namespace") if is_demo_resource(namespace)
+    )
     written = []
     for rule in view.resources("rule"):
         if view.suspension(rule.key):
             continue
         with contained("alert rule", rule.key):
-            written.append(Rule(rule.key, rule.namespace, RuleSpec.model_validate(rule.body)))
+            spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
+            written.append(
+                Rule(rule.key, rule.namespace, spec, is_demo=is_demo, demo_namespaces=demo)
+            )
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT for rule in written):
-        return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
+        return [*enabled, Rule(DEFAULT, "default", RuleSpec(), demo_namespaces=demo)]
     other_specs = (rule.spec for rule in enabled if rule.key != DEFAULT)
     specific = tuple(spec for spec in other_specs if spec.jobs or spec.tags)
     return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]

@@ -6,6 +6,8 @@ from types import SimpleNamespace
 
 from app.features.costs.budget_monitor import BudgetMonitor
 from app.features.notifications.planning import GROUP_WAIT_US
+from engine.model.demo import TAGS
+from engine.state.messages.resources import ApplyResources, Draft
 from tests.features.notifications.test_planning import HOUR, OPENED, RESOLVED, NotifierScenario
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
@@ -32,3 +34,14 @@ def test_forecast_overrun_is_reported_once_across_a_leader_change() -> None:
     story.define("budget", "data", "", amount=100, jobs=["a"])
     story.spent = spending.current_alerts()
     assert story.round(HOUR) == RESOLVED
+
+
+def test_the_demo_companys_budget_is_not_reported_to_a_users_channel() -> None:
+    story = NotifierScenario("a", schedule="0 0 * * *")
+    story.define("rate", "all", "", call=1)
+    budget = Draft(kind="budget", namespace="", name="demo", body={"amount": 5}, own=TAGS)
+    story.log.ok(ApplyResources(save=(budget,)))
+    story.define("budget", "mine", "", amount=5)
+    past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
+    monitor = BudgetMonitor(story.view, past, SimpleNamespace(now_us=lambda: story.log.now))
+    assert [alert.title for alert in monitor.current_alerts()] == ["The budget mine is exceeded"]

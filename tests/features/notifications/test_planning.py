@@ -13,6 +13,7 @@ from app.features.notifications.rules import rules_of
 from engine.federation.members import Member, Membership
 from engine.federation.register import Register
 from engine.model.circuit import Circuit
+from engine.model.demo import TAGS
 from engine.model.incident import Incident
 from engine.model.jobs.canary import CanaryRule
 from engine.model.kinds import KINDS
@@ -402,3 +403,30 @@ def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
         ping = Ping(job_id="job_a", execution_id=f"exe_{now_us}", signal=Signal.FAIL, at_us=now_us)
         story.heard.on_committed(log.do(RecordPings(pings=(ping,))))
         assert story.round() + story.round(GROUP_WAIT_US) == expected
+
+
+def test_only_the_demo_companys_own_rule_reports_its_jobs() -> None:
+    scenario = NotifierScenario()
+    for kind, namespace, name, body in (
+        ("namespace", "", "demo-data", {}),
+        ("channel", "demo-data", "inbox", {}),
+        ("rule", "demo-data", "company", {"jobs": ["demo-data/fake"], "channels": ["inbox"]}),
+    ):
+        draft = Draft(kind=kind, namespace=namespace, name=name, body=body, own=TAGS)
+        scenario.log.ok(ApplyResources(save=(draft,)))
+    scenario.define("rule", "all", channels=["ops"], escalate_after="1s", escalate_to=["ops"])
+    options: dict[str, Any] = {"next_us": 30 * DAY, "retry_policy": {"max_attempts": 1}}
+    scenario.log.with_jobs(
+        new_job("fake", namespace="demo-data", tags=TAGS, **options),
+        new_job("mine", namespace="demo-data", **options),
+        new_job("copy", tags=TAGS, **options),
+    )
+
+    def messages_after(job: str, code: int) -> list[tuple[str, str]]:
+        scenario.run(job, code)
+        return scenario.round() + scenario.round(GROUP_WAIT_US) + scenario.round(HOUR)
+
+    assert messages_after("fake", 500) == [("inbox", "opened")]
+    assert messages_after("fake", 200) == [("inbox", "resolved")]
+    assert ("ops", "opened") in messages_after("mine", 500)
+    assert ("ops", "opened") in messages_after("copy", 500)
