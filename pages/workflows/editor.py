@@ -30,6 +30,8 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE: Final = "workflow"
+FAILED_RUN: Final = "failed_run"
+"""The URL parameter for the run from which the editor was opened, and which it offers to resume."""
 MANUALLY: Final = "@manually"
 FORM_FIELDS: Final = ("name", "schedule")
 TYPES: Final = ("http", *CONFIGS, *sorted({*STEPS} - {"http", *CONFIGS}))
@@ -61,6 +63,8 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
     drawing = canvas_state_for(writing)
     room = f"job/{stored['id']}" if stored else f"new/workflow/{writing.identity}"
     data = drawing.data()
+    if stored and (run := st.query_params.get(FAILED_RUN)):
+        _resume_bar(console, writing, stored, run)
     _fields_and_save(console, drawing, stored)
     notices = st.container()  # always drawn, so that the editors below are not mounted again
     left, right = st.columns([5, 4])
@@ -76,10 +80,10 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
             label="Steps of the workflow",
             types=TYPES,
             take=drawing.take,
+            selected=st.query_params.get("step", ""),
         )
     with form:
-        name = chosen or st.query_params.get("step", "")
-        step_form(console, drawing, name, writing.errors or errors)
+        step_form(console, drawing, chosen, writing.errors or errors)
     with right:
         _show_plan(plan, console.zone)
         if drawing.error:
@@ -95,10 +99,36 @@ def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow
             show_missing_prerequisites(console, writing.read()[0])
 
 
-def edit_step_link(console: Console, workflow: types.Workflow, name: str) -> None:
-    """Show a link that opens a step's form in the editor, if the user may change the workflow."""
+def edit_step_link(
+    console: Console, workflow: types.Workflow, name: str, *, failed_run: str = ""
+) -> None:
+    """Show a link that opens a step's form in the editor, if the user may change the workflow.
+
+    The editor offers to resume `failed_run`, if it is given.
+    """
     if name in workflow["nodes"] and console.may("workflow:update", workflow["namespace"]):
-        console.link("Edit step", PAGE, id=workflow["id"], workflow_tab="Editor", step=name)
+        run = {FAILED_RUN: failed_run} if failed_run else {}
+        console.link("Edit step", PAGE, id=workflow["id"], workflow_tab="Editor", step=name, **run)
+
+
+def _resume_bar(console: Console, writing: YamlDraft, stored: types.Workflow, run: str) -> None:
+    """Show a link back to a failed run, and a button that saves the workflow and resumes it."""
+    with st.container(border=True, horizontal=True, vertical_alignment="center"):
+        st.markdown("Resuming the failed run uses the version that you save.", width="stretch")
+        console.link("Back to the run", PAGE, id=stored["id"], run=run)
+        may_resume = console.may("execution:replay", stored["namespace"])
+        if not (may_resume and st.button("Save and resume", icon=":material/replay:")):
+            return
+    _save(console, writing, stored)
+    resumed = console.carry_out(
+        f"restart_{run}_{writing.version}",
+        lambda key: console.client.workflows.restart_run(
+            stored["id"], run, {"inputs": {}}, idempotency_key=key
+        ),
+    )
+    if resumed is not None:
+        console.go(PAGE, id=stored["id"], run=resumed["id"])
+    st.caption(f"Saved as version {writing.version}, but the run was not resumed.")
 
 
 def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workflow | None) -> None:
@@ -116,7 +146,11 @@ def _fields_and_save(console: Console, drawing: CanvasState, stored: types.Workf
     if may_save and button.button(
         "Save", type="primary", icon=":material/check:", shortcut="Ctrl+Enter", width="stretch"
     ):
-        _save(console, drawing.writing, stored)
+        saved = _save(console, drawing.writing, stored)
+        if stored:
+            st.rerun()
+        drawing.writing.discard()
+        console.go(PAGE, id=saved["id"])
 
 
 def _bind_to_yaml(drawing: CanvasState, field: str, *, empty: str) -> dict[str, Any]:
@@ -202,14 +236,15 @@ def _show_plan(plan: types.WorkflowPlan | None, zone: str) -> None:
             st.caption(f"Critical path: {plain(' → '.join(critical))}")
         if plan["unknown"]:
             st.caption(
-                "These steps have never run, and count as taking no time: "
+                "These steps have no recent successful run, and count as taking no time: "
                 f"{plain(', '.join(plan['unknown']))}"
             )
         if lines := [plain(localize_timestamps(line, zone)) for line in done_by(plan)]:
             st.markdown("\n".join([lines[0], "", *(f"- {line}" for line in lines[1:])]))
 
 
-def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> None:
+def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> types.Workflow:
+    """Save the workflow and return it. If that fails, show the editor again with the errors."""
     writing.errors = []
     try:
         document = _as_request(workflow_document_from_text(writing.text))
@@ -229,6 +264,4 @@ def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -
     console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
     if stored:
         writing.is_saved(saved["version"])
-        st.rerun()
-    writing.discard()
-    console.go(PAGE, id=saved["id"])
+    return saved

@@ -168,7 +168,8 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
                 label = "Open the last entry's run" if items else "Open the step's run"
                 console.link(label, "execution", id=identity)
             if has_failed:
-                edit_step_link(console, workflow, name)
+                failed_run = run["id"] if _is_resumable(run) else ""
+                edit_step_link(console, workflow, name, failed_run=failed_run)
         if has_failed and identity and not items:
             _end_of_output(console, identity)
         elif state.get("output") is not None:
@@ -237,9 +238,12 @@ def _actions(console: Console, workflow: types.Workflow, run: types.WorkflowRun)
                 ":material/stop_circle:",
             )
         return
-    is_resumable = run["status"] != "success" and not run.get("resumed_as")
-    if is_resumable and console.may("execution:replay", run["namespace"]):
+    if _is_resumable(run) and console.may("execution:replay", run["namespace"]):
         _resume_button(console, workflow, run)
+
+
+def _is_resumable(run: types.WorkflowRun) -> bool:
+    return run["status"] not in (*OPEN, "success") and not run.get("resumed_as")
 
 
 def _resume_button(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> None:
@@ -248,6 +252,9 @@ def _resume_button(console: Console, workflow: types.Workflow, run: types.Workfl
     label = "Resume from failed step" if has_failed_step else "Resume run"
     with st.popover(label, icon=":material/replay:", type="primary"):
         st.markdown(_RESUME)
+        st.markdown(
+            f"It uses the current version of the workflow, **version {workflow['version']}**."
+        )
         inputs = changed_inputs(workflow["inputs"] | run["inputs"], key=identity)
         force = st.checkbox(
             "Force, even if this repeats work", key=f"force_{identity}", help=_FORCE

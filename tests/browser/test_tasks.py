@@ -171,7 +171,7 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
     first_url = node.url + node.request("POST", "/api/v1/bins", json={"name": "a"})["capture_path"]
     working_url = f"{node.url}/echo"
     urls = {"http": first_url, "http-2": f"{working_url}?status=404", "http-3": working_url}
-    with user.task(clicks=16) as page:
+    with user.task(clicks=12) as page:
         user.click("link", "Workflows")
         user.click("button", "New workflow")
         expect(page.get_by_label("YAML")).to_contain_text("nodes: {}")
@@ -192,13 +192,9 @@ def test_build_a_workflow_fix_a_failed_step_and_resume(user: User, node: Node) -
         user.click("link", "Edit step")
         expect(page.get_by_label("URL ∗", exact=True)).to_have_value(urls["http-2"])
         expect(page.get_by_label("Name", exact=True)).to_have_value("three-steps")
+        expect(page.locator(".react-flow__node.selected strong")).to_have_text("http-2")
         user.type("URL ∗", working_url)
-        user.click("button", "Save")
-        expect(page.get_by_text("· version 2")).to_be_visible()
-        user.click("tab", "Runs")
-        user.click("link", "Open latest run")
-        user.click("button", "Resume from failed step")
-        user.click("button", "Resume now")
+        user.click("button", "Save and resume")
         expect(steps.get_by_role("group", name=re.compile("^http-3, http, suc"))).to_be_visible()
         expect(steps.get_by_role("group", name=re.compile("^http, http, reused"))).to_be_visible()
     assert len(get(node, "bins/a/-/captures")["captures"]) == 1

@@ -43,7 +43,7 @@ def typical_step_durations(
 ) -> dict[str, float]:
     """Return the typical duration of each workflow step in milliseconds, where it is known.
 
-    A step that has never run in this workflow gets the typical duration of the job that it runs.
+    A step without a recent successful run gets the typical duration of the job that it runs.
     """
     usual = usual_steps_ms(history, stored.id) if stored else {}
     for name, node in _workflow(spec).nodes.items():

@@ -310,7 +310,8 @@ class WorkflowPlan(ResponseModel):
         Field(description="The critical path: the steps that determine the end time, in order."),
     ]
     unknown: Annotated[
-        list[str], Field(description="Steps that have never run, and are assumed to take no time.")
+        list[str],
+        Field(description="Steps with no recent successful run, assumed to take no time."),
     ]
     steps: dict[str, StepPlan]
     by: str | None

@@ -30,6 +30,7 @@ def canvas(
     label: str,
     types: Sequence[str] = (),
     take: Callable[[dict[str, Any]], None] | None = None,
+    selected: str = "",
 ) -> str:
     """Draw a workflow graph, and return the selected step, or "" unless exactly one is.
 
@@ -41,6 +42,7 @@ def canvas(
         types: the step types that the user can add.
         take: called with the user's edits before the page reruns. Without it, the graph is
             read-only.
+        selected: the step that is selected when an editable graph opens.
     """
     chosen = f"{key}_chosen"
 
@@ -54,6 +56,7 @@ def canvas(
             **graph,
             "script": f"/app/static/{SCRIPT.name}?{_VERSION}",
             "label": label,
+            "selected": selected or st.session_state.get(chosen, ""),
             "types": list(types),
             "read_only": take is None or bool(graph.get("read_only")),
         },
@@ -61,4 +64,4 @@ def canvas(
         on_edits_change=taken,
         on_chosen_change=lambda: None,
     )
-    return str((st.session_state.get(chosen) if take else result.chosen) or "")
+    return str((st.session_state.get(chosen, selected) if take else result.chosen) or "")

@@ -252,3 +252,26 @@ def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: Fa
     workflow = client.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
     at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
     assert list(at.dataframe[0].value["worker"]) == ["a", "b"]
+
+
+def test_a_failed_step_is_corrected_and_its_run_resumed_from_the_editor(
+    module_pages: Pages, leader: FakeLeader
+) -> None:
+    client, stored = module_pages.client, create(module_pages, "corrected")
+    leader.broken.add("corrected.load")
+    run = start(module_pages, leader, stored["id"])
+    at = module_pages.open(PAGE, id=stored["id"], run=run)
+    assert "current version of the workflow, **version 1**" in unescaped_texts(at)
+    press(at, "Edit step")
+    at = module_pages.open(PAGE, **module_pages.went[-1][1])
+    assert "no recent successful run" in unescaped_texts(at)
+    assert "Back to the run" in buttons(at)
+    _labelled(at.text_input, "URL").set_value("nowhere").run()
+    assert "Not saved" in unescaped_texts(press(at, "Save and resume"))
+    assert not client.workflows.read_run(stored["id"], run).get("resumed_as")
+
+    _labelled(at.text_input, "URL").set_value("http://h/fixed").run()
+    press(at, "Save and resume")
+    (resumed,) = client.workflows.read_run(stored["id"], run)["resumed_as"]
+    assert client.workflows.read_run(stored["id"], resumed["id"])["workflow_version"] == 2
+    assert module_pages.went[-1] == ("workflow", {"id": stored["id"], "run": resumed["id"]})

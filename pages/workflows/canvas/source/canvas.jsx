@@ -68,7 +68,9 @@ export function Canvas({ data, send, choose }) {
     told.current = picked.current
     send({ ...edits, chosen: told.current })
   })
-  const [nodes, setNodes, onNodesChange] = useNodesState(graph.nodes.map(nodeOf))
+  const [nodes, setNodes, onNodesChange] = useNodesState(
+    graph.nodes.map((step) => ({ ...nodeOf(step), selected: step.id === data.selected })),
+  )
   const [edges, setEdges, onEdgesChange] = useEdgesState(graph.edges.map(edgeOf))
   const flow = useReactFlow()
   const frame = useRef(null)
