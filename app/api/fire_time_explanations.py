@@ -8,7 +8,7 @@ explanation says so.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import StrEnum
 from typing import Final
 
@@ -72,7 +72,7 @@ class FireTimeExplanation:
     Attributes:
         at_us: the time in question, in microseconds UTC.
         verdict: what happened or will happen at that time.
-        summary: a one-sentence explanation.
+        summary: a short explanation.
         execution_id: the ID of the run, if there is one.
         facts: the supporting records, in chronological order.
         before_us, after_us: the neighboring fire times, according to the schedule at that time.
@@ -143,13 +143,18 @@ def explain_fire_time(
     if case.job_at_time is not None:
         case.facts.append(Fact(case.job_at_time.at_us, _describe_change(case.job_at_time)))
         case.schedule = _schedule(view, case.job_at_time, job_id)
-    return (
+    explanation = (
         _explain_recorded(case)
         or _explain_unfinished(case)
         or _explain_not_scheduled(case)
         or _explain_future(case)
         or _explain_unrecorded(case)
     )
+    job = view.job(job_id)
+    if job is None or job.enabled or explanation.verdict is Verdict.DISABLED:
+        return explanation
+    summary = f"{explanation.summary}. The job is disabled now, so its schedule starts no runs"
+    return replace(explanation, summary=summary)
 
 
 def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:

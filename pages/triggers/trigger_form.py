@@ -8,6 +8,7 @@ import streamlit as st
 
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import ResourceForm
+from app.console.widgets.started_by import warn_if_job_disabled
 from pages.triggers.instructions import ISSUE_THEIR_SECRET, remember_secret
 from pages.triggers.webhook_examples import SENDER_TITLES, new_secret
 
@@ -33,6 +34,9 @@ def trigger_form(form: ResourceForm) -> None:
     form.show(
         {"job": {"x-label": "Job to start", "default": linked_job}, "name": {"default": suggestion}}
     )
+    with st.container():  # always drawn, so that the fields below keep their position
+        if job:
+            warn_if_job_disabled(form.console, f"{namespace}/{job}")
     hidden: tuple[str, ...] = SOURCE_FIELDS
     if source == WEBHOOK:
         _webhook_fields(form)

@@ -17,7 +17,7 @@ from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
-from app.console.widgets.started_by import unwatched_folder_warning
+from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
 from pages.triggers.event_table import event_table
 from pages.triggers.instructions import api_instructions, webhook_instructions
 from pages.triggers.trigger_form import trigger_form
@@ -103,6 +103,8 @@ def _job_of(trigger: types.Trigger) -> str:
 def _details(console: Console, name: str, trigger: types.Trigger) -> None:
     """Show how to send events to a trigger."""
     edit_link(console, "trigger", name)
+    if trigger["enabled"]:
+        warn_if_job_disabled(console, _job_of(trigger))
     if trigger.get("unwatched"):
         unwatched_folder_warning(trigger)
     if trigger["webhook"]:

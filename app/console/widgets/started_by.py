@@ -1,4 +1,4 @@
-"""Links to the triggers that start a job, and a warning about one that cannot."""
+"""Links to the triggers that start a job, and warnings about what a trigger does."""
 
 from __future__ import annotations
 
@@ -19,17 +19,34 @@ def started_by(console: Console, job: Mapping[str, Any]) -> None:
         triggers = console.client.triggers.list() if console.may("trigger:read") else []
     except ApiError:  # older nodes do not support triggers
         return
-    names = [
-        f"{trigger['namespace']}/{trigger['name']}"
-        for trigger in triggers
-        if _job_of_trigger(trigger) == ref
-    ]
+    triggers = [trigger for trigger in triggers if _job_of_trigger(trigger) == ref]
+    names = [f"{trigger['namespace']}/{trigger['name']}" for trigger in triggers]
     if not names:
         return
     with st.container(horizontal=True, vertical_alignment="center", gap="small", key="started_by"):
         st.caption("Started by:", width="content")
         for name in names:
             console.link(plain(name), "triggers", trigger=name)
+    if not job["enabled"] and any(trigger["enabled"] for trigger in triggers):
+        _disabled_warning(ref)
+
+
+def warn_if_job_disabled(console: Console, ref: str) -> None:
+    """Warn if the job that a trigger starts, given as `namespace/name`, is disabled."""
+    try:
+        job = console.client.jobs.read(ref)
+    except ApiError:  # it does not exist, or the user may not read it
+        return
+    if not job["enabled"]:
+        _disabled_warning(ref)
+
+
+def _disabled_warning(ref: str) -> None:
+    st.warning(
+        f"**{plain(ref)} is disabled, but triggers still start it.** Disabling stops only the "
+        "schedule. Pause the job to stop triggers too: their events wait until the pause ends.",
+        icon=":material/warning:",
+    )
 
 
 def unwatched_folder_warning(trigger: Mapping[str, Any]) -> None:

@@ -88,6 +88,7 @@ def why(
         data = client.jobs.explain(ref, at=at or None)
     lines = [f"{data['at']}: {data['words']}"]
     lines += [f"  {fact['at']}  {fact['words']}" for fact in data["facts"]]
-    around = [data["before"] or "none", data["after"] or "none"]
-    lines.append(f"fire times around it: {around[0]} before, {around[1]} after")
+    if data["before"] or data["after"]:
+        around = [data["before"] or "none", data["after"] or "none"]
+        lines.append(f"fire times around it: {around[0]} before, {around[1]} after")
     show(data, output, lines)

@@ -155,6 +155,8 @@ async def test_why_explains_paused_disabled_and_not_yet_created_jobs(
     off = await why(client, first)
     assert off["verdict"] == "disabled"
     assert "by anonymous" in off["words"]
+    assert "disabled" not in before["words"]
+    assert "The job is disabled now" in (await why(client, "2020-01-01T00:00:00Z"))["words"]
 
 
 async def test_why_defaults_to_the_latest_fire_time(

@@ -138,3 +138,25 @@ def test_the_example_requests_start_the_job(module_pages: Pages, sender: str) ->
         client.send("POST", path, content=request.body, headers=request.headers()).content,
     ):
         assert json.loads(response)["data"]["events"][0]["results"][0]["execution_id"]
+
+
+def test_the_form_and_both_pages_warn_that_a_disabled_job_is_started(module_pages: Pages) -> None:
+    client, warning = module_pages.client, "is disabled, but triggers still start it"
+    job = {"name": "off", "schedule": "@daily", "webhook": {"url": f"{client.url}/echo"}}
+    identity = client.jobs.create(job | {"enabled": False})["id"]
+    assert not module_pages.open("jobs.job", id=identity).warning
+    client.triggers.create({"name": "off", "job": "off", "event_types": ["off"]})
+
+    def warnings() -> list[bool]:
+        return [
+            any(warning in shown.value for shown in at.warning)
+            for at in (
+                module_pages.open(PAGE, new="trigger", job="off", ns="unused"),
+                module_pages.open(PAGE, trigger="default/off"),
+                module_pages.open("jobs.job", id=identity),
+            )
+        ]
+
+    assert all(warnings())
+    client.jobs.enable(identity)
+    assert not any(warnings())
