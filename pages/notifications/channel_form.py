@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, NoReturn
 from urllib.parse import quote, urlencode
 
 import streamlit as st
@@ -16,7 +16,7 @@ from app.console.widgets.resource_form import Fields, ResourceForm, ref_of
 from pages.notifications.resource_list import EditForm
 
 Values = Mapping[str, Any]
-SAVE, SAVE_AND_TEST = "Save", "Save and send test"
+SAVE, SAVE_AND_TEST, TEST = "Save", "Save and send test", "Test without saving"
 SMTPS_PORT: Final = 465
 SCHEMES: Final = (
     *("smtp", "smtps", "http", "https", "pagerduty"),
@@ -184,7 +184,7 @@ def channel_form(form: ResourceForm) -> None:
     form.show_remaining(without=["address", "where", *(["namespace"] if stored else [])])
     values = form.values()
     may_test = form.console.may("channel:update", values["namespace"])
-    pressed = form.submit_button(*([SAVE_AND_TEST] if may_test else []), SAVE)
+    pressed = form.submit_button(*([SAVE_AND_TEST, SAVE, TEST] if may_test else [SAVE]))
     if not pressed:
         return
     channel = {name: value for name, value in values.items() if name not in channel_type.fields}
@@ -194,6 +194,8 @@ def channel_form(form: ResourceForm) -> None:
         channel["address"] = channel_type.address(values)
     except InvalidField as error:
         form.reject((error.args[0], error.args[1]))
+    if pressed == TEST:
+        _test_without_saving(form, channel, is_stored=channel["address"] == stored.get("address"))
     # After a failed test, saving again corrects the channel that this form created.
     created = f"_created_{form.draft.identity}_{ref_of(channel)}"
     saved = form.save(channel, replace=created in st.session_state)
@@ -212,3 +214,21 @@ def _test(form: ResourceForm, ref: str) -> None:
         reason = error.message if isinstance(error, ApiError) else error.reason
         form.reject(("", f"Saved, but {reason}. Correct the fields and save again."))
     form.console.flash("Channel saved and test sent")
+
+
+def _test_without_saving(form: ResourceForm, channel: Values, *, is_stored: bool) -> NoReturn:
+    """Send a test message to the entered or stored address, and show the form again."""
+    channels = form.console.client.channels
+    try:
+        with st.spinner("Sending a test message"):
+            if is_stored:
+                channels.test(ref_of(channel))
+            else:
+                channels.test_unsaved({"channel": {**channel}})
+    except ApiError as error:
+        form.reject(("", f"The test failed: {error.message}"))
+    except Unreachable as error:
+        form.reject(("", f"The test failed: {error.reason}"))
+    form.draft.errors.clear()
+    form.console.flash("Test sent. Nothing was saved.")
+    st.rerun()

@@ -7,7 +7,9 @@ from app.feature import Command, Feature, Heading, Routes, Service
 FEATURE = Feature(
     requires=("collaboration", "tracing"),
     routes=(
-        Routes("api:router", under=("/api/v1/incidents", "/api/v1/channels/*/-")),
+        Routes(
+            "api:router", under=("/api/v1/incidents", "/api/v1/channels/*/-", "/api/v1/channels/-")
+        ),
         Routes("recipients_api:router", under=("/api/v1/rules/-",)),
         Routes("acknowledge_api:router", under=("/answer",)),
         Routes("phone_api:router", under=("/phone",)),

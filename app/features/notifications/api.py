@@ -8,17 +8,21 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import Key, Limit, actor_of, confirm_read, services_of
-from app.api.envelope import errors
-from app.api.problems import Refusal, Reply, answer, fetched, not_found
+from app.api.body import read_object
+from app.api.deps import Key, Limit, actor_of, confirm_read, node_services, services_of
+from app.api.envelope import errors, json_body
+from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
 from app.features.notifications.schemas import Incident as IncidentShape
-from app.features.notifications.schemas import Incidents, Sent, SentMessage
-from app.features.notifications.sending import Undelivered, incident_document
+from app.features.notifications.schemas import Incidents, Sent, SentMessage, UnsavedChannel
+from app.features.notifications.sending import Sender, Undelivered, incident_document
+from app.features.notifications.unsaved_channel import UnsavedChannelSender
 from app.features.notifications.wiring import sender
 from app.features.notifications.writes import IncidentWrites
 from engine.core.clock import rfc3339
+from engine.core.ids import new_request_id
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.incident import Incident, Message
 from engine.model.kinds import KINDS
 from engine.state.view import View
@@ -110,10 +114,38 @@ async def test_channel(request: Request, ref: str) -> Reply[Sent]:
     if (channel := services.view.resource(key)) is None:
         raise not_found("channel", ref, "use a name listed by GET /api/v1/channels")
     check(request, "channel:update", channel.namespace)
-    await count_test_request(request, channel.namespace)
+    return await _send_test(request, services.context.get(sender), channel.namespace, ref)
+
+
+@router.post(
+    "/channels/-/test", responses=errors(400, 409, 503), openapi_extra=json_body(UnsavedChannel)
+)
+@needs("channel:update")
+async def test_unsaved_channel(request: Request) -> Reply[Sent]:
+    """Send a test message to a notification channel without saving the channel.
+
+    The caller needs the permissions both to save the channel and to test it.
+    """
+    kind, document = KINDS["channel"], (await read_object(request)).get("channel")
+    if not isinstance(document, dict):
+        raise invalid("channel", "must be an object", "send the channel's document")
+    channel, services = kind.read(document), node_services(request)
+    check(request, "channel:update", channel.namespace)
+    if (address := channel.secrets["address"]) == HIDDEN:
+        raise invalid("address", "is redacted", "send the address, or test the saved channel")
+    await services.gate.resources.apply(
+        [(kind, document)], actor=actor_of(request), request_id=new_request_id(), dry_run=True
+    )
+    unsaved = UnsavedChannelSender(services.context, channel.namespace, address)
+    ref = f"{channel.namespace}/{channel.name}"
+    return await _send_test(request, unsaved, channel.namespace, ref)
+
+
+async def _send_test(request: Request, via: Sender, namespace: str, ref: str) -> Reply[Sent]:
+    await count_test_request(request, namespace)
+    key, now = KINDS["channel"].key(ref), services_of(request).clock.now_us()
     try:
-        now = services.clock.now_us()
-        await run_in_threadpool(services.context.get(sender).test, key, actor_of(request), now)
+        await run_in_threadpool(via.test, key, actor_of(request), now)
     except Undelivered as error:
         raise Refusal(
             "CONFLICT", f"the test message could not be delivered to {ref}: {error}"

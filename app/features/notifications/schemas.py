@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, NotRequired
+from typing import Annotated, Any, Literal, NotRequired
 
 from pydantic import Field
 
-from app.api.envelope import ResponseModel
+from app.api.envelope import ApiModel, ResponseModel
 from engine.model.incident import AlertKind
 
 
@@ -67,3 +67,9 @@ class Sent(ResponseModel):
 
     channel: str
     delivered: bool
+
+
+class UnsavedChannel(ApiModel):
+    """A request to test a notification channel that has not been saved."""
+
+    channel: dict[str, Any] = Field(description="The document that would create the channel.")

@@ -241,3 +241,22 @@ async def test_channel_and_connection_tests_count_against_the_quota(
 
     now_us += 60_000_000
     assert (await client.post("/api/v1/webhooks/test", json=request)).status_code == 200
+
+
+async def test_an_unsaved_channel_obeys_the_hosts_and_quota_of_its_namespace(
+    door, client, server, monkeypatch
+):
+    now_us = door.clock.now_us()
+    monkeypatch.setattr(type(door.clock), "now_us", lambda _: now_us)
+    await create(client, "namespaces", name="alpha", denied_hosts=LOOPBACK)
+    await create(client, "namespaces", name="beta", quotas={"max_executions_per_minute": 1})
+
+    async def send_test(namespace):
+        channel = {"namespace": namespace, "name": "c", "address": f"http://{server.address}/hook"}
+        return await client.post("/api/v1/channels/-/test", json={"channel": channel})
+
+    assert DENIED in (await send_test("alpha")).text
+    assert server.connections == 0
+    assert [(await send_test("beta")).status_code for _ in range(2)] == [200, 429]
+    assert server.requests == ["POST /hook"]
+    assert not door.store.view.resources("channel")

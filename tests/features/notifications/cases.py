@@ -7,6 +7,9 @@ CASES = {
     "answer_incident": Case("incidents/$new_incident/acknowledge"),
     "list_recipients": Case("rules/-/recipients?job=$job"),
     "test_channel": Case("channels/$resource:channel/-/test"),
+    "test_unsaved_channel": Case(
+        "channels/-/test", {"channel": {"name": "new", "address": "***"}}, status=400
+    ),
 }
 
 WITHOUT_INPUT = ("list_incidents",)

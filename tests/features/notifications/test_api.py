@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import httpx
+import pytest
 from msgspec import structs
 
 from app.features.notifications.acknowledgement_links import acknowledgement_path
@@ -155,3 +158,27 @@ async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_pat
         assert (await client.get("/api/v1/incidents/inc_1", headers=blue)).status_code == 404
         acknowledged = await client.post("/api/v1/incidents/inc_1/acknowledge", headers=red)
         assert acknowledged.json()["data"]["recovered"] == ["job_deleted"]
+
+
+async def test_an_unsaved_channel_needs_the_permissions_to_save_and_to_test(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+        sent: list[str] = []
+        backend = "app.features.notifications.unsaved_channel.backend_for"
+        monkeypatch.setattr(backend, lambda _: lambda address, _: sent.append(address))
+        channel = {"name": "new", "namespace": "ops", "address": ADDRESS}
+        for name, denied, namespace, status in (
+            ("no-create", ["channel:create"], "ops", 403),
+            ("no-update", ["channel:update"], "ops", 403),
+            ("elsewhere", [], "shop", 403),
+            ("allowed", [], "ops", 200),
+        ):
+            role = {"name": name, "permissions": ["*"], "denied": denied}
+            await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))
+            headers = await issue_key(client, name, [name], namespace)
+            response = await client.post(
+                "/api/v1/channels/-/test", json={"channel": channel}, headers=headers
+            )
+            assert response.status_code == status, (name, response.text)
+        assert sent == [ADDRESS]

@@ -21,7 +21,11 @@ def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages:
     assert field(at, "Address ∗").value == "smpt://127.0.0.1"
     assert not client.channels.list()
 
+    field(at, "Address ∗").set_value(f"{client.url}/echo")
+    assert "Test sent" in press(at, "Test without saving").toast[0].value
     field(at, "Address ∗").set_value(f"{client.url}/echo?status=404")
+    assert "could not be delivered" in unescaped_texts(press(at, "Test without saving"))
+    assert not client.channels.list()
     press(at, "Save and send test")
     assert "Saved, but the test message could not be delivered" in unescaped_texts(at)
     field(at, "Address ∗").set_value(f"{client.url}/echo")
@@ -31,6 +35,8 @@ def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages:
 
     at = press(pages.open("notifications.channels"), "Edit")
     field(at, "Description").set_value("The operators")
+    assert "Test sent" in press(at, "Test without saving").toast[0].value
+    assert client.channels.read("other")["version"] == 2
     press(at, "Save and send test")
     assert "edit" not in at.query_params, "the test reached the address that was kept"
     channel = client.channels.read("other")

@@ -1,0 +1,35 @@
+"""Sends a test message to a notification channel that has not been saved."""
+
+from __future__ import annotations
+
+from app.features.notifications.sending import (
+    NotificationContent,
+    Sender,
+    Undelivered,
+    _sensitive_parts,
+    backend_for,
+    using_route,
+)
+from app.node.context import NodeContext
+from engine.dispatch.secrets.redactor import redact
+
+
+class UnsavedChannelSender(Sender):
+    """Sends to a given address, over the network route that a channel in `namespace` would use."""
+
+    def __init__(self, node: NodeContext, namespace: str, address: str):
+        urls = node.config.notifications
+        node_url = node.config.server.http.url()
+        super().__init__(node.view, node.keyring, urls.console_url, urls.api_url, node_url=node_url)
+        self._route = node.egress.route(namespace)
+        self._address = address
+
+    def send_to_channel(
+        self, channel: str, note: NotificationContent
+    ) -> None:  # the address is known
+        try:
+            with using_route(self._route):
+                backend_for(self._address)(self._address, note)
+        except Exception as error:  # a server's error may quote the secret address
+            reason = str(error) or type(error).__name__
+            raise Undelivered(redact(reason, _sensitive_parts(self._address))) from None
