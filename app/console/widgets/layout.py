@@ -76,7 +76,7 @@ def first_job(console: Console) -> None:
     with bring, _getting_started_card("Import your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_wizard")
-    caption = "A fictional company with 90 days of synthetic history. One step removes it again."
+    caption = "A fictional company with 90 days of synthetic history, which stays if you remove it."
     with explore, _getting_started_card("Explore the demo", caption, key="look"):
         if st.button("Load the demo", icon=":material/science:"):
             with st.spinner("Loading the demo company and its history"):

@@ -731,6 +731,18 @@ class AsyncChannels(
 ):
     """Channels: see the methods."""
 
+    async def test_unsaved(
+        self, document: types.UnsavedChannel, *, idempotency_key: str | None = None
+    ) -> types.Sent:
+        """Send a test message to a notification channel without saving the channel.
+
+        The caller needs the permissions both to save the channel and to test it.
+        """
+        found: types.Sent = await self._asks(
+            "POST", "/api/v1/channels/-/test", document=document, key=idempotency_key
+        )
+        return found
+
     async def test(self, ref: str, *, idempotency_key: str | None = None) -> types.Sent:
         """Send a test message to a notification channel, and report whether it was delivered."""
         found: types.Sent = await self._asks(

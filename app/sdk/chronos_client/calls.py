@@ -721,6 +721,18 @@ class Capacity(Asking):
 class Channels(Kind["types.ChannelRequest", "types.ChannelRequestPatch", "types.Channel"]):
     """Channels: see the methods."""
 
+    def test_unsaved(
+        self, document: types.UnsavedChannel, *, idempotency_key: str | None = None
+    ) -> types.Sent:
+        """Send a test message to a notification channel without saving the channel.
+
+        The caller needs the permissions both to save the channel and to test it.
+        """
+        found: types.Sent = self._asks(
+            "POST", "/api/v1/channels/-/test", document=document, key=idempotency_key
+        )
+        return found
+
     def test(self, ref: str, *, idempotency_key: str | None = None) -> types.Sent:
         """Send a test message to a notification channel, and report whether it was delivered."""
         found: types.Sent = self._asks(

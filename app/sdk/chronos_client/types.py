@@ -9345,6 +9345,13 @@ class UnknownKind(TypedDict):
     total: int
 
 
+class UnsavedChannel(TypedDict):
+    """A request to test a notification channel that has not been saved."""
+
+    channel: dict[str, Any]
+    """The document that would create the channel."""
+
+
 class UnsavedRepository(TypedDict):
     """A request to preview the first sync of a repository that has not been saved."""
 
@@ -10128,7 +10135,7 @@ class WorkflowPlan(TypedDict):
     critical: list[str]
     """The critical path: the steps that determine the end time, in order."""
     unknown: list[str]
-    """Steps that have never run, and are assumed to take no time."""
+    """Steps with no recent successful run, assumed to take no time."""
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None
