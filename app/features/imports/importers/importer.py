@@ -13,6 +13,7 @@ from typing import Final, Literal, TypeAlias
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.secrets import ExtractedSecrets
+from app.features.imports.importers.source_fields import SourceFields
 from engine.core.ids import Instant
 from engine.core.registry import Registry
 from engine.model.jobs.job import Document
@@ -52,6 +53,7 @@ class SourceJob:
         document: the job definition without a namespace, or None if it cannot be imported.
         reason: why it cannot be imported; `hint` says what to do about it.
         differs: how the job behaves differently from the original.
+        sources: the documents that it was read from. Their unused fields are differences too.
         notes: remarks for the user that do not concern a change in behaviour.
         fires: its fire times by the source system's rules, or None if Chronos has the same rules.
         needs: the source names of other items, used in `document` in place of their job names.
@@ -66,6 +68,7 @@ class SourceJob:
     reason: str = ""
     hint: str = ""
     differs: tuple[str, ...] = ()
+    sources: tuple[SourceFields, ...] = ()
     notes: tuple[str, ...] = ()
     fires: FireTimeSource | None = None
     needs: tuple[str, ...] = ()

@@ -25,6 +25,7 @@ from app.features.imports.importers.schedule_comparison import (
     ScheduleComparison,
     compare_fire_times,
 )
+from app.features.imports.importers.source_fields import describe_unused
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
@@ -313,7 +314,8 @@ def _classify(
             existing_job=job,
             reimport=reimport,
         )
-    differs = (times.difference, *source_job.differs) if times.difference else source_job.differs
+    unused = describe_unused(source_job.sources)
+    differs = tuple(filter(None, (times.difference, *source_job.differs, unused)))
     return ImportItem(
         source_job=source_job,
         outcome=DIFFERS if differs else EQUAL,
