@@ -41,5 +41,6 @@ FEATURE = Feature(
             enabled=lambda config: bool(config.notifications.watcher_url),
         ),
     ),
+    alarms="wiring:alarms",
     setup="wiring:setup",
 )

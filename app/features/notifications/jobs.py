@@ -39,7 +39,8 @@ class NotificationDispatcher(AsyncDispatcher):
 
     async def carry(self, request: Request) -> AttemptResult:
         """Send the job's message to its channel. A repeated attempt has the same message ID."""
-        began_us, error, is_final = self._clock.now_us(), "", False
+        began_us, error = self._clock.now_us(), ""
+        retry_after_us: int | None = 0
         outcome = AttemptOutcome.SUCCESS
         try:
             async with asyncio.timeout(request.job.spec.timeout_us / 1e6):
@@ -50,7 +51,8 @@ class NotificationDispatcher(AsyncDispatcher):
                 "the channel did not accept the message in time",
             )
         except Undelivered as failure:
-            outcome, error, is_final = AttemptOutcome.FAILED, str(failure), failure.is_final
+            outcome, error = AttemptOutcome.FAILED, str(failure)
+            retry_after_us = None if failure.is_final else failure.retry_after_us
         ended_us = self._clock.now_us()
         steps = [
             ("request", 0, {"url": request.job.spec.url, "method": request.job.spec.method}),
@@ -68,7 +70,7 @@ class NotificationDispatcher(AsyncDispatcher):
             finished_us=ended_us,
             error=error,
             trace=msgspec.json.encode(steps).decode(),
-            retry_after_us=None if is_final else 0,
+            retry_after_us=retry_after_us,
         )
 
     def _send(self, request: Request) -> None:

@@ -210,12 +210,17 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
         send(incident, message)
     except Exception as error:  # includes bugs in a channel's library: the message is retried
         now = clock.now_us()
-        is_final = isinstance(error, Undelivered) and error.is_final
-        wait_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
-        is_final |= now + wait_us - message.made_us > GIVE_UP_AFTER_US
-        due_us = None if is_final else now + wait_us
-        reason = str(error) or type(error).__name__
-        return structs.replace(message, attempts=attempts, due_us=due_us, error=reason[:500])
+        failure = error if isinstance(error, Undelivered) else Undelivered("")
+        backoff_us = min(FIRST_WAIT_US << min(attempts - 1, 10), WAIT_US_MAX)
+        due_us = now + max(backoff_us, failure.retry_after_us)
+        is_final = failure.is_final or due_us - message.made_us > GIVE_UP_AFTER_US
+        return structs.replace(
+            message,
+            attempts=attempts,
+            due_us=None if is_final else due_us,
+            delivered_us=message.delivered_us or (now if failure.is_partial else 0),
+            error=(str(error) or type(error).__name__)[:500],
+        )
     now = clock.now_us()
     return structs.replace(message, attempts=attempts, due_us=None, delivered_us=now, error="")
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from contextvars import ContextVar
+from math import ceil
 from typing import TYPE_CHECKING, Final, NamedTuple, TypeVar
 from urllib.parse import urlencode, urlsplit
 
@@ -15,7 +16,7 @@ from app.features.notifications.acknowledgement_links import acknowledgement_pat
 from app.features.notifications.excerpts import output_tail, printable
 from app.features.notifications.grouping import is_shared
 from app.node.keyring import Keyring
-from engine.core.clock import rfc3339
+from engine.core.clock import Clock, SystemClock, rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId, incident_id
 from engine.core.registry import Registry
@@ -49,11 +50,26 @@ V = TypeVar("V")
 
 
 class Undelivered(ChronosError):
-    """A notification was not delivered. `is_final` means that retrying cannot help."""
+    """A notification was not delivered.
 
-    def __init__(self, reason: str, *, is_final: bool = False):
+    Attributes:
+        is_final: retrying cannot help.
+        retry_after_us: how long the service wants to receive no further requests.
+        is_partial: some of the channel's recipients did receive the notification.
+    """
+
+    def __init__(
+        self,
+        reason: str,
+        *,
+        is_final: bool = False,
+        retry_after_us: int = 0,
+        is_partial: bool = False,
+    ):
         super().__init__(reason)
         self.is_final = is_final
+        self.retry_after_us = retry_after_us
+        self.is_partial = is_partial
 
 
 class NotificationContent(NamedTuple):
@@ -150,6 +166,7 @@ class Sender:
         output: Callable[[ExecutionId], str] = lambda _: "",
         node_url: str = "",
         egress: Egress | None = None,
+        clock: Clock | None = None,
     ):
         self._view = view
         self._keyring = keyring
@@ -160,6 +177,9 @@ class Sender:
         self._output = output
         self._node_url = node_url
         self._egress = egress or Egress(HttpSettings(), view.reach)
+        self._clock = clock or SystemClock()
+        self._rate_limits: dict[str, tuple[str, int]] = {}
+        """For each rate-limited channel, its encrypted address and when the limit ends."""
 
     def send(self, incident: Incident, message: Message) -> None:
         """Send one message of an incident, and return once its channel has accepted it.
@@ -184,20 +204,41 @@ class Sender:
             raise Undelivered(f"the channel is {reason}")
         self._deliver(channel, note)
 
-    def _deliver(self, channel: str, note: NotificationContent) -> None:
+    @contextmanager
+    def opened(self, channel: str) -> Iterator[str]:
+        """Provide a channel's address, and apply its network route within the context.
+
+        After a service has responded with `Retry-After`, this fails until that time has passed,
+        because a rate limit covers all messages of the channel.
+
+        Raises:
+            Undelivered: for any error within the context, with the address redacted.
+        """
         resource = self._view.resource(channel)
         if resource is None:
             raise Undelivered("the notification channel was deleted", is_final=True)
-        address = self._keyring.open(resource.sealed["address"], f"{channel}.address")
+        sealed = resource.sealed["address"]
+        limited_address, until_us = self._rate_limits.get(channel, ("", 0))
+        if limited_address == sealed and (wait_us := until_us - self._clock.monotonic_us()) > 0:
+            reason = f"the service accepts no messages for another {ceil(wait_us / 1e6)} s"
+            raise Undelivered(f"{reason} (Retry-After)", retry_after_us=wait_us)
+        address = self._keyring.open(sealed, f"{channel}.address")
         try:
             with using_route(self._egress.route(resource.namespace)):
-                backend_for(address)(address, note)
+                yield address
         except Exception as error:  # a server's error may quote the secret address
             reason = redact(str(error) or type(error).__name__, _sensitive_parts(address))
-            is_final = (
-                error.is_final if isinstance(error, Undelivered) else isinstance(error, HostRefused)
-            )
-            raise Undelivered(reason, is_final=is_final) from None
+            if not isinstance(error, Undelivered):
+                raise Undelivered(reason, is_final=isinstance(error, HostRefused)) from None
+            if wait_us := error.retry_after_us:
+                self._rate_limits[channel] = sealed, self._clock.monotonic_us() + wait_us
+            raise Undelivered(
+                reason, is_final=error.is_final, retry_after_us=wait_us, is_partial=error.is_partial
+            ) from None
+
+    def _deliver(self, channel: str, note: NotificationContent) -> None:
+        with self.opened(channel) as address:
+            backend_for(address)(address, note)
 
     def test(self, channel: str, actor: str, now: Instant) -> None:
         """Send a test message to a channel. Raises the same errors as `send`."""

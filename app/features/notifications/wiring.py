@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 
@@ -16,6 +16,7 @@ from app.features.notifications.notifier import Notifier
 from app.features.notifications.sending import Sender
 from app.features.tracing.wiring import trace_url
 from app.node.context import NodeContext
+from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.recent_failures import recent_failures
 
 
@@ -31,6 +32,13 @@ def setup(node: NodeContext) -> None:
     node.hooks.protocols["notification"] = notification_protocol(node.get(sender))
 
 
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+    if node.view.incidents():
+        from app.features.notifications.delivery_alarms import delivery_alarms  # not at start-up
+
+        yield from delivery_alarms(node.view, namespaces, node.clock.now_us())
+
+
 def sender(node: NodeContext) -> Sender:
     return Sender(
         node.view,
@@ -41,6 +49,7 @@ def sender(node: NodeContext) -> Sender:
         partial(trace_url, node),
         output=partial(recorded_output, node.history, node.view),
         egress=node.egress,
+        clock=node.clock,
         node_url=node.config.server.http.url(),
     )
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import socket
 import threading
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import IO, Any, Final
 from urllib.parse import urlencode
@@ -149,8 +149,11 @@ class CurlNetwork:
         reach: EgressPolicy | None,
         timeout_s: float,
         server: Connection | None = None,
+        on_header: Callable[[bytes], None] | None = None,
     ) -> tuple[int, bytes]:
         """POST a body, or GET without one. Blocks, and does not follow redirects.
+
+        `on_header` receives each status line and header line of the response.
 
         Returns:
             The status and the first `RESPONSE_BYTES_MAX` bytes of the response.
@@ -166,6 +169,8 @@ class CurlNetwork:
 
         with self._handle(url, server, reach, timeout_s) as handle:
             handle.setopt(pycurl.WRITEFUNCTION, write)
+            if on_header is not None:
+                handle.setopt(pycurl.HEADERFUNCTION, on_header)
             lines = [f"{name}: {value}" for name, value in headers.items()]
             handle.setopt(pycurl.HTTPHEADER, [*lines, "Expect:"])
             if body is not None:

@@ -20,7 +20,6 @@ from app.auth.jwks import Untrusted
 from app.features.chatops import slack
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
-from tests.features.notifications.test_channels import receiver
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.chats import (
@@ -34,6 +33,7 @@ from tests.kit.chats import (
 )
 from tests.kit.door import Door, open_door
 from tests.kit.incidents import incident
+from tests.kit.receiver import receiver
 
 ROOT = bearer(ADMIN)
 Pair = tuple[Door, httpx.AsyncClient]

@@ -6,13 +6,8 @@ import base64
 import hashlib
 import hmac
 import json
-import threading
 import time
-from collections.abc import Iterator
-from contextlib import contextmanager
 from dataclasses import replace
-from http.server import BaseHTTPRequestHandler, HTTPServer
-from typing import Any
 
 import pytest
 
@@ -21,6 +16,7 @@ from app.features.notifications.sending import NotificationContent, Undelivered,
 from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
+from tests.kit.receiver import receiver
 from tests.kit.services import SERVICES, peer
 
 DOCUMENT = {
@@ -59,31 +55,6 @@ def test_email_reaches_all_recipients_in_one_thread_per_incident() -> None:
     assert first["Message-ID"] == "<msg_1@127.0.0.1>"
     assert first["References"] == second["References"]
     assert first.get_payload(decode=True).decode().splitlines() == ["HTTP 500", "Jobs: a"]
-
-
-@contextmanager
-def receiver(status: int = 200) -> Iterator[tuple[str, list[Any]]]:
-    """Run an HTTP server, and yield its host and the list of requests it receives."""
-    received: list[Any] = []
-
-    class Handler(BaseHTTPRequestHandler):
-        def do_POST(self) -> None:
-            body = self.rfile.read(int(self.headers["Content-Length"]))
-            received.append((self.path, dict(self.headers), body))
-            self.send_response(status)
-            self.send_header("Content-Length", "0")
-            self.end_headers()
-
-        def log_message(self, *_: object) -> None:
-            pass
-
-    server = HTTPServer(("127.0.0.1", 0), Handler)
-    threading.Thread(target=server.serve_forever, daemon=True).start()
-    try:
-        yield f"127.0.0.1:{server.server_address[1]}", received
-    finally:
-        server.shutdown()
-        server.server_close()
 
 
 def test_a_webhook_has_a_standard_webhooks_signature() -> None:

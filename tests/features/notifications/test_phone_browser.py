@@ -14,11 +14,11 @@ import pytest
 from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import BrowserContext, Page, expect, sync_playwright
 
-from tests.features.notifications.test_channels import receiver
 from tests.kit.cluster import Node, wait_for
 from tests.kit.console import launch_chromium
 from tests.kit.fixtures.browser import PATIENCE_MS
 from tests.kit.push import Subscription
+from tests.kit.receiver import receiver
 
 pytestmark = pytest.mark.browser
 

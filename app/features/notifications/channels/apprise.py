@@ -29,8 +29,9 @@ from engine.model.incident import NotificationReason
 TIMEOUT_S: Final = 180.0
 MARKDOWN_SCHEMES: Final = frozenset({"discord", "guilded", "mmost", "mmosts", "revolt", "zulip"})
 """Services that render Markdown although Apprise passes plain text to them unescaped."""
-HOST_REFUSED: Final = 3
-"""Exit status of the Apprise process if the namespace may not call the service."""
+PERMANENT_ERROR: Final = 3
+"""Exit status of the Apprise process if the address is invalid or its host is not allowed."""
+_UNKNOWN_ADDRESS: Final = "Apprise does not recognize this address"
 
 
 class _AppriseRequest(msgspec.Struct):
@@ -64,7 +65,7 @@ def send(address: str, note: NotificationContent) -> None:
         reason = done.stderr.strip().rpartition("\n")[2] or (
             "the service did not accept the message"
         )
-        raise Undelivered(reason, is_final=done.returncode == HOST_REFUSED)
+        raise Undelivered(reason, is_final=done.returncode == PERMANENT_ERROR)
 
 
 def escaped_message(address: str, note: NotificationContent) -> dict[str, str]:
@@ -87,9 +88,9 @@ def _main() -> None:
     confinement = Confinement(order.route)
     with confinement.installed():
         error = _notify(order)
-    if error and confinement.refusal:
-        sys.stderr.write(f"{confinement.refusal}\n")
-        sys.exit(HOST_REFUSED)
+    if error == _UNKNOWN_ADDRESS or (error and confinement.refusal):
+        sys.stderr.write(f"{confinement.refusal or error}\n")
+        sys.exit(PERMANENT_ERROR)
     sys.exit(error or 0)
 
 
@@ -99,7 +100,7 @@ def _notify(order: _AppriseRequest) -> str:
 
     service = apprise.Apprise()
     if not service.add(order.address):
-        return "Apprise does not recognize this address"
+        return _UNKNOWN_ADDRESS
     errors = ["the service did not accept the message"]
     is_sent = service.notify(
         title=order.title,

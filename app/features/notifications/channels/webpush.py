@@ -24,7 +24,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from app.features.notifications.http_delivery import deliver
+from app.features.notifications.http_delivery import request
 from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
 from engine.model.incident import NotificationReason
 
@@ -36,7 +36,6 @@ RECORD_BYTES: Final = 4_096
 """The maximum size that a push service accepts. Title and text fit in any language."""
 TITLE_MAX: Final = 100
 TEXT_MAX: Final = 400
-EXPIRED_STATUSES: Final = frozenset({404, 410})
 _CURVE: Final = ec.SECP256R1()
 
 
@@ -75,7 +74,7 @@ def send(address: str, note: NotificationContent) -> None:
         "Topic": _base64url(hashlib.sha256(note.thread.encode()).digest()[:24]),
         "Urgency": "normal" if is_over else "high",
     }
-    deliver(url, body, headers, gone=EXPIRED_STATUSES)
+    request(url, body, headers)
 
 
 def encrypt_push_message(text: bytes, receiver: bytes, secret: bytes) -> bytes:
