@@ -50,7 +50,8 @@ class Message(Record, frozen=True, kw_only=True):
 
     `id` stays the same when any node resends it. `due_us` is the time of the next delivery attempt,
     or None once the message is delivered or abandoned. `error` says why the last attempt failed.
-    `jobs` holds the first few jobs that the message reports.
+    An email that reached only some recipients has both `delivered_us` and `error`. `jobs` holds the
+    first few jobs that the message reports.
     """
 
     id: str
@@ -152,11 +153,14 @@ class Incident(Record, frozen=True, kw_only=True):
         return Message(id=identity, channel=channel, news=news, made_us=at, due_us=at)
 
     def due(self, now: Instant) -> list[Message]:
-        """Return the notifications to send now: at most one per channel, to preserve order."""
+        """Return the notifications to send now: at most one per channel, to preserve order.
+
+        An email that some recipients already have does not hold up the later ones.
+        """
         waits: dict[str, Message] = {}
         for message in self.messages:
             if message.due_us is not None:
-                waits.setdefault(message.channel, message)
+                waits.setdefault(message.id if message.delivered_us else message.channel, message)
         return [
             message
             for message in waits.values()

@@ -139,7 +139,8 @@ class _Outbox:
     def remind(self, channel: str, jobs: list[JobId], interval_us: int) -> None:
         """Send a reminder if the channel's last message is old enough and no longer waiting."""
         sent = self._sent_to(channel)
-        if sent and sent[-1].due_us is None and self._now - sent[-1].made_us >= interval_us:
+        is_waiting = not sent or (sent[-1].due_us is not None and not sent[-1].delivered_us)
+        if not is_waiting and self._now - sent[-1].made_us >= interval_us:
             self.add(channel, NotificationReason.REMINDER, jobs)
 
     def resolve(self) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from typing import Annotated, Any, Final
-from urllib.parse import parse_qs, urlsplit
+from urllib.parse import unquote, urlsplit
 
 from pydantic import Field, SecretStr, model_validator
 
@@ -18,6 +18,10 @@ GLOBAL_CHANNEL_NAMESPACE: Final = "default"
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
 """URL schemes whose host is safe to show. Other schemes may have a token in that position."""
+_PLUS_FOR_SPACE: Final = re.compile(
+    r"(?:(?<=,)|(?<=%2C))\+(?!\d)|\+(?=(?:(?!%40)[^@])*?(?:<|%3C))", re.IGNORECASE
+)
+"""A plus sign that is not part of an email address: after a comma, or in a display name."""
 
 
 @kind("channel", plural="channels")
@@ -78,5 +82,17 @@ def redacted_channel_address(address: str) -> str:
     if not _PUBLIC_HOST_SCHEMES.fullmatch(scheme):
         return scheme
     parts = urlsplit(address)
-    people = ", ".join(parse_qs(parts.query).get("to", ())) if scheme.startswith("smtp") else ""
+    people = ", ".join(mail_parameter(address, "to")) if scheme.startswith("smtp") else ""
     return f"{scheme}://{parts.hostname or ''}" + (f" to {people}" if people else "")
+
+
+def mail_parameter(address: str, name: str) -> list[str]:
+    """Return the values of a query parameter, such as `to`, in an email channel's address.
+
+    >>> mail_parameter("smtp://host?to=a+b@example.com,+Ann+Lee+<c+d@example.com>", "to")
+    ['a+b@example.com, Ann Lee <c+d@example.com>']
+    """
+    pairs = (pair.partition("=") for pair in urlsplit(address).query.split("&"))
+    return [
+        unquote(_PLUS_FOR_SPACE.sub(" ", text)) for key, _, text in pairs if key == name and text
+    ]

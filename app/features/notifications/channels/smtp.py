@@ -13,10 +13,13 @@ from __future__ import annotations
 import smtplib
 import socket
 import ssl
+from collections import OrderedDict, defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
 from email.message import EmailMessage
 from email.utils import formatdate
-from typing import Final
-from urllib.parse import parse_qs, unquote, urlsplit
+from typing import Any, Final, NamedTuple
+from urllib.parse import unquote, urlsplit
 
 from app.features.notifications.sending import (
     CHANNEL_BACKENDS,
@@ -24,59 +27,137 @@ from app.features.notifications.sending import (
     Undelivered,
     current_route,
 )
-from engine.dispatch.credentials.tls import tls_context
+from engine.dispatch.credentials.tls import shared_context
+from engine.dispatch.http.outbound import HostRefused
 from engine.model.connection import Connection
 from engine.model.incident import NotificationReason
+from engine.model.kinds.channel import mail_parameter
 
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
+UNFINISHED_MAX: Final = 10_000
+
+
+class _Reply(NamedTuple):
+    """The outcome of an email for one recipient."""
+
+    text: str
+    is_temporary: bool
+
+    @classmethod
+    def of(cls, code: int, text: bytes | str) -> _Reply:
+        """Convert an error reply. A code from 500 to 599 is permanent (RFC 5321, 4.2.1)."""
+        text = text.decode(errors="replace") if isinstance(text, bytes) else text
+        return cls(f"SMTP {code}: {' '.join(text.split())[:200]}", not 500 <= code < 600)
+
+
+_ACCEPTED: Final = _Reply("", is_temporary=False)
+_unfinished: Final[OrderedDict[tuple[str, str], dict[str, _Reply]]] = OrderedDict()
+"""The outcomes so far of the emails that will be retried, by channel address and message ID.
+
+They are not replicated, so a new leader sends such an email to all of its recipients once more.
+"""
 
 
 class _Smtp(smtplib.SMTP):
     """An SMTP client that connects only to addresses that the channel's namespace may call."""
 
+    def __init__(self, *arguments: Any, **options: Any):
+        self.refusals: dict[str, _Reply] = {}
+        """The replies to refused recipients, which `smtplib` drops if the message fails too."""
+        super().__init__(*arguments, **options)
+
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         return current_route().connect(host, port, timeout)
 
+    def rcpt(self, recip: str, options: Sequence[str] = ()) -> tuple[int, bytes]:
+        code, text = super().rcpt(recip, options)
+        if code not in (250, 251):
+            self.refusals[recip] = _Reply.of(code, text)
+        return code, text
 
-class _SmtpOverTls(smtplib.SMTP_SSL, _Smtp):
-    """An SMTP client that wraps the restricted socket of `_Smtp` in TLS."""
+
+class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
+    """An SMTP client that uses TLS from the start."""
+
+    def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
+        return self.context.wrap_socket(
+            super()._get_socket(host, port, timeout), server_hostname=host
+        )
 
 
 @CHANNEL_BACKENDS.register("smtp")
 @CHANNEL_BACKENDS.register("smtps")
 def send(address: str, note: NotificationContent) -> None:
-    """Send one notification as an email."""
-    parts = urlsplit(address)
-    host, query = parts.hostname or "", parse_qs(parts.query)
-    people = [
-        recipient.strip()
-        for text in query.get("to", ())
-        for recipient in text.split(",")
-        if recipient.strip()
-    ]
-    if not host or not people:
+    """Send a notification as an email, to the recipients who may still be waiting for it."""
+    mail = _build_mail(address, note)
+    recipients = [recipient.addr_spec for recipient in mail["To"].addresses]
+    replies = _unfinished.pop((address, note.id), {})
+    waiting = [name for name in recipients if name not in replies or replies[name].is_temporary]
+    replies |= _transmit(address, mail, waiting)
+    failures = {name: reply for name, reply in replies.items() if reply != _ACCEPTED}
+    if not failures:
+        return
+    is_final = not any(reply.is_temporary for reply in failures.values())
+    if not is_final:
+        _unfinished[address, note.id] = replies
+        if len(_unfinished) > UNFINISHED_MAX:
+            _unfinished.popitem(last=False)
+    raise Undelivered(
+        _describe(failures), is_final=is_final, is_partial=_ACCEPTED in replies.values()
+    )
+
+
+def _build_mail(address: str, note: NotificationContent) -> EmailMessage:
+    host, mail = urlsplit(address).hostname, EmailMessage()
+    entries = (entry.strip() for text in mail_parameter(address, "to") for entry in text.split(","))
+    mail["To"] = ", ".join(filter(None, entries))
+    if not host or not mail["To"].addresses:
         raise Undelivered(
             "the email channel's address has no server or no recipient: use smtp://host?to=...",
             is_final=True,
         )
-    mail = EmailMessage()
     mail["Subject"] = " ".join(note.title.split())
-    mail["From"] = query.get("from", [f"chronos@{host}"])[0]
-    mail["To"] = ", ".join(people)
+    mail["From"] = next(iter(mail_parameter(address, "from")), f"chronos@{host}")
     mail["Date"] = formatdate(localtime=False)
     mail["Message-ID"] = f"<{note.id}@{host}>"
     mail["References"] = f"<{note.thread}@{host}>"
     mail["Auto-Submitted"] = "auto-generated"
     mail["Importance"] = "normal" if note.news is NotificationReason.RESOLVED else "high"
     mail.set_content(note.text)
-    context = tls_context(Connection(address), current_route().settings.ca_file)
-    port = parts.port or PORTS[parts.scheme]
+    return mail
+
+
+def _transmit(address: str, mail: EmailMessage, recipients: list[str]) -> dict[str, _Reply]:
+    """Send an email in one SMTP session, and return the outcome for each recipient."""
+    refusals: dict[str, _Reply] = {}
+    try:
+        with _session(address) as server:
+            refusals = server.refusals
+            server.send_message(mail, to_addrs=recipients)
+        outcome = _ACCEPTED
+    except smtplib.SMTPResponseException as error:
+        outcome = _Reply.of(error.smtp_code, error.smtp_error)
+    except smtplib.SMTPRecipientsRefused:
+        outcome = _Reply("the server closed the connection", is_temporary=True)
+    except (smtplib.SMTPNotSupportedError, HostRefused) as error:
+        outcome = _Reply(str(error), is_temporary=False)
+    except (OSError, Undelivered) as error:
+        outcome = _Reply(str(error) or type(error).__name__, is_temporary=True)
+    return {name: refusals.get(name, outcome) for name in recipients}
+
+
+@contextmanager
+def _session(address: str) -> Iterator[_Smtp]:
+    """Connect to a channel's SMTP server, start TLS if it is offered, and log in."""
+    parts = urlsplit(address)
+    host, port = parts.hostname or "", parts.port or PORTS[parts.scheme]
+    context = shared_context(Connection(address), current_route().settings.ca_file)
     if parts.scheme == "smtps":
-        server: smtplib.SMTP = _SmtpOverTls(host, port, timeout=TIMEOUT_S, context=context)
+        server: _Smtp = _SmtpOverTls(host, port, timeout=TIMEOUT_S, context=context)
     else:
         server = _Smtp(host, port, timeout=TIMEOUT_S)
-    with server:
+    with closing(server):
         server.ehlo()
         if parts.scheme == "smtp" and server.has_extn("starttls"):
             server.starttls(context=context)
@@ -87,6 +168,13 @@ def send(address: str, note: NotificationContent) -> None:
                     f"the SMTP server {host} offers no encryption, so the password was not sent"
                 )
             server.login(unquote(parts.username), unquote(parts.password or ""))
-        refused = server.send_message(mail)
-    if refused:
-        raise Undelivered(f"the SMTP server {host} refused the recipients {', '.join(refused)}")
+        yield server
+        with suppress(OSError):  # the server already has the email
+            server.quit()
+
+
+def _describe(failures: dict[str, _Reply]) -> str:
+    names: dict[str, list[str]] = defaultdict(list)
+    for name, reply in failures.items():
+        names[reply.text].append(name)
+    return "; ".join(f"{text} (not sent to {', '.join(names[text])})" for text in names)

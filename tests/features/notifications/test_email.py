@@ -1,0 +1,92 @@
+"""Tests of email delivery against a real SMTP server."""
+
+from __future__ import annotations
+
+import ssl
+
+import pytest
+
+from app.features.notifications.channels.smtp import send
+from app.features.notifications.notifier import attempt_delivery
+from app.features.notifications.sending import Undelivered, using_route
+from engine.core.clock import SystemClock
+from engine.dispatch.egress import Route
+from engine.dispatch.http.outbound import HttpSettings
+from engine.model.incident import NotificationReason
+from engine.model.kinds.channel import redacted_channel_address
+from tests.features.notifications.test_channels import NOTE
+from tests.kit.certificates import Authority
+from tests.kit.incidents import incident
+from tests.kit.mailbox import mailbox
+
+VALID, GONE, BUSY = (f"{name}@example.com" for name in ("valid", "gone", "busy"))
+
+
+def new_message(reason=NotificationReason.OPENED):
+    return incident().message("channel/default/ops", reason, SystemClock().now_us())
+
+
+def deliver(box, recipients, message):
+    address = f"smtp://127.0.0.1:{box.port}?to={','.join(recipients)}"
+    return attempt_delivery(lambda *_: send(address, NOTE), SystemClock(), incident(), message)
+
+
+def test_a_plus_sign_in_an_email_address_is_preserved():
+    query = "to=ops+cron@example.com,+Ann+Lee+<a%2Bb@example.com>&from=Chronos+<c+d@example.com>"
+    with mailbox() as box:
+        send(f"smtp://127.0.0.1:{box.port}?{query}", NOTE)
+    ((recipients, mail),) = box.mails
+    assert recipients == ["ops+cron@example.com", "a+b@example.com"]
+    assert mail["From"] == "Chronos <c+d@example.com>"
+    assert "to ops+cron@example.com," in redacted_channel_address(f"smtp://host?{query}")
+
+
+def test_a_rejected_recipient_is_reported_and_not_retried():
+    with mailbox() as box:
+        box.replies = {GONE: "550 no such user"}
+        partly = deliver(box, (VALID, GONE), new_message())
+        failed = deliver(box, (GONE,), new_message())
+    assert (partly.due_us, bool(partly.delivered_us)) == (None, True)
+    assert (failed.due_us, failed.delivered_us) == (None, 0)
+    assert partly.error == failed.error == f"SMTP 550: no such user (not sent to {GONE})"
+
+
+def test_only_deferred_recipients_are_retried_and_they_delay_no_later_message():
+    everyone = VALID, GONE, BUSY
+    with mailbox() as box:
+        box.replies = {GONE: "550 no such user", BUSY: "451 try later"}
+        message = deliver(box, everyone, deliver(box, everyone, new_message()))
+        resolution = new_message(NotificationReason.RESOLVED)
+        assert incident(messages=(message, resolution)).due(resolution.due_us) == [resolution]
+        assert message.due_us is not None
+        del box.replies[BUSY]
+        message = deliver(box, everyone, message)
+    assert box.attempts == [*everyone, BUSY, BUSY]
+    assert [recipients for recipients, _ in box.mails] == [[VALID], [BUSY]]
+    assert message.due_us is None
+    assert GONE in message.error
+
+
+def test_the_reply_to_the_message_applies_to_the_accepted_recipients():
+    with mailbox() as box:
+        box.replies = {GONE: "550 no such user", "DATA": "451 try later"}
+        message = deliver(box, (VALID, GONE), new_message())
+        assert message.due_us is not None
+        box.replies["DATA"] = "554 spam"
+        message = deliver(box, (VALID, GONE), message)
+    assert box.attempts == [VALID, GONE, VALID]
+    assert (message.due_us, message.delivered_us) == (None, 0)
+
+
+@pytest.mark.parametrize(("scheme", "option"), [("smtp", "tls_context"), ("smtps", "ssl_context")])
+def test_email_trusts_the_certificate_authorities_of_the_node(tmp_path, scheme, option):
+    authority = Authority(tmp_path)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*authority.issue("mail"))
+    with mailbox(**{option: context}) as box:
+        address = f"{scheme}://127.0.0.1:{box.port}?to={VALID}"
+        with pytest.raises(Undelivered, match="certificate"):
+            send(address, NOTE)
+        with using_route(Route(HttpSettings(ca_file=authority.file))):
+            send(address, NOTE)
+    assert len(box.mails) == 1
