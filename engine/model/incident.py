@@ -18,7 +18,7 @@ from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
 
 TRACKING_LEVEL: Final = 4
-"""The log format level that added affected jobs, incident namespaces, updates and reminders."""
+"""The log format level that added `affected`, `namespace`, `job_name`, updates and reminders."""
 
 
 class AlertKind(StrEnum):
@@ -100,6 +100,9 @@ class Incident(Record, frozen=True, kw_only=True):
 
     Incidents about failed or missed runs have the `namespace` of their jobs, and track each job in
     `affected`. After a reopening, that field can also hold recovered jobs that are not in `jobs`.
+
+    If an incident is about one job, `job_name` is that job's `namespace/name` at the first message.
+    Alertmanager identifies alerts by it, so it stays the same when the job is renamed or deleted.
     """
 
     id: str
@@ -120,6 +123,7 @@ class Incident(Record, frozen=True, kw_only=True):
     messages: tuple[Message, ...] = ()
     namespace: str = ""
     affected: dict[JobId, AffectedJob] = field(default_factory=dict)
+    job_name: str = ""
 
     @property
     def is_open(self) -> bool:

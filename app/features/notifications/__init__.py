@@ -1,8 +1,24 @@
 """Alert rules, incidents, notification channels and the mobile web app."""
 
+from __future__ import annotations
+
 import re
+from typing import TYPE_CHECKING
 
 from app.feature import Command, Feature, Heading, Routes, Service
+
+if TYPE_CHECKING:
+    from engine.model.resource import Resource
+
+
+def may_be_alertmanager(channel: Resource) -> bool:
+    """Return whether a channel may be an Alertmanager, without decrypting its address.
+
+    `where` is missing if the channel was last saved with a redacted address and without that field.
+    """
+    where: str = channel.body.get("where", "")
+    return not where or where.startswith("alertmanager+")
+
 
 FEATURE = Feature(
     requires=("collaboration", "tracing"),
@@ -33,6 +49,11 @@ FEATURE = Feature(
     pages=("notifications", "channels", "rules", "on_call"),
     services=(
         Service("notifier", "wiring:notifier"),
+        Service(
+            "alertmanager-resender",
+            "alertmanager_resender:alertmanager_resender",
+            when=lambda node: any(map(may_be_alertmanager, node.view.resources("channel"))),
+        ),
         Service("mentions", "wiring:mention_notifier"),
         Service("fallback-notifier", "wiring:fallback_notifier", on="every node"),
         Service(

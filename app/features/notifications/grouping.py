@@ -35,6 +35,18 @@ def is_shared(incident: Incident) -> bool:
     return bool(incident.namespace) and f"@{incident.namespace}" in incident.key
 
 
+def job_name_of(view: View, incident: Incident) -> str:
+    """Return the `namespace/name` of the one job that an incident is about, or "".
+
+    Workflows that join the incident of their step do not change this.
+    """
+    if incident.job_name or not incident.jobs or is_shared(incident):
+        return incident.job_name
+    first = incident.jobs[0]
+    job = view.job(first) if incident.jobs_total == 1 or first in incident.key else None
+    return f"{job.namespace}/{job.name}" if job else ""
+
+
 class Grouper:
     """Assigns the alerts of one pass of the notification loop to incidents.
 

@@ -9,7 +9,7 @@ from typing import Final
 from msgspec import structs
 
 from app.features.notifications.alerts import Alert
-from app.features.notifications.grouping import JOBS_MAX, Grouper
+from app.features.notifications.grouping import JOBS_MAX, Grouper, job_name_of
 from app.features.notifications.routing import with_messages
 from app.features.notifications.rules import Rule
 from app.features.notifications.tracking import (
@@ -65,6 +65,8 @@ def plan(
         try:
             incident = _with_alerts(before and upgraded(view, before), key_alerts, now)
             incident = _advance(view, incident, rules, key_alerts, now)
+            if incident is not before and incident.messages:
+                incident = structs.replace(incident, job_name=job_name_of(view, incident))
         except Exception as error:
             report_item_failure("incident", key, error)
             continue

@@ -14,7 +14,7 @@ from msgspec import structs
 
 from app.features.notifications.acknowledgement_links import acknowledgement_path
 from app.features.notifications.excerpts import output_tail, printable
-from app.features.notifications.grouping import is_shared
+from app.features.notifications.grouping import job_name_of
 from app.node.keyring import Keyring
 from engine.core.clock import Clock, SystemClock, rfc3339
 from engine.core.errors import ChronosError
@@ -83,7 +83,8 @@ class NotificationContent(NamedTuple):
         command: the Slack command that acknowledges the open incident, if a Slack chat is set up.
         output: the end of the run's output or response, which `text` also ends with. It is
             untrusted, so a channel that renders markup must escape it.
-        is_shared: further jobs may join the incident.
+        job_name: the job that the incident is about, or "" if there is no single one. It is the
+            same in all messages of an incident.
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
             come from users and targets and must be escaped.
     """
@@ -98,8 +99,13 @@ class NotificationContent(NamedTuple):
     answer: str = ""
     command: str = ""
     output: str = ""
-    is_shared: bool = False
+    job_name: str = ""
     links: tuple[str, ...] = ()
+
+    @property
+    def is_about_incident(self) -> bool:
+        """False for a mention and for the message of a `notification` job."""
+        return "opened_at" in self.document
 
     @property
     def summary(self) -> str:
@@ -262,6 +268,7 @@ class Sender:
         jobs = list(names.values())[:JOBS_SHOWN]
         omitted = incident.jobs_total - len(jobs)
         omitted_text = f" and {omitted} more" if omitted > 0 else ""
+        job_name = job_name_of(self._view, incident)
         incident = _focused(incident, message)
         is_over = message.news is NotificationReason.RESOLVED
         # An incident of an earlier release may be about a run in another namespace.
@@ -311,7 +318,7 @@ class Sender:
             answer=answer,
             command=f"ack {incident.id}" if has_slack else "",
             output=output,
-            is_shared=is_shared(incident),
+            job_name=job_name,
             links=(link, *(word for line in help_lines for word in line.split() if "://" in word)),
         )
 

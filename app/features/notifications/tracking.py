@@ -151,4 +151,4 @@ def downgraded(incident: Incident) -> Incident:
         for message in incident.messages
         if message.news not in (NotificationReason.UPDATED, NotificationReason.REMINDER)
     )
-    return structs.replace(incident, affected={}, namespace="", messages=messages)
+    return structs.replace(incident, affected={}, namespace="", job_name="", messages=messages)

@@ -8,6 +8,7 @@ import hmac
 import json
 import time
 from dataclasses import replace
+from datetime import datetime
 
 import pytest
 
@@ -40,6 +41,7 @@ NOTE = NotificationContent(
 RESOLVED_NOTE = NOTE._replace(
     news=NotificationReason.RESOLVED, document=DOCUMENT | {"resolved_at": "2026-12-21T08:10:00Z"}
 )
+JOB_NOTE = NOTE._replace(document={"event": "notification", "job": "default/a"})
 
 
 def test_email_reaches_all_recipients_in_one_thread_per_incident() -> None:
@@ -137,7 +139,7 @@ def test_pagerduty_and_alertmanager_deduplicate_by_incident_id() -> None:
     assert {event["routing_key"] for event in events} == {"key"}
     alerts = [json.loads(body)[0] for path, _, body in received if path == "/api/v2/alerts"]
     assert alerts[0]["labels"] == alerts[1]["labels"]
-    assert alerts[0]["endsAt"] > "2027"
+    assert datetime.fromisoformat(alerts[0]["endsAt"]).timestamp() > time.time()
     assert alerts[1]["endsAt"] == "2026-12-21T08:10:00Z"
 
 
