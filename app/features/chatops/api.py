@@ -37,6 +37,8 @@ router = APIRouter(tags=["chats"])
 
 READ_MAX: Final = 1 << 20
 _HINTS_MAX: Final = 3
+_RETRY_DELAY_S: Final = 1.0
+_RETRY_DELAY_MAX_S: Final = 300.0
 _REPLY_WILL_FOLLOW: Final = chat_reply("Still working; the result will follow")
 _REPLY_TIMED_OUT: Final = chat_reply("Still working; use the status command to check on it")
 _LOG: Final = logging.getLogger(__name__)
@@ -182,10 +184,26 @@ async def _send_follow_ups(request: Request, url: str, answering: Awaitable[Chat
             return
         try:
             with using_route(node_services(request).egress.route()):
-                await asyncio.to_thread(post, url, slack.format_reply(reply))
+                await _post_reply(url, reply)
         except Undelivered as error:
             _LOG.warning("chat reply could not be delivered: %s", error)
             return
         if reply.follow_up is None:
             return
         answering = _reply_or_error(reply.follow_up())
+
+
+async def _post_reply(url: str, reply: ChatReply) -> None:
+    """Post a reply, and retry once after a temporary error.
+
+    Slack accepts five requests to a response URL, and a command can have two replies.
+    """
+    document = slack.format_reply(reply)
+    try:
+        await asyncio.to_thread(post, url, document)
+    except Undelivered as error:
+        delay_s = error.retry_after_us / 1e6 or _RETRY_DELAY_S
+        if error.is_final or delay_s > _RETRY_DELAY_MAX_S:
+            raise
+        await asyncio.sleep(delay_s)
+        await asyncio.to_thread(post, url, document)

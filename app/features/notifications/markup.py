@@ -95,12 +95,12 @@ def telegram_entities(text: str, links: Collection[str]) -> list[Document]:
         ]
         if matches and not is_link:
             start, end = (
-                _utf16_length(piece[:index]) for index in (matches[0].start(), matches[-1].end())
+                utf16_length(piece[:index]) for index in (matches[0].start(), matches[-1].end())
             )
             entities.append({"type": "code", "offset": offset + start, "length": end - start})
-        offset += _utf16_length(piece)
+        offset += utf16_length(piece)
     return entities
 
 
-def _utf16_length(text: str) -> int:
+def utf16_length(text: str) -> int:
     return len(text.encode("utf-16-le", "replace")) // 2

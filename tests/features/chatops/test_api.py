@@ -18,6 +18,9 @@ from starlette.datastructures import Headers
 from app.auth.chats import ChatVerifier
 from app.auth.jwks import Untrusted
 from app.features.chatops import slack
+from app.features.chatops.api import _post_reply
+from app.features.chatops.replies import chat_reply
+from app.features.notifications.sending import Undelivered
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.workflows.test_api import FakeLeader
@@ -316,3 +319,11 @@ def test_signature_matches_slacks_documented_example() -> None:
     assert slack.parse_message(body).account == "slack:T1DC2JH3J/U2CERLKJA"
     with pytest.raises(Untrusted):
         slack.read_signature(Headers({}), body)
+
+
+async def test_a_follow_up_is_retried_after_a_rate_limit_but_not_after_a_permanent_error() -> None:
+    with receiver((429, {"Retry-After": "0.01"}, b""), 200, 404) as (host, received):
+        await _post_reply(f"http://{host}/", chat_reply("done"))
+        with pytest.raises(Undelivered, match="HTTP 404"):
+            await _post_reply(f"http://{host}/", chat_reply("done"))
+    assert len(received) == 3

@@ -10,10 +10,16 @@ import time
 from dataclasses import replace
 from datetime import datetime
 
+import orjson
 import pytest
 
 from app.features.notifications.channels.chats import PAYLOAD_BUILDERS, payload_builder_for
-from app.features.notifications.sending import NotificationContent, Undelivered, backend_for
+from app.features.notifications.sending import (
+    OUTPUT_HEADING,
+    NotificationContent,
+    Undelivered,
+    backend_for,
+)
 from engine.model.incident import NotificationReason
 from tests.kit.mailbox import mailbox
 from tests.kit.push import Subscription, claims
@@ -120,6 +126,8 @@ def test_the_payload_matches_the_api_of_the_service(service: str, path: str) -> 
     """The expected payloads are based on each service's documentation."""
     with peer() as stand_in:
         expected = SERVICES[f"notification/{service}-message"]
+        if service == "discord":
+            expected = replace(expected, query={"wait": "true"})
         stand_in.expect(replace(expected, body=expected.body | STRUCTURED_TEXT.get(service, {})))
         address = f"{service}+{stand_in.url}{path}"
         backend_for(address)(address, NOTE)
@@ -191,3 +199,51 @@ def test_an_invalid_push_address_is_a_permanent_error() -> None:
         with pytest.raises(Undelivered, match="/phone") as caught:
             backend_for(address)(address, NOTE)
         assert caught.value.is_final
+
+
+def test_ntfy_keeps_the_query_string_and_its_priority() -> None:
+    with receiver() as (host, received):
+        for query in ("auth=a/b", "priority=5"):
+            address = f"ntfy+http://{host}/ntfy/alerts?{query}"
+            backend_for(address)(address, NOTE)
+    assert [path for path, _, _ in received] == ["/ntfy/?auth=a/b", "/ntfy/?priority=5"]
+    bodies = [json.loads(body) for _, _, body in received]
+    assert [(body["topic"], body.get("priority")) for body in bodies] == [
+        ("alerts", 4),
+        ("alerts", None),
+    ]
+
+
+def test_discord_is_asked_to_confirm_the_message() -> None:
+    url, _ = PAYLOAD_BUILDERS["discord"]("http://127.0.0.1/hook?thread_id=1", NOTE)
+    assert url == "http://127.0.0.1/hook?thread_id=1&wait=true"
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["x" * 10_000, "😀" * 10_000, "a\n" * 5_000, "\x01" * 10_000],
+    ids=lambda text: ascii(text[:2]),
+)
+def test_a_long_message_fits_each_service_and_keeps_its_output(text: str) -> None:
+    note = NOTE._replace(text=f"{text}{OUTPUT_HEADING}last line", output="last line")
+    bodies = {
+        name: build("http://127.0.0.1/a", note)[1] for name, build in PAYLOAD_BUILDERS.items()
+    }
+    encoded = {name: orjson.dumps(body) for name, body in bodies.items()}
+    assert all(b"last line" in body for body in encoded.values())
+    assert 8_000 < len(bodies["telegram"]["text"].encode("utf-16-le")) <= 2 * 4_096
+    assert len(bodies["discord"]["content"]) <= 2_000
+    assert len(bodies["ntfy"]["message"].encode()) < 4_096
+    assert len(encoded["ntfy"]) < 8_192
+    assert len(encoded["teams"]) < 28_000
+
+
+def test_messages_without_an_incident_reach_phones_and_pagerduty() -> None:
+    phone = Subscription()
+    with receiver(202) as (host, received):
+        for address in (phone.address(f"http://{host}/push"), f"pagerduty+http://key@{host}"):
+            backend_for(address)(address, JOB_NOTE._replace(news=NotificationReason.RESOLVED))
+    (_, _, push), (path, _, event) = received
+    assert phone.read(push)["text"] == JOB_NOTE.text
+    assert path == "/v2/change/enqueue"
+    assert json.loads(event)["payload"]["summary"].startswith(JOB_NOTE.title)

@@ -7,9 +7,12 @@ Slack's format.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable
 from typing import Final, TypeAlias
 from urllib.parse import parse_qsl, urlsplit
+
+import orjson
 
 from app.features.notifications import markup
 from app.features.notifications.http_delivery import post
@@ -23,8 +26,16 @@ OUTPUT_MIN: Final = 400
 """The part of `TEXT_MAX` that is reserved for a run's output."""
 HEADING_MAX: Final = 150
 """Slack's maximum length of a header block."""
+TELEGRAM_TEXT_MAX: Final = 4_096
+NTFY_MESSAGE_BYTES_MAX: Final = 4_095
+"""ntfy turns a longer message into an attachment, or rejects it if attachments are off."""
+NTFY_BODY_BYTES_MAX: Final = 8_000
+NTFY_PRIORITY_NAMES: Final = frozenset({"x-priority", "priority", "prio", "p"})
+TEAMS_BODY_BYTES_MAX: Final = 20_000
+"""Teams accepts about 28 KB, which includes what it adds to the card."""
 HOSTS: Final = {
     "hooks.slack.com": "slack",
+    "hooks.slack-gov.com": "slack",
     "discord.com": "discord",
     "discordapp.com": "discord",
     "api.telegram.org": "telegram",
@@ -39,11 +50,27 @@ PayloadBuilder: TypeAlias = Callable[[str, NotificationContent], tuple[str, Docu
 """A function from an address and a notification to the URL and JSON body to post."""
 
 
+def _shortened(
+    note: NotificationContent, fits: Callable[[NotificationContent], bool]
+) -> NotificationContent:
+    """Cut the end of a notification's summary until it fits a service's limit."""
+    if fits(note):
+        return note
+    summary = note.summary
+
+    def cut(length: int) -> NotificationContent:
+        return note._replace(text=f"{summary[:length]}…{note.text[len(summary) :]}")
+
+    too_long = bisect_left(range(len(summary)), True, key=lambda length: not fits(cut(length)))
+    return cut(max(too_long - 1, 0))
+
+
 def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
+    note = _shortened(note, lambda shorter: len(shorter.summary) <= TEXT_MAX)
     sections = [
         {"type": kind, "elements": elements}
         for kind, elements in (
-            ("rich_text_section", markup.slack_elements(note.summary[:TEXT_MAX], note.links)),
+            ("rich_text_section", markup.slack_elements(note.summary, note.links)),
             ("rich_text_preformatted", markup.slack_elements(note.output)),
         )
         if elements
@@ -65,6 +92,9 @@ def _discord(url: str, note: NotificationContent) -> tuple[str, Document]:
     if note.output:
         text = text[: TEXT_MAX - OUTPUT_MIN]
         text += "\n" + markup.code_block(note.output, TEXT_MAX - len(text))
+    parts = urlsplit(url)
+    if "wait" not in dict(parse_qsl(parts.query)):  # or Discord reports no error for a lost message
+        url = parts._replace(query=f"{parts.query}&wait=true".lstrip("&")).geturl()
     return url, {"content": text, "username": "Chronos", "allowed_mentions": {"parse": []}}
 
 
@@ -75,6 +105,8 @@ def _telegram(url: str, note: NotificationContent) -> tuple[str, Document]:
     """
     endpoint, _, query = url.partition("?")
     is_silent = note.news is NotificationReason.RESOLVED
+    room = TELEGRAM_TEXT_MAX - markup.utf16_length(note.title) - 1
+    note = _shortened(note, lambda shorter: markup.utf16_length(shorter.text) <= room)
     text = f"{note.title}\n{note.text}"
     options = {name: value for name, value in parse_qsl(query) if name != "parse_mode"}
     entities = markup.telegram_entities(text, note.links)
@@ -87,13 +119,32 @@ def _telegram(url: str, note: NotificationContent) -> tuple[str, Document]:
 
 
 def _ntfy(url: str, note: NotificationContent) -> tuple[str, Document]:
-    server, _, topic = url.rstrip("/").rpartition("/")
-    priority = 3 if note.news is NotificationReason.RESOLVED else 4
-    body = {"topic": topic, "title": note.title, "message": note.text, "priority": priority}
-    return f"{server}/", body | ({"click": note.link} if note.link else {})
+    """Build an ntfy request, which goes to the server's root with the address's query string."""
+    parts = urlsplit(url)
+    root, _, topic = parts.path.rstrip("/").rpartition("/")
+    body: Document = {"topic": topic, "title": note.title}
+    if NTFY_PRIORITY_NAMES.isdisjoint(dict(parse_qsl(parts.query))):
+        body["priority"] = 3 if note.news is NotificationReason.RESOLVED else 4
+    if note.link:
+        body["click"] = note.link
+    note = _shortened(
+        note,
+        lambda shorter: (
+            len(shorter.text.encode()) <= NTFY_MESSAGE_BYTES_MAX
+            and len(orjson.dumps(body | {"message": shorter.text})) <= NTFY_BODY_BYTES_MAX
+        ),
+    )
+    return parts._replace(path=f"{root}/").geturl(), body | {"message": note.text}
 
 
 def _teams(url: str, note: NotificationContent) -> tuple[str, Document]:
+    note = _shortened(
+        note, lambda shorter: len(orjson.dumps(_teams_message(shorter))) <= TEAMS_BODY_BYTES_MAX
+    )
+    return url, _teams_message(note)
+
+
+def _teams_message(note: NotificationContent) -> Document:
     paragraphs = [[markup.teams_text_run(note.title) | {"size": "Medium", "weight": "Bolder"}]]
     for line in filter(None, note.summary.splitlines()):
         pieces = markup.split_links(line, note.links)
@@ -109,7 +160,7 @@ def _teams(url: str, note: NotificationContent) -> tuple[str, Document]:
         "body": [{"type": "RichTextBlock", "inlines": runs} for runs in paragraphs],
     }
     kind = "application/vnd.microsoft.card.adaptive"
-    return url, {"type": "message", "attachments": [{"contentType": kind, "content": card}]}
+    return {"type": "message", "attachments": [{"contentType": kind, "content": card}]}
 
 
 PAYLOAD_BUILDERS: Final[dict[str, PayloadBuilder]] = {

@@ -20,20 +20,23 @@ SUMMARY_MAX: Final = 1_024
 @CHANNEL_BACKENDS.register("pagerduty")
 @CHANNEL_BACKENDS.register("pagerduty+http")
 def send(address: str, note: NotificationContent) -> None:
-    """Trigger or resolve a PagerDuty incident."""
+    """Trigger or resolve a PagerDuty incident. Other messages become change events."""
     scheme = "http" if address.startswith("pagerduty+http:") else "https"
     key, _, host = urlsplit(address).netloc.rpartition("@")
     if not key:
         key, host = host, HOST
-    event = {"routing_key": key, "event_action": "trigger", "dedup_key": note.thread}
-    if note.news is NotificationReason.RESOLVED:
-        event["event_action"] = "resolve"
     summary = f"{note.title}: {note.text.partition(chr(10))[0]}"[:SUMMARY_MAX]
-    payload = {
-        "summary": summary,
-        "source": "chronos",
-        "severity": "error",
-        "custom_details": note.document,
-    }
+    payload = {"summary": summary, "source": "chronos", "custom_details": note.document}
     links = [{"href": note.link, "text": "Chronos"}] if note.link else []
-    post(f"{scheme}://{host}/v2/enqueue", event | {"payload": payload, "links": links})
+    event = {"routing_key": key, "payload": payload, "links": links}
+    is_resolved = note.news is NotificationReason.RESOLVED
+    if is_resolved and not note.is_about_incident:
+        # PagerDuty accepts and then drops the resolution of an alert that it does not have.
+        post(f"{scheme}://{host}/v2/change/enqueue", event)
+        return
+    alert = {
+        "event_action": "resolve" if is_resolved else "trigger",
+        "dedup_key": note.thread,
+        "payload": payload | {"severity": "error"},
+    }
+    post(f"{scheme}://{host}/v2/enqueue", event | alert)

@@ -24,6 +24,7 @@ from cryptography.hazmat.primitives.hashes import SHA256
 from cryptography.hazmat.primitives.kdf.hkdf import HKDF
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
+from app.features.notifications.excerpts import printable
 from app.features.notifications.http_delivery import request
 from app.features.notifications.sending import CHANNEL_BACKENDS, NotificationContent, Undelivered
 from engine.model.incident import NotificationReason
@@ -46,13 +47,10 @@ def send(address: str, note: NotificationContent) -> None:
     url, fragment = urldefrag(address.partition("+")[2])
     params = dict(parse_qsl(fragment))
     is_over = note.news is NotificationReason.RESOLVED
-    cause, total = note.document["cause"], note.document["jobs_total"]
-    jobs = f"\n{total} jobs: {', '.join(note.document['jobs'])}" if total > 1 else ""
-    last_line = "\n" + note.output.rpartition("\n")[2] if note.output else ""
     message = {
         "id": note.thread,
-        "title": note.title[:TITLE_MAX],
-        "text": (cause + jobs + last_line)[:TEXT_MAX],
+        "title": printable(note.title)[:TITLE_MAX],
+        "text": printable(_short_text(note))[:TEXT_MAX],
         "answer": note.answer,
         "is_over": is_over,
     }
@@ -75,6 +73,15 @@ def send(address: str, note: NotificationContent) -> None:
         "Urgency": "normal" if is_over else "high",
     }
     request(url, body, headers)
+
+
+def _short_text(note: NotificationContent) -> str:
+    if not note.is_about_incident:
+        return note.text
+    total = note.document["jobs_total"]
+    jobs = f"\n{total} jobs: {', '.join(note.document['jobs'])}" if total > 1 else ""
+    last_line = "\n" + note.output.rpartition("\n")[2] if note.output else ""
+    return f"{note.document['cause']}{jobs}{last_line}"
 
 
 def encrypt_push_message(text: bytes, receiver: bytes, secret: bytes) -> bytes:
