@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
-from difflib import get_close_matches
 from typing import Any, Final, NamedTuple, NoReturn
 from urllib.parse import quote, urlencode
 
@@ -13,23 +12,12 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.widgets.format import plain
 from app.console.widgets.resource_form import Fields, ResourceForm, ref_of
+from engine.model.kinds.channel import scheme_error
 from pages.notifications.resource_list import EditForm
 
 Values = Mapping[str, Any]
 SAVE, SAVE_AND_TEST, TEST = "Save", "Save and send test", "Test without saving"
 SMTPS_PORT: Final = 465
-SCHEMES: Final = (
-    *("smtp", "smtps", "http", "https", "pagerduty"),
-    *(
-        f"{service}+{transport}"
-        for service in ("alertmanager", "discord", "ntfy", "slack", "teams", "telegram", "webpush")
-        for transport in ("http", "https")
-    ),
-    "pagerduty+http",
-)
-"""The built-in address schemes. The node passes others to an extension or to Apprise."""
-SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
-"""Schemes that look like a misspelled built-in one, but are not."""
 OTHER_ADDRESSES: Final = """
 | Service | Address |
 | --- | --- |
@@ -101,13 +89,10 @@ def _webhook_address(values: Values) -> str:
 
 def _other_address(values: Values) -> str:
     address: str = values["other_address"].strip()
-    scheme, separator, rest = address.partition("://")
+    _, separator, rest = address.partition("://")
     if not (separator and rest):
         raise InvalidField("other_address", "must be a URL, such as https://ntfy.sh/topic")
-    if scheme.lower() not in (*SCHEMES, *SIMILAR_APPRISE_SCHEMES) and (
-        similar := get_close_matches(scheme.lower(), SCHEMES, n=1, cutoff=0.75)
-    ):
-        reason = f"{scheme}:// is not a known scheme; did you mean {similar[0]}://?"
+    if reason := scheme_error(address):
         raise InvalidField("other_address", reason)
     return address
 

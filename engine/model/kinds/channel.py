@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 import re
+from difflib import get_close_matches
 from typing import Annotated, Any, Final
 from urllib.parse import unquote, urlsplit
 
 from pydantic import Field, SecretStr, model_validator
 
+from engine.core.errors import Problem
+from engine.core.extensions import extension_names
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
@@ -15,6 +18,18 @@ from engine.model.validation.checked import Description
 LENGTH_MAX: Final = 4_096
 GLOBAL_CHANNEL_NAMESPACE: Final = "default"
 """The namespace whose channels are notified about all jobs, unless an alert rule says otherwise."""
+SCHEMES: Final = (
+    *("smtp", "smtps", "http", "https", "pagerduty"),
+    *(
+        f"{service}+{transport}"
+        for service in ("alertmanager", "discord", "ntfy", "slack", "teams", "telegram", "webpush")
+        for transport in ("http", "https")
+    ),
+    "pagerduty+http",
+)
+"""The built-in address schemes. The node passes others to an extension or to Apprise."""
+SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
+"""Schemes that look like a misspelled built-in one, but are not."""
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
 """URL schemes whose host is safe to show. Other schemes may have a token in that position."""
@@ -52,6 +67,11 @@ class ChannelSpec(Spec):
     ] = ""
     description: Description = ""
 
+    def new_problems(self) -> list[Problem]:
+        """Return a problem if the scheme of the address is mistyped."""
+        reason = scheme_error(self.address.get_secret_value())
+        return [Problem("address", reason)] if reason else []
+
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces about whose jobs the channel is notified."""
         return ("",) if namespace == GLOBAL_CHANNEL_NAMESPACE else (namespace,)
@@ -62,6 +82,27 @@ class ChannelSpec(Spec):
         if not isinstance(given, dict) or given.get("address", HIDDEN) == HIDDEN:
             return given
         return given | {"where": redacted_channel_address(str(given["address"]))}
+
+
+def scheme_error(address: str) -> str:
+    """Return why the scheme of a channel's address is mistyped, or "" if it may be valid.
+
+    Loading Apprise takes seconds, so a scheme that resembles no built-in one is left to it.
+
+    >>> scheme_error("smpt://mail.example.com"), scheme_error("tgram://token/1")
+    ('smpt:// is not a known scheme; did you mean smtp://?', '')
+    """
+    match = _SCHEME.match(address.strip())
+    scheme = match[1].lower() if match else ""
+    if not scheme or scheme in (
+        *SCHEMES,
+        *SIMILAR_APPRISE_SCHEMES,
+        *extension_names("chronos.channels"),
+    ):
+        return ""
+    cutoff = 0 if "+" in scheme else 0.75  # no scheme of Apprise has a plus sign
+    similar = get_close_matches(scheme, SCHEMES, n=1, cutoff=cutoff)
+    return f"{scheme}:// is not a known scheme; did you mean {similar[0]}://?" if similar else ""
 
 
 def redacted_channel_address(address: str) -> str:
