@@ -210,6 +210,7 @@ async def import_jobs(
         ),
         now=services.clock.now_us(),
     )
+    items = [_refuse_missing_secret(services, item, namespace) for item in items]
     items = await _validate_items(services, items, write_options | {"request_id": key})
     items = refuse_unmet_dependencies(
         await apply_source_changes(
@@ -337,6 +338,15 @@ def _existing_jobs(services: Services, namespace: str, key: str) -> list[Any]:
         for job in services.view.jobs()
         if job.namespace == namespace and job.id not in created_ids
     ]
+
+
+def _refuse_missing_secret(services: Services, item: ImportItem, namespace: str) -> ImportItem:
+    """Refuse an item whose secret does not exist, which would fail the whole import."""
+    for name in item.source_job.secrets if item.document or item.reimport.document else ():
+        if services.view.resource(f"{SECRET}/{namespace}/{name}") is None:
+            reason = f"needs the secret {namespace}/{name}, whose value is not in the export"
+            return item.with_refusal(Problem("", reason, "create the secret, and import again"))
+    return item
 
 
 async def _validate_items(

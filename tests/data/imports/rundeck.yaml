@@ -11,9 +11,7 @@
     value: nginx
   plugins:
     ExecutionLifecycle: null
-  retry:
-    delay: 30s
-    retry: '2'
+  retry: '2'
   schedule:
     month: '*'
     time:

@@ -55,8 +55,9 @@ class SourceJob:
         differs: how the job behaves differently from the original.
         sources: the documents that it was read from. Their unused fields are differences too.
         notes: remarks for the user that do not concern a change in behaviour.
-        fires: its fire times by the source system's rules, or None if Chronos has the same rules.
+        fires: its fire times by the source system's rules, or None if they are not computed.
         needs: the source names of other items, used in `document` in place of their job names.
+        secrets: the secrets that the job needs and the export does not contain.
         is_off: whether it is disabled in the source system.
         connection: the name of a connection that the job needs; `connect` has the flags to create
             it.
@@ -72,6 +73,7 @@ class SourceJob:
     notes: tuple[str, ...] = ()
     fires: FireTimeSource | None = None
     needs: tuple[str, ...] = ()
+    secrets: tuple[str, ...] = ()
     is_off: bool = False
     connection: str = ""
     connect: str = ""

@@ -2,26 +2,42 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import re
+import shlex
 from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
-from typing import Final
+from typing import Any, Final
 
-from app.features.imports.importers.files import ImportFile, documents_of
-from app.features.imports.importers.importer import (
-    Importer,
-    ImportOptions,
-    SourceJob,
-    convert_or_refuse,
-    importers,
-    refused_job,
+from app.features.imports.importers.attempts import (
+    NO_RETRY_AFTER_TIMEOUT,
+    TIMEOUT_REMARK,
+    retry_policy_of,
+    timeout_of,
 )
-from engine.model.jobs.job import Document
+from app.features.imports.importers.files import ImportFile, documents_of
+from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
+from app.features.imports.importers.scripts import ENVIRONMENT_REMARK, environment_of
+from app.features.imports.importers.source_fields import SourceFields
+from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
+from engine.model.credentials.references import escape
+from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, COMMAND_TIMEOUT, Document
+from engine.timing.parse import MANUALLY
 
 _MINUTELY: Final = "@minutely"
-_HASHED_FIELD: Final = re.compile(r"~(?:/(\d+))?")
 _GENERATIONS_MAX: Final = 100
+_HTTP_TIMEOUT_S: Final = 30
+_ZONE_PREFIX: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
+_HASH_RANGES: Final = ((0, 60), (0, 60), (0, 24), (1, 28), (1, 12), (0, 7))
+"""The lowest value and the number of values that `~` can have in each field of a schedule."""
+_TRUE: Final = ("1", "t", "T", "true", "True", "TRUE")
+_WORD_PIECE: Final = re.compile(
+    r"""'(?P<single>[^']*)'|"(?P<double>(?:[^"\\]|\\.)*)"|\\(?P<escaped>.)|(?P<space>\s+)"""
+    r"""|(?P<plain>[^\s'"\\;&|<>()`]+)|(?P<syntax>.)""",
+    re.DOTALL,
+)
+_JOB_NAME_VARIABLE: Final = "ENV_JOB_NAME"
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
@@ -30,108 +46,213 @@ def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[Sourc
     ]
     jobs = {str(row["name"]): row for row in rows if row.get("name") and "executor" in row}
     for name, job in jobs.items():
-        yield from convert_or_refuse(name, partial(_convert_job, name, job, jobs, options))
+        yield from convert_supported(name, partial(_convert_job, SourceFields(job), jobs, options))
 
 
 def _convert_job(
-    name: str, job: Document, jobs: Mapping[str, Document], options: ImportOptions
+    job: SourceFields, jobs: Mapping[str, Document], options: ImportOptions
 ) -> SourceJob:
-    schedule = str(job.get("schedule") or "")
-    first = _root_job(job, jobs)
-    if first is None:
-        hint = "export all jobs: a dependent job takes its schedule from its parent"
-        return refused_job(name, f"depends on {job['parent_job']}, which is not in the file", hint)
-    config = job.get("executor_config") or {}
+    name = str(job["name"])
+    job.ignore("id", "owner", "metadata", because="they only label the job")
+    job.ignore(
+        *("status", "next", "success_count", "error_count", "last_success", "last_error"),
+        because="they describe past and future runs",
+    )
+    job.accept("ephemeral", False)
+    job.accept("concurrency", "allow", "forbid")
+    differs: list[str] = []
     notes: list[str] = []
+    timing = _timing(_root_job(job, jobs), options)
+    retries = int(job.get("retries") or 0)
+    config = job.section("executor_config")
     if job["executor"] == "shell":
-        pairs = (
-            assignment.partition("=")
-            for assignment in str(config.get("env") or "").split(",")
-            if assignment
-        )
-        env = {key.strip(): value for key, _, value in pairs}
-        command_options = {
-            "directory": config.get("cwd"),
-            "env": options.secrets.extract_from_env(env),
-        }
-        does = options.place.target(str(config.get("command") or ""), command_options)
+        work = _command(name, config, options, differs)
+        if retries and work["timeout"] != COMMAND_TIMEOUT:
+            differs.append(NO_RETRY_AFTER_TIMEOUT)
     elif job["executor"] == "http":
-        does = {"webhook": _webhook(config)}
+        work = _request(config, differs)
     else:
-        hint = "rewrite it with one of the protocols listed by chronosctl explain job.dispatch"
-        return refused_job(
-            name,
+        raise UnsupportedItem(
             f"uses the executor plugin {job['executor']}, which cannot be imported",
-            hint,
-            schedule,
+            "rewrite it with one of the protocols listed by chronosctl explain job.dispatch",
         )
     document: Document = {
         "name": name,
         "description": str(job.get("displayname") or f"Dkron {name}"),
-        **_timing(first, options),
-        **does,
-        "timeout": str(config.get("timeout") or "24h") if job["executor"] == "shell" else "5m",
-        "concurrency": "forbid" if job.get("concurrency") == "forbid" else "allow",
+        **timing,
+        **work,
+        "concurrency": "forbid" if jobs[name].get("concurrency") == "forbid" else "allow",
         "missed_run_policy": "ignore",
-        "retry_policy": {"max_attempts": int(job.get("retries") or 0) + 1},
+        "retry_policy": retry_policy_of(retries, 0, differs),
     }
-    if parent := job.get("parent_job"):
+    if parent := str(job.get("parent_job") or ""):
+        job.ignore("timezone", because="Dkron never schedules a dependent job itself")
         document["dependencies"] = [parent]
-        notes.append(f"has the same fire times as {parent}, and starts once that job has succeeded")
+        if timing["schedule"].startswith(("@every", MANUALLY)):
+            differs.append(f"does not start as soon as {parent} succeeds: add a trigger for that")
+        else:
+            notes.append(
+                f"has the same fire times as {parent}, and starts once that job has succeeded"
+            )
     for field, key in (("starts_at", "starts_at"), ("ends_at", "expires_at")):
         if job.get(key):
-            document[field] = job[key]
-    spread = {key: tag for key, tag in (job.get("tags") or {}).items() if ":" not in str(tag)}
-    differs = [
-        f"runs once, whereas Dkron runs it on every node with {k}={v}" for k, v in spread.items()
-    ]
+            document[field] = job.whole(key)
+    _describe_nodes(job.whole("tags") or {}, differs, notes)
+    if missing := [child for child in job.whole("dependent_jobs") or () if child not in jobs]:
+        notes.append(f"Dkron then starts {', '.join(missing)}, which this file does not contain")
+    if address := job.get("owner_email"):
+        differs.append(f"sends no mail to {address}: create an alert rule instead")
     return SourceJob(
         name=name,
-        schedule=schedule,
+        schedule=str(job.get("schedule") or ""),
         document=document,
         differs=tuple(differs),
+        sources=(job,),
         notes=tuple(notes),
         needs=(parent,) if parent else (),
         is_off=bool(job.get("disabled")),
     )
 
 
-def _root_job(job: Document, jobs: Mapping[str, Document]) -> Document | None:
-    """Return the first job in a chain of Dkron parent jobs, or None if it is missing."""
+def _root_job(job: Mapping[str, Any], jobs: Mapping[str, Document]) -> Mapping[str, Any]:
+    """Return the first job in a chain of Dkron parent jobs."""
     for _ in range(_GENERATIONS_MAX):
         if not (parent := job.get("parent_job")):
             return job
         if parent not in jobs:
-            return None
+            raise UnsupportedItem(
+                f"depends on {parent}, which is not in the file",
+                "export all jobs: a dependent job takes its schedule from its parent",
+            )
         job = jobs[parent]
-    return None
+    raise UnsupportedItem(
+        f"has more than {_GENERATIONS_MAX} ancestors, or depends on itself", "check its parent_job"
+    )
 
 
-def _timing(job: Document, options: ImportOptions) -> Document:
-    """Convert a Dkron schedule to the schedule fields of a job.
-
-    Dkron uses six fields with the seconds first, and derives `~` from the job's name.
-    """
+def _timing(job: Mapping[str, Any], options: ImportOptions) -> Document:
+    """Convert a Dkron schedule, which has six fields with the seconds first, to job fields."""
     schedule = str(job.get("schedule") or "")
+    timezone = str(job.get("timezone") or options.timezone)
+    if prefixed := _ZONE_PREFIX.fullmatch(schedule):
+        timezone, schedule = prefixed.groups()
+    elif schedule.startswith("@"):  # Dkron does not apply the job's time zone to these
+        timezone = options.timezone
     if schedule.lower() == _MINUTELY:
         schedule = "0 * * * * *"
-    if not schedule.startswith("@"):
-        schedule = _HASHED_FIELD.sub(lambda match: f"H/{match[1]}" if match[1] else "H", schedule)
-    timezone = str(job.get("timezone") or options.timezone)
+    schedule = _resolve_hashes(schedule, str(job["name"]))
     return {"schedule": schedule, "timezone": timezone, "dialect": "robfig", "dst": "both"}
 
 
-def _webhook(config: Document) -> Document:
-    lines = json.loads(config.get("headers") or "[]")
-    pairs = (line.partition(":") for line in lines)
-    codes = [int(code) for code in str(config.get("expectCode") or "").split(",") if code.strip()]
-    call: Document = {
-        "url": str(config.get("url") or ""),
-        "method": str(config.get("method") or "GET").upper(),
-        "headers": {name.strip(): value.strip() for name, _, value in pairs},
-        "body": str(config.get("body") or ""),
+def _resolve_hashes(schedule: str, name: str) -> str:
+    """Replace each `~` with the value that Dkron derives from the sum of the name's characters.
+
+    >>> _resolve_hashes("0 0 ~ * * *", "nightly-report")
+    '0 0 16 * * *'
+    """
+    fields = schedule.split()
+    if "~" not in schedule or len(fields) != len(_HASH_RANGES):
+        return schedule
+    total = sum(map(ord, name))
+    return " ".join(
+        field.replace("~", str(lowest + total % count))
+        for field, (lowest, count) in zip(fields, _HASH_RANGES, strict=True)
+    )
+
+
+def _describe_nodes(tags: Mapping[str, Any], differs: list[str], notes: list[str]) -> None:
+    """Report where Dkron runs a job: on all nodes with its tags, or as many as `VALUE:N` says."""
+    parts = {key: str(value).split(":") for key, value in tags.items()}
+    counts = [
+        int(part[1]) if part[1].isdecimal() else 0 for part in parts.values() if len(part) == 2
+    ]
+    selector = ", ".join(f"{key}={part[0]}" for key, part in parts.items())
+    if not counts:
+        nodes = f"every node with {selector}" if selector else "every node"
+        differs.append(f"runs once, whereas Dkron runs it on {nodes}")
+    elif min(counts) != 1:
+        differs.append(f"runs once, whereas Dkron runs it on {min(counts)} nodes with {selector}")
+    else:
+        notes.append(f"Dkron runs it on one node with {selector}")
+
+
+def _command(
+    name: str, config: SourceFields, options: ImportOptions, differs: list[str]
+) -> Document:
+    """Convert the settings of the shell executor to a job's target and timeout."""
+    command = str(config.get("command") or "")
+    if str(config.get("shell")) not in _TRUE:
+        command = shlex.join(_split_words(command))
+    pairs = (entry.partition("=") for entry in str(config.get("env") or "").split(",") if entry)
+    variables = {key.strip(): value for key, _, value in pairs}
+    if _JOB_NAME_VARIABLE in command:
+        variables[_JOB_NAME_VARIABLE] = name
+    user, _, group = str(config.get("su") or "").partition(":")
+    if user and options.place.connection:
+        differs.append(f"runs as the connection's user, whereas Dkron runs it as {user}")
+    if group:
+        differs.append(f"runs with its user's groups, whereas Dkron uses the group {group}")
+    command_options = {
+        "directory": str(config.get("cwd") or ""),
+        "env": environment_of(variables, options.secrets),
+        "input": escape(base64.b64decode(config.get("payload") or "").decode()),
+        "user": user,
     }
-    return call | ({"success_codes": codes} if codes else {})
+    timeout = str(config.get("timeout") or "")
+    return options.place.target(escape(command), command_options) | {
+        "timeout": timeout if timeout.strip("0hms") else COMMAND_TIMEOUT
+    }
+
+
+def _split_words(command: str) -> list[str]:
+    r"""Split a command as Dkron does without a shell: quotes apply, but nothing is expanded.
+
+    >>> _split_words('''echo /etc/* "$HOME" a\\ 'b c' ''')
+    ['echo', '/etc/*', '$HOME', 'a b c']
+    """
+    words: list[list[str]] = [[]]
+    for piece in _WORD_PIECE.finditer(command):
+        if piece["syntax"]:
+            raise UnsupportedItem(
+                f"its command has an unquoted {piece[0]}, but Dkron runs it without a shell",
+                'set "shell": "true" if it is meant as shell syntax, or else remove it',
+            )
+        if piece["space"]:
+            words.append([])
+        elif piece["double"] is not None:
+            words[-1].append(re.sub(r"(?s)\\(.)", r"\1", piece["double"]))
+        else:
+            words[-1].append(piece["single"] or piece["escaped"] or piece["plain"] or "")
+    return ["".join(word) for word in words if word]
+
+
+def _request(config: SourceFields, differs: list[str]) -> Document:
+    """Convert the settings of the HTTP executor to a job's webhook and timeout."""
+    config.ignore("debug", because="it only adds to the output")
+    config.accept("tlsNoVerifyPeer", "false", "0", False)
+    pairs = (line.partition(":") for line in json.loads(config.get("headers") or "[]") if line)
+    headers = {name.strip(): value.strip() for name, _, value in pairs}
+    differs += [
+        f"sends the whole header {name}, whereas Dkron cuts its value at the first colon"
+        for name, value in headers.items()
+        if ":" in value
+    ]
+    webhook: Document = {
+        "url": escape(str(config.get("url") or "")),
+        "method": str(config.get("method") or "GET").upper(),
+        "headers": {name: escape(value) for name, value in headers.items()},
+        "body": escape(str(config.get("body") or "")),
+        "follow_redirects": True,
+    }
+    if codes := str(config.get("expectCode") or "").replace(",", " ").split():
+        webhook["success_codes"] = [int(code) for code in codes]
+    else:
+        differs.append("fails unless the status is 2xx, whereas Dkron accepts any status")
+    if config.get("expectBody"):
+        differs.append("succeeds even if the response does not match expectBody")
+    seconds = str(config.get("timeout", ""))
+    timeout_s = int(seconds) if seconds.isdecimal() else _HTTP_TIMEOUT_S
+    return {"webhook": webhook, "timeout": timeout_of(timeout_s, CALL_TIMEOUT_US_MAX, differs)}
 
 
 importers.register("dkron")(
@@ -142,7 +263,10 @@ importers.register("dkron")(
         read=_read,
         runs_by="command",
         remarks=(
-            "a schedule without a time zone uses that of Dkron's machine (set it with --timezone)",
+            "a schedule without a time zone, and one such as @daily, uses the time zone of "
+            "Dkron's machine (set it with --timezone)",
+            TIMEOUT_REMARK,
+            ENVIRONMENT_REMARK,
         ),
     )
 )

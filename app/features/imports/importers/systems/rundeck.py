@@ -8,152 +8,213 @@ from functools import partial
 from itertools import pairwise
 from typing import Any, Final
 
-from app.features.imports.importers.files import ImportFile, documents_of
-from app.features.imports.importers.importer import (
-    Importer,
-    ImportOptions,
-    SourceJob,
-    convert_or_refuse,
-    importers,
-    refused_job,
+from app.features.imports.importers.attempts import (
+    NO_RETRY_AFTER_TIMEOUT,
+    TIMEOUT_REMARK,
+    retry_policy_of,
+    timeout_of,
 )
-from app.features.imports.importers.scripts import script_of
+from app.features.imports.importers.files import ImportFile, documents_of, files_with_suffix
+from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
+from app.features.imports.importers.rundeck.context import FALSE, JobContext, is_true, text_of
+from app.features.imports.importers.rundeck.steps import JOB_STEP, Step, StepConverter, full_name
+from app.features.imports.importers.rundeck.xml_export import is_job_list, read_job_list
+from app.features.imports.importers.scripts import ENVIRONMENT_REMARK
+from app.features.imports.importers.source_fields import SourceFields
+from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
+from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
 from engine.model.jobs.job import Document
 from engine.model.workflows.workflow_document import as_job
 from engine.timing.parse import MANUALLY
 
-_OPTION: Final = re.compile(r"\$\{option\.([\w.-]+)\}|@option\.([\w.-]+)@")
-_KINDS: Final = ("exec", "script", "scriptfile", "scripturl", "jobref", "type")
-
-
-class _UnsupportedStep(ValueError):
-    """A Rundeck step that has no equivalent in Chronos."""
+_DURATION_PART: Final = re.compile(r"(\d{1,12})([smhdwy]?)")
+_UNIT_SECONDS: Final = {
+    "": 1,
+    "s": 1,
+    "m": 60,
+    "h": 3_600,
+    "d": 86_400,
+    "w": 7 * 86_400,
+    "y": 365 * 86_400,
+}
+_SEQUENTIAL: Final = ("", "node-first", "step-first", "sequential")
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    rows = [entry for entry in documents_of(files, options.encoding) if isinstance(entry, dict)]
-    for job in rows:
-        if job.get("name") and "sequence" in job:
-            yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job, options))
+    jobs = [
+        entry
+        for entry in _documents(files, options.encoding)
+        if isinstance(entry, dict) and entry.get("name") and "sequence" in entry
+    ]
+    names_by_id = {str(job["uuid"]): full_name(job) for job in jobs if job.get("uuid")}
+    for job in jobs:
+        convert = partial(_convert_job, SourceFields(job), names_by_id, options)
+        yield from convert_supported(full_name(job), convert)
 
 
-def _convert_job(job: Document, options: ImportOptions) -> SourceJob:
-    group = f"{job['group']}/" if job.get("group") else ""
-    name = f"{group}{job['name']}"
-    schedule = _schedule(job.get("schedule") or {})
-    values = {
-        str(option.get("name")): str(option.get("value") or "")
-        for option in job.get("options") or ()
-        if isinstance(option, dict)
-    }
-    sequence = job["sequence"] or {}
-    try:
-        steps = [_step(command, values, options) for command in sequence.get("commands") or ()]
-    except _UnsupportedStep as error:
-        hint = "rewrite the step as a command, in Rundeck or in Chronos"
-        return refused_job(name, str(error), hint, schedule)
+def _documents(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
+    for file in files_with_suffix(files, ".yaml", ".yml", ".json", ".xml"):
+        if is_job_list(text := file.text(encoding)):
+            yield from read_job_list(text, file.name)
+        elif not file.name.endswith(".xml"):
+            yield from documents_of([file], encoding)
+
+
+def _convert_job(
+    job: SourceFields, names_by_id: Mapping[str, str], options: ImportOptions
+) -> SourceJob:
+    name, schedule = full_name(job), _schedule(job.section("schedule"))
+    context = JobContext(job, options.secrets)
+    converter = StepConverter(context, options.place, names_by_id)
+    sequence = job.section("sequence")
+    keeps_going = is_true(sequence.get("keepgoing"))
+    steps = [
+        step
+        for number, command in enumerate(sequence.get("commands") or (), 1)
+        if (step := converter.convert(command, number, keeps_going=keeps_going))
+    ]
     if not steps:
-        return refused_job(name, "the Rundeck job has no steps", "no action is needed", schedule)
-    document = _document(job, name, schedule, options)
-    if len(steps) == 1 and steps[0][0] != "job":
+        raise UnsupportedItem("the Rundeck job has no steps", "no action is needed")
+    differs = [*converter.differs, *_strategy_differences(sequence, steps), *_lost_settings(job)]
+    document: Document = {
+        "name": text_of(job["name"]),
+        "description": text_of(job.get("description")) or f"Rundeck {name}",
+        "schedule": schedule,
+        **({"dialect": "quartz"} if schedule != MANUALLY else {}),
+        "timezone": text_of(job.get("timeZone")) or options.timezone,
+        "dst": "skip",
+        "concurrency": "allow" if is_true(job.get("multipleExecutions")) else "forbid",
+        "missed_run_policy": "ignore",
+        **_attempt_fields(job, context, len(steps), differs),
+    }
+    if len(steps) == 1 and steps[0].kind != JOB_STEP:
         kind, config = steps[0]
         document |= {"dispatch": {"type": kind, kind: config}, "guarantee": "at_most_once"}
     else:
-        document = as_job(
-            document | _sequential_graph(steps, goes_on=bool(sequence.get("keepgoing")))
-        )
-    differs = []
-    if nodes := (job.get("nodefilters") or {}).get("filter"):
-        differs.append(f"runs in one location, whereas Rundeck runs it on the nodes {nodes}")
-    if sequence.get("keepgoing") and len(steps) > 1:
-        differs.append(
-            "fails when a step fails, whereas Rundeck continues and reports the failure at the end"
-        )
+        graph = _sequential_graph(steps, document["timeout"], keeps_going=keeps_going)
+        document = as_job(document | graph)
+    if context.options and schedule == MANUALLY:
+        differs.append(f"cannot be started with other values for {', '.join(context.options)}")
+    secret_notes = [
+        f"reads the secret {secret} instead of {path} in Rundeck's key storage"
+        for path, secret in context.key_secrets.items()
+    ]
+    switches = (job.get("scheduleEnabled"), job.get("executionEnabled"))
     return SourceJob(
         name=name,
         schedule=schedule if schedule != MANUALLY else "",
         document=document,
         differs=tuple(differs),
-        needs=tuple({str(config["job"]) for kind, config in steps if kind == "job"}),
-        is_off=job.get("scheduleEnabled") is False or job.get("executionEnabled") is False,
+        sources=(job,),
+        notes=tuple(dict.fromkeys((*converter.notes, *secret_notes))),
+        needs=tuple(dict.fromkeys(step.config["job"] for step in steps if step.kind == JOB_STEP)),
+        secrets=tuple(context.key_secrets.values()),
+        is_off=any(switch in FALSE for switch in switches),
     )
 
 
-def _document(job: Document, name: str, schedule: str, options: ImportOptions) -> Document:
-    document: Document = {
-        "name": str(job["name"]),
-        "description": str(job.get("description") or f"Rundeck {name}"),
-        "schedule": schedule,
-        "timezone": str(job.get("timeZone") or options.timezone),
-        "dst": "skip",
-        "timeout": str(job.get("timeout") or "24h"),
-        "concurrency": "allow" if job.get("multipleExecutions") else "forbid",
-        "missed_run_policy": "ignore",
-    }
-    if schedule != MANUALLY:
-        document["dialect"] = "quartz"
-    retry = job.get("retry")
-    count = retry.get("retry") if isinstance(retry, dict) else retry
-    document["retry_policy"] = {"max_attempts": int(count or 0) + 1}
-    return document
-
-
-def _schedule(schedule: Document) -> str:
+def _schedule(schedule: SourceFields) -> str:
     """Convert a Rundeck schedule, given as separate fields or a crontab, to Quartz syntax."""
     if not schedule:
         return MANUALLY
-    if schedule.get("crontab"):
-        return str(schedule["crontab"])
-    time = schedule.get("time") or {}
-    month_day = (schedule.get("dayofmonth") or {}).get("day")
-    weekday = (schedule.get("weekday") or {}).get("day")
-    days = ("?", str(weekday or "*")) if month_day in (None, "?") else (str(month_day), "?")
-    parts = (
-        *(str(time.get(part, "0")) for part in ("seconds", "minute", "hour")),
-        *(days[0], str(schedule.get("month") or "*"), days[1], str(schedule.get("year") or "*")),
-    )
-    return " ".join(parts)
+    if crontab := text_of(schedule.get("crontab")):
+        return crontab
+    time = schedule.section("time")
+    month_day = text_of(schedule.section("dayofmonth").get("day")) or "?"
+    if month_day == "?":
+        weekday = text_of(schedule.section("weekday").get("day")) or "*"
+    else:
+        weekday = "?"
+        schedule.section("weekday").accept("day", "?", "*")
+    month, year = (text_of(schedule.get(part)) or "*" for part in ("month", "year"))
+    clock = (text_of(time.get(part, "0")) for part in ("seconds", "minute", "hour"))
+    return " ".join((*clock, month_day, month, weekday, year))
 
 
-def _step(step: Any, values: Mapping[str, str], options: ImportOptions) -> tuple[str, Document]:
-    """Return the protocol and options of a Rundeck step, using default option values."""
-    if not isinstance(step, dict):
-        raise _UnsupportedStep("the Rundeck job has an empty or malformed step")
-
-    def filled(text: str) -> str:
-        return _OPTION.sub(lambda match: values.get(match[1] or match[2], ""), text)
-
-    arguments = filled(str(step.get("args") or ""))
-    if "exec" in step:
-        return options.place.step(filled(str(step["exec"])))
-    if "scriptfile" in step:
-        return options.place.step(f"{filled(str(step['scriptfile']))} {arguments}".strip())
-    if "script" in step and not arguments:
-        script = script_of(filled(str(step["script"])))
-        if script is not None:
-            return options.place.step(str(script.pop("run")), script)
-    if isinstance(reference := step.get("jobref"), dict) and reference.get("name"):
-        group = f"{reference['group']}/" if reference.get("group") else ""
-        return "job", {"job": f"{group}{reference['name']}"}
-    kind = next((candidate for candidate in _KINDS if candidate in step), "an unknown kind")
-    raise _UnsupportedStep(
-        f"the Rundeck job has an unsupported step: {step[kind] if kind == 'type' else kind}"
-    )
+def _attempt_fields(
+    job: SourceFields, context: JobContext, step_count: int, differs: list[str]
+) -> Document:
+    """Return the `timeout` and `retry_policy` of a job. Differences go in `differs`."""
+    retry = job.get("retry")
+    if isinstance(retry, SourceFields):
+        count, delay = retry.get("retry"), retry.get("delay")
+    else:
+        count, delay = retry, job.get("retryDelay")
+    retries = int(context.setting(count) or 0)
+    timeout_s = _seconds(context.setting(job.get("timeout")))
+    if retries and timeout_s:
+        differs.append(NO_RETRY_AFTER_TIMEOUT)
+    if retries and step_count > 1:
+        differs.append("a retry resumes at the failed step, whereas Rundeck repeats all steps")
+    return {
+        "timeout": timeout_of(timeout_s, LONG_TIMEOUT_US_MAX, differs),
+        "retry_policy": retry_policy_of(retries, _seconds(context.setting(delay)), differs),
+    }
 
 
-def _sequential_graph(steps: Sequence[tuple[str, Document]], *, goes_on: bool) -> Document:
+def _seconds(duration: str) -> int:
+    """Parse a Rundeck duration, in which a number without a unit means seconds.
+
+    >>> _seconds("120"), _seconds("1h 30m"), _seconds("")
+    (120, 5400, 0)
+    """
+    if _DURATION_PART.sub("", duration).strip():
+        raise UnsupportedItem(f"{duration[:40]!r} is not a duration", "write it like 90s or 1h 30m")
+    return sum(int(count) * _UNIT_SECONDS[unit] for count, unit in _DURATION_PART.findall(duration))
+
+
+def _strategy_differences(sequence: SourceFields, steps: Sequence[Step]) -> list[str]:
+    sequence.section("pluginConfig").section("WorkflowStrategy")  # the report lists what is set
+    strategy = text_of(sequence.get("strategy"))
+    if strategy not in (*_SEQUENTIAL, "parallel"):
+        raise UnsupportedItem(
+            f"uses the workflow strategy {strategy}, which decides which steps run",
+            "create a workflow with the same conditions",
+        )
+    if strategy == "parallel" and len(steps) > 1:
+        return ["runs its steps one after another, whereas Rundeck runs them in parallel"]
+    return []
+
+
+def _lost_settings(job: SourceFields) -> Iterator[str]:
+    """Account for the settings that do not become job fields, and yield the differences."""
+    job.ignore("defaultTab", "nodeFilterEditable", "tags", because="they affect only the web UI")
+    job.ignore("id", because="it repeats the UUID")
+    job.ignore("user", because="it is the Rundeck account that saved the job")
+    job.ignore("notifyAvgDurationThreshold", because="notifications are reported as a whole")
+    job.ignore("loglimitAction", "loglimitStatus", because="loglimit is reported if it halts")
+    if job.get("loglimitAction") == "truncate":
+        job.ignore("loglimit", because="it only shortens the stored output")
+    if is_true(job.get("multipleExecutions")):
+        job.accept("maxMultipleExecutions", 0, "0")
+    else:
+        job.ignore("maxMultipleExecutions", because="runs never overlap")
+    for container in ("plugins", "context"):
+        job.section(container)  # the report lists what is set
+    filters = job.section("nodefilters")
+    filters.ignore("dispatch", "excludeprecedence", because="they apply to the filter's nodes")
+    job.ignore("nodesSelectedByDefault", "excludeFilterUncheck", because="as for the filter")
+    if nodes := text_of(filters.get("filter")):
+        yield f"runs in one location, whereas Rundeck runs it on the nodes {nodes}"
+    if events := job.whole("notification"):
+        names = ", ".join(map(str, events)) if isinstance(events, dict) else "all"
+        yield f"loses its notifications ({names}): create an alert rule instead"
+
+
+def _sequential_graph(steps: Sequence[Step], timeout: str, *, keeps_going: bool) -> Document:
     """Build the nodes and edges of a workflow that runs the steps one after another."""
     nodes: dict[str, Document] = {}
     for number, (kind, config) in enumerate(steps, 1):
-        step_settings = (
-            {} if kind == "job" else {"retry_policy": {"max_attempts": 1}, "timeout": "24h"}
-        )
-        nodes[f"step-{number}"] = {"type": kind, "config": config, **step_settings}
-    names = [*nodes]
-    edge_condition = {"condition": "complete"} if goes_on else {}
+        settings = {"retry_policy": {"max_attempts": 1}, "timeout": timeout}
+        nodes[f"step-{number}"] = {
+            "type": kind,
+            "config": config,
+            **({} if kind == JOB_STEP else settings),
+        }
+    condition = {"condition": "complete"} if keeps_going else {}
     edges = [
-        {"source_node": first, "target_node": second, **edge_condition}
-        for first, second in pairwise(names)
+        {"source_node": first, "target_node": second, **condition}
+        for first, second in pairwise(nodes)
     ]
     return {"nodes": nodes, "edges": edges}
 
@@ -169,6 +230,8 @@ importers.register("rundeck")(
             "when clocks go back, a job runs at the first occurrence of a repeated time, "
             "whereas Rundeck uses the second",
             "job options are replaced by their default values",
+            TIMEOUT_REMARK,
+            ENVIRONMENT_REMARK,
         ),
     )
 )
