@@ -17,7 +17,7 @@ OUTCOMES: Final = {
     "known": ("already imported", "gray"),
     "changed": ("changed in the source", "blue"),
     "conflict": ("conflict", "violet"),
-    "gone": ("deleted in the source", "yellow"),
+    "gone": ("not in this file", "yellow"),
     "noted": ("setting", "blue"),
 }
 """The label and colour of each outcome of an item in the file."""

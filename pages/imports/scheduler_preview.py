@@ -29,6 +29,7 @@ def preview_export(console: Console, job_import: JobImport) -> Preview:
     def times(instants: list[str]) -> str:
         return ", ".join(clock(instant, console.zone) for instant in instants)
 
+    source_times = [times(item["next_there"]) for item in items]
     return Preview(
         outcomes=[item["outcome"] for item in items],
         columns={
@@ -37,7 +38,7 @@ def preview_export(console: Console, job_import: JobImport) -> Preview:
             "schedule": [item["schedule"] for item in items],
             "notes": [_notes(item) for item in items],
             "next runs in Chronos": [times(item["next"]) for item in items],
-            "next runs in the source": [times(item["next_there"]) for item in items],
+            **({"next runs in the source": source_times} if any(source_times) else {}),
         },
         updated=sum(bool(item["changes"]) for item in items),
         # The wizard has its own controls for what the other remarks do with chronosctl.

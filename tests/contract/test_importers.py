@@ -68,7 +68,7 @@ async def test_every_source_job_has_an_outcome(
         detail = item["reason"] if item["outcome"] == "refused" else item["job"]
         assert detail
         assert bool(item["differs"]) == (item["outcome"] == "differs")
-        assert item["next"] == item["next_there"] or item["differs"]
+        assert item["next_there"] in ([], item["next"]) or item["differs"]
     assert len(door.store.view.jobs()) == 0
     first = await run_import(client, name, data)
     accepted = sum(outcome != "refused" for outcome in sample.OUTCOMES.values())

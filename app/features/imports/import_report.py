@@ -61,8 +61,8 @@ def item_lines(items: Iterable[types.ImportedThing]) -> Iterator[str]:
         for diff in item["conflicts"]:
             both = f"stays {_value(diff['here'])}, but the source has {_value(diff['there'])}"
             yield f"{_INDENT}{diff['field']}: {both} (--overwrite)"
-        if item["next"] != item["next_there"]:
-            yield f"{_INDENT}next in Chronos:    {'  '.join(item['next'])}"
+        if item["next_there"] and item["next"] != item["next_there"]:
+            yield f"{_INDENT}next in Chronos:    {'  '.join(item['next']) or 'not computed'}"
             yield f"{_INDENT}next in the source: {'  '.join(item['next_there'])}"
 
 

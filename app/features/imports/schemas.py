@@ -88,11 +88,22 @@ class ImportedThing(ResponseModel):
     ]
     reason: Annotated[str, Field(description="Why the item cannot be imported.")]
     hint: Annotated[str, Field(description="What to do if the item cannot be imported.")]
-    next: Annotated[list[str], Field(description="The next fire times of the imported job.")]
+    next: Annotated[
+        list[str],
+        Field(
+            description=(
+                "The next fire times of the imported job. Empty if they are not known yet, as for "
+                "a new job with an `@every` schedule, whose times derive from its ID."
+            )
+        ),
+    ]
     next_there: Annotated[
         list[str],
         Field(
-            description="The next fire times of the original item, by the rules of its scheduler."
+            description=(
+                "The next fire times of the original item, by the rules of its scheduler. "
+                "Empty if the importer does not compute them."
+            )
         ),
     ]
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from itertools import count, islice
+from itertools import islice
 from typing import Final, Literal, TypeAlias
+
+from msgspec import structs
 
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
@@ -18,25 +19,34 @@ from app.features.imports.importers.importer import (
     SourceJob,
     importers,
 )
+from app.features.imports.importers.job_names import JobNames
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.reimport import ReimportPlan, plan_reimport
 from app.features.imports.importers.schedule_comparison import (
     NO_FIRE_TIMES,
     ScheduleComparison,
-    compare_fire_times,
+    compare_job,
 )
 from app.features.imports.importers.source_fields import describe_unused
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.document import Defaults, job_document, parse_job
-from engine.model.jobs.job import Document, Job
-from engine.timing.parse import MANUALLY, is_reboot
+from engine.model.jobs.job import Document, Job, JobSpec
+from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot
 
 ITEMS_MAX: Final = 5_000
 """Maximum number of items in an import. All jobs are created in one Raft log entry."""
-_NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
-_NAME_MAX: Final = 120
+_TIMING_ATTRIBUTES: Final = {
+    "schedule": "schedule",
+    "timezone": "timezone",
+    "dialect": "dialect",
+    "dst": "dst",
+    "starts_at": "starts_us",
+    "ends_at": "ends_us",
+}
+"""The `JobSpec` attribute for each document field that determines the fire times."""
+_TIMES_NEED_ID: Final = "its exact fire times derive from its job ID: see the job after the import"
 
 Outcome: TypeAlias = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
 EQUAL: Final = "equal"
@@ -55,8 +65,8 @@ class ImportItem:
     Attributes:
         source_job: the item as the importer read it.
         outcome: `equal` and `differs` create a job. For an existing job it is `known` (unchanged),
-            `changed` (in the source), `conflict` (with edits in Chronos) or `gone` (from the
-            source).
+            `changed` (in the source), `conflict` (with edits in Chronos) or `gone` (not in
+            this file).
         job: the job's name within its namespace.
         document: the definition of the job to create.
         times: the next fire times in Chronos and in the source system.
@@ -154,7 +164,8 @@ def plan_import(
         if job.spec.tags.get(SOURCE) == system and present.has_same_placement(job) is not False:
             jobs_by_origin[importer.origin(present.before(job))].append(job)
     names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
-    used_names, chosen = {job.name for job in present.jobs}, list[tuple[SourceJob, Job | None]]()
+    new_names = JobNames(job.name for job in present.jobs)
+    chosen: list[tuple[SourceJob, Job | None]] = []
     for original, same in zip(
         source_jobs,
         _match_existing_jobs(source_jobs, jobs_by_origin, importer, present),
@@ -163,7 +174,7 @@ def plan_import(
         if original.document is None:
             chosen.append((original, same))
             continue
-        name = same.name if same else _allocate_name(str(original.document["name"]), used_names)
+        name = same.name if same else new_names.allocate(original.document)
         names[original.name] = name
         needs = tuple(
             dependency for dependency in original.needs if dependency not in jobs_by_origin
@@ -173,7 +184,8 @@ def plan_import(
     items: list[ImportItem] = []
     for source_job, same in chosen:
         if source_job.document is None:
-            items.append(ImportItem(source_job=source_job, outcome=REFUSED))
+            earlier = [f"check the job {same.name} from an earlier import"] if same else []
+            items.append(ImportItem(source_job=_with_notes(source_job, earlier), outcome=REFUSED))
             continue
         document = {
             "tags": {SOURCE: system, ORIGIN: source_job.name},
@@ -224,30 +236,39 @@ def _match_existing_jobs(
 
 
 def _removed_item(name: str, job: Job) -> ImportItem:
+    """Report a job that is not in the file, which may be only one part of the export."""
     source_job = SourceJob(
         name=name,
         schedule=job.spec.schedule,
-        reason="was imported earlier, but is no longer in the export",
-        hint=f"if it is no longer needed: chronosctl job delete {job.namespace}/{job.name}",
+        reason="was imported earlier, but is not in this file",
+        hint="this is expected if you import in parts; otherwise check whether it is still needed",
     )
     return ImportItem(source_job=source_job, outcome=GONE, job=job.name)
+
+
+def _with_notes(source_job: SourceJob, notes: Iterable[str]) -> SourceJob:
+    return replace(source_job, notes=(*source_job.notes, *notes))
 
 
 def refuse_unmet_dependencies(items: Sequence[ImportItem]) -> list[ImportItem]:
     """Return the import's items, refusing those that depend on one that is not imported."""
     result = list(items)
-    while True:
-        available = {item.source_job.name for item in result if item.job}
-        lost = {
-            index: missing
-            for index, item in enumerate(result)
-            if item.document and (missing := [*{*item.source_job.needs}.difference(available)])
-        }
-        if not lost:
-            return result
-        for index, missing in lost.items():
-            reason = f"depends on {missing[0]}, which is not imported"
-            result[index] = result[index].with_refusal(Problem("", reason, "fix that item first"))
+    available = Counter(item.source_job.name for item in result if item.job)
+    dependents = defaultdict[str, list[int]](list)
+    for index, item in enumerate(result):
+        for name in item.source_job.needs:
+            dependents[name].append(index)
+    missing = [name for name in dependents if not available[name]]
+    while missing:
+        name = missing.pop()
+        for index in dependents.pop(name, ()):
+            if (item := result[index]).document:
+                reason = f"depends on {name}, which is not imported"
+                result[index] = item.with_refusal(Problem("", reason, "fix that item first"))
+                available[item.source_job.name] -= 1
+                if not available[item.source_job.name]:
+                    missing.append(item.source_job.name)
+    return result
 
 
 def _with_job_names(document: Document, names: Mapping[str, str]) -> Document:
@@ -265,15 +286,6 @@ def _with_job_names(document: Document, names: Mapping[str, str]) -> Document:
     return updated
 
 
-def _allocate_name(preferred: str, used_names: set[str]) -> str:
-    """Reserve and return a valid job name, adding a numeric suffix if the name is taken."""
-    name = _NOT_IN_NAMES.sub("-", preferred).strip("-._")[:_NAME_MAX] or "job"
-    names = (name if number == 1 else f"{name}-{number}" for number in count(1))
-    chosen = next(candidate for candidate in names if candidate not in used_names)
-    used_names.add(chosen)
-    return chosen
-
-
 def _classify(
     source_job: SourceJob, document: Document, job: Job | None, present: ExistingJobs, now: Instant
 ) -> ImportItem:
@@ -283,10 +295,14 @@ def _classify(
         schedule = spec.fires("", None)
     except InvalidDocument as error:
         return ImportItem(source_job=source_job, outcome=REFUSED).with_refusal(error.problems[0])
-    times = compare_fire_times(schedule, source_job.fires, spec.timezone, now)
-    if not times.here and spec.schedule != MANUALLY and not is_reboot(spec.schedule):
+    if (
+        schedule.next_after(now) is None
+        and spec.schedule != MANUALLY
+        and not is_reboot(spec.schedule)
+    ):
         over = Problem("", "the schedule has no future fire times", "no action is needed")
         return ImportItem(source_job=source_job, outcome=REFUSED).with_refusal(over)
+    differs = tuple(filter(None, (*source_job.differs, describe_unused(source_job.sources))))
     if job is not None:
         reimport = plan_reimport(
             job,
@@ -306,16 +322,19 @@ def _classify(
             else ""
         )
         return ImportItem(
-            source_job=source_job,
+            source_job=_with_notes(source_job, differs),
             outcome=outcome,
             job=job.name,
-            times=times,
+            times=compare_job(_with_new_timing(job, spec, reimport), job.id, source_job.fires, now),
             differs=(kept_note,) if kept_note else (),
             existing_job=job,
             reimport=reimport,
         )
-    unused = describe_unused(source_job.sources)
-    differs = tuple(filter(None, (times.difference, *source_job.differs, unused)))
+    times = compare_job(spec, None, source_job.fires, now)
+    if times.difference:
+        differs = (times.difference, *differs)
+    if depends_on_job_id(spec.schedule):
+        source_job = _with_notes(source_job, [_TIMES_NEED_ID])
     return ImportItem(
         source_job=source_job,
         outcome=DIFFERS if differs else EQUAL,
@@ -324,6 +343,12 @@ def _classify(
         times=times,
         differs=differs,
     )
+
+
+def _with_new_timing(job: Job, imported: JobSpec, reimport: ReimportPlan) -> JobSpec:
+    """Return an existing job's spec with the timing changes that the import applies."""
+    changed = filter(None, (_TIMING_ATTRIBUTES.get(change.field) for change in reimport.changes))
+    return structs.replace(job.spec, **{name: getattr(imported, name) for name in changed})
 
 
 def counts_of(items: Iterable[ImportItem]) -> dict[str, int]:

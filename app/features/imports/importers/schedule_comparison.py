@@ -6,8 +6,11 @@ from typing import Final, NamedTuple
 
 from app.features.imports.importers.importer import FireTimeSource
 from engine.core.clock import DAY_US, SECOND_US, to_datetime
-from engine.core.ids import Instant
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.job import JobSpec
 from engine.timing.clock_changes import next_change
+from engine.timing.parse import depends_on_job_id
 from engine.timing.schedule import Schedule
 from engine.timing.zones import find_zone
 
@@ -20,7 +23,8 @@ _HORIZON_US: Final = 30 * 366 * 86_400 * SECOND_US
 class ScheduleComparison(NamedTuple):
     """The next fire times in Chronos (`here`) and in the source system (`there`).
 
-    `difference` describes the difference, and is "" if there is none.
+    A list is empty if its times could not be computed. `difference` describes the difference,
+    and is "" if there is none.
     """
 
     here: list[Instant]
@@ -31,14 +35,29 @@ class ScheduleComparison(NamedTuple):
 NO_FIRE_TIMES: Final = ScheduleComparison([], [])
 
 
+def compare_job(
+    spec: JobSpec, job_id: JobId | None, fires: FireTimeSource | None, now: Instant
+) -> ScheduleComparison:
+    """Compare the fire times of a job with the source's. A new job has no ID yet."""
+    if spec.calendar or (job_id is None and depends_on_job_id(spec.schedule)):
+        if fires is None:
+            return NO_FIRE_TIMES
+        difference = "keeps its frequency, but may start at other times than the original"
+        return ScheduleComparison([], fires(now, COMPARED_FIRE_TIMES), difference)
+    try:
+        schedule = spec.fires(job_id or "", None)
+    except InvalidDocument:  # local edits and source changes do not fit; the update reports it
+        return NO_FIRE_TIMES
+    return compare_fire_times(schedule, fires, spec.timezone, now)
+
+
 def compare_fire_times(
     schedule: Schedule, fires: FireTimeSource | None, timezone: str, now: Instant
 ) -> ScheduleComparison:
     """Compare a schedule's fire times with the source's, now and around clock changes."""
     chronos_fires = fires_of(schedule)
     if fires is None:
-        coming = chronos_fires(now, COMPARED_FIRE_TIMES)
-        return ScheduleComparison(coming, coming)
+        return ScheduleComparison(chronos_fires(now, COMPARED_FIRE_TIMES), [])
     result = ScheduleComparison(
         chronos_fires(now, COMPARED_FIRE_TIMES), fires(now, COMPARED_FIRE_TIMES)
     )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Mapping
-from itertools import count
+from itertools import chain, count
 from typing import Any, Final
 
 from engine.model.targets.shell_command import holds_secret
@@ -21,6 +21,8 @@ class ExtractedSecrets:
 
     def __init__(self) -> None:
         self.values: dict[str, str] = {}
+        self._names: dict[tuple[str, str], str] = {}
+        self._candidates: dict[str, Iterator[str]] = {}
 
     def store(self, variable: str, value: str) -> str:
         """Store a variable's secret value, and return the reference that a job uses for it.
@@ -28,13 +30,15 @@ class ExtractedSecrets:
         >>> ExtractedSecrets().store("PG_PASSWORD", "x")
         '${secret:pg-password}'
         """
-        name = next(
-            candidate
-            for candidate in candidate_secret_names(variable)
-            if self.values.get(candidate, value) == value
-        )
-        self.values[name] = value
-        return reference(name)
+        candidates = candidate_secret_names(variable)
+        preferred = next(candidates)
+        if (preferred, value) not in self._names:
+            # Continue after the names already tried, so that each is tried only once.
+            untried = self._candidates.setdefault(preferred, chain([preferred], candidates))
+            name = next(name for name in untried if self.values.get(name, value) == value)
+            self._names[preferred, value] = name
+            self.values[name] = value
+        return reference(self._names[preferred, value])
 
     def extract_from_env(self, env: Mapping[str, str]) -> dict[str, str]:
         """Return an environment with its secret values stored and replaced by references."""

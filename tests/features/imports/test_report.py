@@ -1,0 +1,95 @@
+"""Tests for the parts of the import report that all importers share."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+import httpx
+import pytest
+
+from app.features.imports.import_report import item_lines
+from app.features.imports.importers import secrets
+from app.features.imports.importers.importer import SourceJob
+from app.features.imports.importers.report import ImportItem, refuse_unmet_dependencies
+from engine.core.clock import from_datetime, rfc3339
+from tests.features.imports.dry_runs import plan
+from tests.kit.door import open_door
+
+
+def dkron_job(name: str, schedule: str = "0 0 3 * * *", **fields: Any) -> dict[str, Any]:
+    work = {"executor": "shell", "executor_config": {"command": "/srv/backup.sh --all"}}
+    return {"name": name, "schedule": schedule, "tags": {"role": "db:1"}, **work, **fields}
+
+
+async def run_import(client: httpx.AsyncClient, *jobs: Any) -> list[Any]:
+    response = await client.post("/api/v1/imports/dkron?here=true", json=jobs)
+    return list(response.json()["data"]["items"])
+
+
+async def test_only_computed_fire_times_are_shown(tmp_path: Path) -> None:
+    export = dkron_job("daily"), dkron_job("often", "@every 24h")
+    async with open_door(tmp_path) as (door, client):
+        daily, often = await run_import(client, *export)
+        assert (len(daily["next"]), daily["next_there"], often["next"]) == (5, [], [])
+        assert "next in" not in "".join(item_lines([daily, often]))
+        await client.patch("/api/v1/jobs/default/daily", json={"schedule": "0 0 5 * * *"})
+        for item in await run_import(client, *export):
+            (job,) = [job for job in door.store.view.jobs() if job.name == item["name"]]
+            first = from_datetime(datetime.fromisoformat(item["next"][0]))
+            assert rfc3339(door.store.view.fires(job).next_after(first - 1)) == item["next"][0]
+
+
+async def test_importing_in_parts_does_not_advise_deleting_jobs(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (_, client):
+        await run_import(client, dkron_job("first"))
+        assert "delete" not in str(await run_import(client, dkron_job("second")))
+
+
+async def test_a_repeated_import_still_reports_what_is_not_imported(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (_, client):
+        await run_import(client, dkron_job("first"))
+        (item,) = await run_import(client, dkron_job("first", ephemeral=True))
+        assert item["outcome"] == "known"
+        assert "these settings are not imported: ephemeral" in item["notes"]
+
+
+def test_names_in_other_scripts_stay_recognizable() -> None:
+    names = {
+        "Ночной отчёт": "Nochnoy-otchyot",
+        "Café": "Cafe",
+        "백업": "baegeob",
+        "备份": "backup.sh",
+        "清理": "backup.sh-2",
+    }
+    assert [item.job for item in plan("dkron", [*map(dkron_job, names)])] == [*names.values()]
+
+
+def test_each_secret_name_is_tried_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    tried, candidates = [], secrets.candidate_secret_names
+
+    def counted(variable: str) -> Iterator[str]:
+        for name in candidates(variable):
+            tried.append(name)
+            yield name
+
+    monkeypatch.setattr(secrets, "candidate_secret_names", counted)
+    extracted = secrets.ExtractedSecrets()
+    assert len({extracted.store("PASSWORD", str(number)) for number in range(300)}) == 300
+    assert len(tried) <= 2 * 300
+
+
+def test_a_missing_dependency_refuses_the_whole_chain() -> None:
+    items = [
+        ImportItem(
+            source_job=SourceJob(name=name, needs=needs),
+            outcome="equal",
+            job=name,
+            document={"a": 1},
+        )
+        for name, needs in (("c", ("b",)), ("b", ("a",)), ("d", ()), ("e", ("d",)))
+    ]
+    outcomes = [item.outcome for item in refuse_unmet_dependencies(items)]
+    assert outcomes == ["refused", "refused", "equal", "equal"]
