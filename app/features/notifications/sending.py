@@ -41,7 +41,7 @@ TITLE_PREFIXES: Final = {
     NotificationReason.UPDATED: "More jobs affected: ",
     NotificationReason.REMINDER: "Still open: ",
     NotificationReason.ESCALATED: "Nobody answered: ",
-    NotificationReason.RESOLVED: "Over: ",
+    NotificationReason.RESOLVED: "Resolved: ",
 }
 log = structlog.get_logger(__name__)
 
@@ -233,7 +233,7 @@ class Sender:
             with using_route(self._egress.route(resource.namespace)):
                 yield address
         except Exception as error:  # a server's error may quote the secret address
-            reason = redact(str(error) or type(error).__name__, _sensitive_parts(address))
+            reason = redact(str(error) or type(error).__name__, sensitive_parts(address))
             if not isinstance(error, Undelivered):
                 raise Undelivered(reason, is_final=isinstance(error, HostRefused)) from None
             if wait_us := error.retry_after_us:
@@ -389,7 +389,7 @@ def console_page_url(console: str, name: str, **asked: str) -> str:
     return f"{console.rstrip('/')}/{name}?{urlencode(asked)}" if console else ""
 
 
-def _sensitive_parts(address: str) -> Iterator[str]:
+def sensitive_parts(address: str) -> Iterator[str]:
     """Yield the parts of a channel's address to redact. The path often contains the key."""
     url, _, key = address.partition("#")
     parts = urlsplit(url)

@@ -6,8 +6,8 @@ from app.features.notifications.sending import (
     NotificationContent,
     Sender,
     Undelivered,
-    _sensitive_parts,
     backend_for,
+    sensitive_parts,
     using_route,
 )
 from app.node.context import NodeContext
@@ -24,12 +24,10 @@ class UnsavedChannelSender(Sender):
         self._route = node.egress.route(namespace)
         self._address = address
 
-    def send_to_channel(
-        self, channel: str, note: NotificationContent
-    ) -> None:  # the address is known
+    def send_to_channel(self, channel: str, note: NotificationContent) -> None:
         try:
             with using_route(self._route):
                 backend_for(self._address)(self._address, note)
         except Exception as error:  # a server's error may quote the secret address
             reason = str(error) or type(error).__name__
-            raise Undelivered(redact(reason, _sensitive_parts(self._address))) from None
+            raise Undelivered(redact(reason, sensitive_parts(self._address))) from None

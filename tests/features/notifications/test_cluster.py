@@ -55,7 +55,7 @@ def test_an_outage_and_its_recovery_are_each_notified_once(tmp_path: Path) -> No
 
         wait_for(lambda: down in subjects(), what="the shared incident is announced")
         later.callback(Target(port).close)
-        wait_for(lambda: f"Over: {down}" in subjects(), what="its end is reported")
-        assert (subjects().count(down), subjects().count(f"Over: {down}")) == (1, 1)
+        wait_for(lambda: f"Resolved: {down}" in subjects(), what="its end is reported")
+        assert (subjects().count(down), subjects().count(f"Resolved: {down}")) == (1, 1)
         # The first few jobs may have had their own incidents, and late ones an update.
         assert len(subjects()) < 20
