@@ -12,6 +12,7 @@ import structlog
 from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
+from tests.kit.cloud_isolation import isolate_cloud_credentials
 from tests.kit.cluster import Node
 from tests.kit.console import CONSOLE_MODULES, Console
 from tests.kit.forks import NODE_MODULES, Forks
@@ -38,6 +39,8 @@ structlog.get_config()["processors"][-1].exception_formatter = structlog.dev.pla
 
 # Also for tests that import ONNX Runtime without `app.features.search.embedding_worker`.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
+
+isolate_cloud_credentials()
 
 # With Python's 5, some connections of a burst are not accepted for 30 s on a busy machine.
 socketserver.TCPServer.request_queue_size = 1024
