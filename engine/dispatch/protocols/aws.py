@@ -91,7 +91,8 @@ def _eventbridge_call(sent: _OutgoingMessage) -> _Call:
 
 def _kinesis_call(sent: _OutgoingMessage) -> _Call:
     data = b64encode(sent.message.encode()).decode()
-    body = {"StreamName": sent.arn.name, "Data": data, **sent.parameters}
+    # A name alone would select the stream in the caller's own account.
+    body = {"StreamARN": sent.whole, "Data": data, **sent.parameters}
     return _json("1.1", "Kinesis_20131202.PutRecord", body)
 
 

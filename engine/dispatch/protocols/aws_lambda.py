@@ -18,6 +18,8 @@ from engine.model.connection import Connection
 from engine.model.targets.aws_lambda import Lambda as Options
 
 ERROR_CHARS_MAX: Final = 500
+CONTEXT_BYTES_MAX: Final = 3_583
+"""The largest client context that Lambda accepts, after base64 encoding."""
 TRACE_HEADERS: Final = {"request_id": REQUEST_ID, "version": "x-amz-executed-version"}
 """The AWS response headers that are recorded in the trace, by their name there."""
 _ARN: Final = re.compile(r"arn:[\w-]+:lambda:([a-z0-9-]+):")
@@ -32,6 +34,12 @@ class LambdaClient(AwsClient):
         sent = {"content-type": "application/json", "x-amz-invocation-type": "Event"}
         if options.wait:
             context = b64encode(_encode({"custom": headers})).decode()
+            if len(context) > CONTEXT_BYTES_MAX:
+                raise Refusal(
+                    f"the headers make a client context of {len(context)} bytes, but Lambda "
+                    f"accepts at most {CONTEXT_BYTES_MAX}; move large values to the body",
+                    is_final=True,
+                )
             sent |= {
                 "x-amz-invocation-type": "RequestResponse",
                 "x-amz-log-type": "Tail",
