@@ -209,6 +209,12 @@ class LocalSecretSettings(Section):
     files: Paths = ()
 
 
+class NodeIdentitySettings(Section):
+    """The namespaces that may use this node's own AWS, Google or Azure identity. `*` means all."""
+
+    namespaces: Names = ()
+
+
 class CommandSettings(Section):
     """The kinds of job commands that this machine runs. None run unless `modes` is set.
 
@@ -243,6 +249,7 @@ class DispatcherSettings(Section):
     commands: CommandSettings = CommandSettings()
     containers: ContainerSettings = ContainerSettings()
     secrets: LocalSecretSettings = LocalSecretSettings()
+    node_identity: NodeIdentitySettings = NodeIdentitySettings()
     http: HttpDispatchSettings = HttpDispatchSettings()
     concurrency: ConcurrencySettings = ConcurrencySettings()
 

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from functools import partial
+from collections.abc import Callable, Collection
+from functools import cached_property
+from typing import TYPE_CHECKING
 
 from app.config.sections import LocalSecretSettings
 from app.node.keyring import Keyring
@@ -16,7 +17,12 @@ from engine.dispatch.secrets.substitution import Secret, resolve_vault_credentia
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.connection import Connection
 from engine.model.credentials.references import is_local, parse_vault_reference
+from engine.model.credentials.vault import NODE_AUTH, Vault
+from engine.model.egress import EgressPolicy
 from engine.state.view import View
+
+if TYPE_CHECKING:
+    from engine.dispatch.credentials.cloud.broker import CredentialBroker
 
 
 class CredentialResolver:
@@ -29,6 +35,7 @@ class CredentialResolver:
         allowed: the local secrets that jobs may read.
         http: the node's proxies and certificate authorities.
         on_local: called each time that a local secret is used.
+        identity_namespaces: the namespaces that may use the node's cloud identity.
 
     Attributes:
         egress: opens connections for everything but jobs.
@@ -42,13 +49,17 @@ class CredentialResolver:
         allowed: LocalSecretSettings,
         http: HttpSettings,
         on_local: Callable[[str], None] = lambda _: None,
+        identity_namespaces: Collection[str] = (),
     ):
         self._view = view
         self._keyring = keyring
         self._local = LocalSecrets(allowed.env, allowed.files)
         self._on_local = on_local
-        self.vaults = Vaults(partial(open_vault, view, keyring), self._local_secret, clock, http)
-        self.egress = Egress(http, view.reach, self.connection)
+        self._clock = clock
+        self._http = http
+        self._identity_namespaces = identity_namespaces
+        self.vaults = Vaults(self._vault, self._local_secret, clock, http, self.cloud_login)
+        self.egress = Egress(http, view.reach, self.connection, self.cloud_login)
 
     def secret(self, name: str) -> Secret:
         """Return the named secret. Implements `OpenSecret`."""
@@ -63,6 +74,32 @@ class CredentialResolver:
         return resolve_vault_credentials(
             open_connection(self._view, self._keyring, name), name, self.secret
         )
+
+    def cloud_login(
+        self, server: Connection, namespaces: Collection[str], reach: EgressPolicy | None
+    ) -> Connection:
+        """Return a connection with temporary cloud credentials. Implements `CloudLogin`."""
+        return self._broker.log_in(server, namespaces, reach)
+
+    def close(self) -> None:
+        """Stop fetching secrets and cloud credentials."""
+        self.vaults.close()
+        if "_broker" in vars(self):
+            self._broker.close()
+
+    @cached_property
+    def _broker(self) -> CredentialBroker:
+        # Imported here, because most nodes never need it.
+        from engine.dispatch.credentials.cloud.broker import CredentialBroker
+
+        return CredentialBroker(self._identity_namespaces, self._http, self._clock)
+
+    def _vault(self, name: str) -> Vault:
+        """Return a vault. One without `namespaces` would lend the node's identity to all."""
+        vault = open_vault(self._view, self._keyring, name)
+        if vault.access.auth == NODE_AUTH:
+            self._broker.check_node_identity(vault.namespaces or ("*",))
+        return vault
 
     def _local_secret(self, name: str) -> str:
         self._on_local(name)

@@ -55,6 +55,7 @@ class Dispatch:
             config.dispatcher.secrets,
             http_settings(config),
             replication.note_use,
+            config.dispatcher.node_identity.namespaces,
         )
         self.vaults = self.opener.vaults
         self.egress = self.opener.egress
@@ -62,6 +63,7 @@ class Dispatch:
         self._resolver = Resolver(
             open_secret=self.opener.secret,
             open_connection=self.opener.connection,
+            cloud_login=self.opener.cloud_login,
             reach_of=view.reach,
             residency_violation=view.residency_violation,
             callbacks=SealedCallbacks(replication.keyring, api_url),
@@ -123,4 +125,4 @@ class Dispatch:
         """Stop sending, and cancel the attempts that outlast the grace period."""
         self.worker.stop(grace_us)
         call_all(self._hooks.after_dispatch_stop)
-        self.vaults.close()
+        self.opener.close()

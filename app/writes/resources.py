@@ -389,6 +389,9 @@ def open_vault(view: View, keyring: Keyring, name: str) -> Vault:
     resource = view.resource(key_of(VAULT, "", name))
     if resource is None:
         raise Refused("NOT_FOUND", f"there is no vault {name}")
-    sealed = resource.sealed.get("password")
-    password = keyring.open(sealed, f"{resource.key}.password") if sealed else ""
-    return vault_of(name, resource.body, password)
+    opened = {
+        field: keyring.open(text, f"{resource.key}.{field}")
+        for field, text in resource.sealed.items()
+    }
+    password, session_token = opened.get("password", ""), opened.get("session_token", "")
+    return vault_of(name, resource.body, password, session_token)

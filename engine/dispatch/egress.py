@@ -16,7 +16,14 @@ from engine.core.errors import ChronosError
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.http.outbound import HostRefused, HttpSettings, Proxies, is_direct, proxies_of
-from engine.dispatch.secrets.substitution import OpenConnection, await_secrets, no_connections
+from engine.dispatch.secrets.substitution import (
+    CloudLogin,
+    OpenConnection,
+    await_secrets,
+    namespaces_using,
+    no_cloud_login,
+    no_connections,
+)
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy, combined_egress_policy
 from engine.model.targets.server import WEB, hosts_of
@@ -124,6 +131,7 @@ class Egress:
         settings: the node's proxies and certificate authorities.
         reach_of: returns the hosts that a namespace may call.
         open_connection: returns a connection with its credentials, by `namespace/name`.
+        cloud_login: gives a connection its temporary cloud credentials.
     """
 
     def __init__(
@@ -131,10 +139,12 @@ class Egress:
         settings: HttpSettings,
         reach_of: Callable[[str], EgressPolicy | None],
         open_connection: OpenConnection = no_connections,
+        cloud_login: CloudLogin = no_cloud_login,
     ):
         self._settings = settings
         self._reach_of = reach_of
         self._open_connection = open_connection
+        self._cloud_login = cloud_login
 
     def route(self, namespace: str = "", connection: str = "") -> Route:
         """Return the proxies, CAs and allowed hosts for a resource's outbound calls.
@@ -158,8 +168,8 @@ class Egress:
         Raises:
             ChronosError: the connection cannot be opened, or one of its hosts is not allowed.
         """
-        server = await await_secrets(lambda: self._open_connection(connection))
         route = self.route(namespace, connection)
+        server = await self._logged_in(connection, namespace, route)
         if check:
             await route.check_server(server)
         return server, route
@@ -169,4 +179,12 @@ class Egress:
 
         These may call any host: restricting a namespace's jobs must not stop them.
         """
-        return await await_secrets(lambda: self._open_connection(connection)), self.route()
+        route = self.route()
+        return await self._logged_in(connection, "", route), route
+
+    async def _logged_in(self, connection: str, namespace: str, route: Route) -> Connection:
+        server = await await_secrets(lambda: self._open_connection(connection))
+        if not (server.node_identity or server.role):
+            return server
+        namespaces = namespaces_using(connection, namespace)
+        return await await_secrets(lambda: self._cloud_login(server, namespaces, route.reach))

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 from urllib.parse import SplitResult, unquote, urlsplit
 
 from engine.model.credentials.hosts import HostPort
@@ -19,6 +19,16 @@ _URL: Final = re.compile(
 _URL_HINT: Final = "use scheme://host:port"
 
 
+class CredentialLease(Protocol):
+    """The source of a connection's temporary credentials. Its methods never block."""
+
+    def current(self) -> Connection:
+        """Return the connection with credentials that are valid now, or raise `SecretPending`."""
+
+    def discard(self) -> None:
+        """Stop using these credentials, because a server rejected them."""
+
+
 class Connection(NamedTuple):
     """A server's URL and its decrypted credentials.
 
@@ -29,6 +39,9 @@ class Connection(NamedTuple):
     `auth` is the type of the credentials, and the fields after it configure how they are exchanged
     for a token, as in the `connection` resource kind. `vaulted` has the values fetched from vaults,
     by name. `host_keys` identifies an SSH server, in the format that `host_keys_of` reads.
+
+    Opening a connection replaces `node_identity` and `role` with temporary credentials and their
+    `lease`. A client that may outlive those credentials calls `renewed` before each request.
     """
 
     url: str
@@ -45,6 +58,11 @@ class Connection(NamedTuple):
     audience: str = ""
     vaulted: tuple[tuple[str, str], ...] = ()
     host_keys: str = ""
+    session_token: str = ""
+    node_identity: bool = False
+    role: str = ""
+    external_id: str = ""
+    lease: CredentialLease | None = None
 
     def at(self, path: str) -> str:
         """Return the full URL of a path on this server.
@@ -89,6 +107,7 @@ class Connection(NamedTuple):
             username=fill(self.username),
             password=fill(self.password),
             private_key=fill(self.private_key),
+            session_token=fill(self.session_token),
         )
 
 

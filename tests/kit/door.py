@@ -156,6 +156,7 @@ class Door:
             self.clock,
             self.config.dispatcher.secrets,
             http_settings(self.config),
+            identity_namespaces=self.config.dispatcher.node_identity.namespaces,
         )
         self.vaults = opener.vaults
         sessions = Sessions(self.keyring, self.clock)
@@ -238,7 +239,7 @@ class Door:
         self.context.get(capture_sender).stop()
         self.context.get(request_bins).store.stop()
         call_all([*self.hooks.before_api_stop, *self.hooks.after_dispatch_stop])
-        self.vaults.close()
+        self.opener.close()
         self.sandbox.stop()
         self.history.stop()
 

@@ -20,6 +20,8 @@ ROOT = Path(__file__).parents[2]
 OURS = ("analytics", "app", "chronos_cron", "engine", "pages")
 IMPORTED_AS = {
     "argon2-cffi": "argon2",
+    "azure-identity": "azure",
+    "google-auth": "google",
     "grpcio": "grpc",
     "grpcio-reflection": "grpc_reflection",
     "nats-py": "nats",

@@ -44,6 +44,7 @@ class LocationResolver:
             region=server.scope.partition("/")[0],
             key=server.username,
             secret=server.password,
+            session_token=server.session_token,
             ca=route.authorities(server) if server.scheme == "https" else "",
         )
 

@@ -20,6 +20,7 @@ class StorageLocation(msgspec.Struct, frozen=True, kw_only=True):
     region: str = ""
     key: str = ""
     secret: str = ""
+    session_token: str = ""
     ca: str = ""
 
     @property

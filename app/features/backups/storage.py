@@ -118,6 +118,8 @@ def _bucket(location: StorageLocation, spare: Path) -> Any:
     options: dict[str, Any] = {"connect_timeout": CONNECT_S, "request_timeout": REQUEST_S}
     if location.key:
         options |= {"access_key": location.key, "secret_key": location.secret}
+    if location.session_token:
+        options["session_token"] = location.session_token
     if location.endpoint:
         scheme, _, host = location.endpoint.rstrip("/").rpartition("://")
         options |= {"endpoint_override": host, "scheme": scheme or "https"}

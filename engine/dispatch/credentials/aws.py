@@ -70,7 +70,8 @@ def check_key(server: Connection) -> None:
         ValueError: the connection has no access key.
     """
     if server.auth not in ("aws", "password") or not (server.username and server.password):
-        raise ValueError("the connection has no access key; set auth: aws, username and password")
+        hint = "set auth: aws with username and password, or with node_identity"
+        raise ValueError(f"the connection has no access key; {hint}")
 
 
 def refusal_of(response: StoreResponse, now_us: Instant) -> Refusal:

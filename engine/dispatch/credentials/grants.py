@@ -1,8 +1,13 @@
-"""Exchanges credentials for bearer tokens: OAuth2 client credentials, Google and Azure."""
+"""Exchanges credentials for bearer tokens: OAuth2 client credentials, Google and Azure.
+
+These grants do not use the vendors' libraries, so that they work without extras and obey the egress
+rules. The `cloud` package provides the node's own identity.
+"""
 
 from __future__ import annotations
 
 import base64
+import re
 from collections.abc import Callable, Mapping
 from typing import Any, Final, NamedTuple
 from urllib.parse import quote_plus, urlencode, urlsplit
@@ -23,6 +28,9 @@ GOOGLE_SCOPE: Final = "https://www.googleapis.com/auth/cloud-platform"
 GOOGLE_APIS: Final = (".googleapis.com",)
 """Google hosts that need an access token. All others need an identity token."""
 _JWT: Final = "urn:ietf:params:oauth:grant-type:jwt-bearer"
+_JWT_ASSERTION: Final = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
+_FEDERATED_TOKEN: Final = re.compile(r"eyJ[\w-]+\.[\w-]+\.[\w-]+")
+"""Matches a JSON Web Token, which no Azure client secret resembles."""
 _CLIENT_AUTH_ERRORS: Final = ("invalid_client", "invalid_request", None)
 """OAuth2 errors that may mean the server expects client credentials in another format."""
 
@@ -92,14 +100,22 @@ def _base64(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
+def azure_scope(server: Connection) -> str:
+    """Return the scope of a connection's Azure token."""
+    return server.scope or f"{server.origin}/.default"
+
+
 def _azure(server: Connection, metadata: MetadataEndpoints, send: Send) -> Token:
-    scope = server.scope or f"{server.origin}/.default"
+    scope = azure_scope(server)
     if server.password:
         url = server.token_url or f"{AZURE}/{server.tenant or 'common'}/oauth2/v2.0/token"
+        proof = {"client_secret": server.password}
+        if federated := _FEDERATED_TOKEN.fullmatch(server.password.strip()):
+            proof = {"client_assertion_type": _JWT_ASSERTION, "client_assertion": federated[0]}
         form = {
             "grant_type": "client_credentials",
             "client_id": server.username,
-            "client_secret": server.password,
+            **proof,
             "scope": scope,
         }
         return _parse_token_response(url, *send(TokenRequest(url, form)))
@@ -112,14 +128,17 @@ def _azure(server: Connection, metadata: MetadataEndpoints, send: Send) -> Token
     return _parse_token_response(url, *send(TokenRequest(url, headers={"Metadata": "true"})))
 
 
-def _google(server: Connection, metadata: MetadataEndpoints, send: Send, now_us: Instant) -> Token:
+def google_token_claims(server: Connection) -> dict[str, str]:
+    """Return the `scope` of a Google access token, or an identity token's `target_audience`."""
     host = urlsplit(server.url).hostname or ""
     scope = server.scope or (
         GOOGLE_SCOPE if not server.audience and host.endswith(GOOGLE_APIS) else ""
     )
-    token_claims = (
-        {"scope": scope} if scope else {"target_audience": server.audience or server.origin}
-    )
+    return {"scope": scope} if scope else {"target_audience": server.audience or server.origin}
+
+
+def _google(server: Connection, metadata: MetadataEndpoints, send: Send, now_us: Instant) -> Token:
+    token_claims = google_token_claims(server)
     if not server.password:
         return _google_metadata_token(
             server, _require_metadata_endpoint(metadata.google, "google"), token_claims, send
@@ -134,6 +153,11 @@ def _assertion(key_file: str, token_claims: Mapping[str, str], now_s: int) -> tu
     """Return a Google service account's token URL and the signed JWT to present there."""
     import jwt
 
+    if _json_object(key_file.encode()).get("type") == "external_account":
+        raise NoToken(
+            "an external_account file cannot be a password, because it names files and programs "
+            "on the node; set GOOGLE_APPLICATION_CREDENTIALS there and use the node's identity"
+        )
     try:
         key = msgspec.json.decode(key_file)
         account, url = key["client_email"], key["token_uri"]
@@ -173,7 +197,7 @@ def _google_metadata_token(
 
 def _require_metadata_endpoint(endpoint: str, provider: str) -> str:
     if not endpoint:
-        hint = f"set a password on the connection, or configure dispatcher.http.{provider}_identity"
+        hint = f"set a password or node_identity, or configure dispatcher.http.{provider}_identity"
         raise NoToken(f"this node is not allowed to use its own cloud identity: {hint}")
     return endpoint.rstrip("/")
 

@@ -124,6 +124,8 @@ def aws_headers(
     Raises:
         ValueError: the AWS region and service cannot be determined.
     """
+    if not server.session_token.isprintable():
+        raise ValueError("the session token contains a line break or another control character")
     parts = urlsplit(url)
     host = parts.hostname or ""
     usual = {"http": 80, "https": 443}[parts.scheme]
@@ -133,6 +135,8 @@ def aws_headers(
         "x-amz-date": to_datetime(now_us).strftime("%Y%m%dT%H%M%SZ"),
         "x-amz-content-sha256": digest,
     }
+    if server.session_token:
+        amz_headers["x-amz-security-token"] = server.session_token
     signed = {
         "host": named if parts.port in (None, usual) else f"{named}:{parts.port}",
         **{name: value for name, value in headers.items() if _AWS_SIGNED_HEADERS.match(name)},

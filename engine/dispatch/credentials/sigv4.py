@@ -1,4 +1,7 @@
-"""AWS Signature Version 4, which authenticates requests to AWS and compatible services."""
+"""AWS Signature Version 4, which authenticates requests to AWS and compatible services.
+
+It does not use botocore, so that access keys work without an extra. Tests compare the two.
+"""
 
 from __future__ import annotations
 
@@ -11,13 +14,11 @@ from typing import Final, NamedTuple
 from urllib.parse import quote, unquote
 
 ALGORITHM: Final = "AWS4-HMAC-SHA256"
-_REGION: Final = r"[a-z]{2}(?:-[a-z]+)+-[0-9]+"
+REGION: Final = r"[a-z]{2}(?:-[a-z]+)+-[0-9]+"
 _HOST: Final = re.compile(
-    rf"(?:.+\.)?([a-z0-9-]+)\.({_REGION})\.(?:amazonaws\.com(?:\.cn)?|api\.aws|on\.aws)"
+    rf"((?:.+\.)?[a-z0-9-]+)\.({REGION})\.(?:amazonaws\.com(?:\.cn)?|api\.aws|on\.aws)"
 )
 _SCOPE: Final = re.compile(r"([a-z0-9-]+)/([a-z0-9-]+)")
-_SERVICES: Final = {"lambda-url": "lambda"}
-"""Signing names of the AWS services whose host names use a different name."""
 
 
 class AwsCredentials(NamedTuple):
@@ -45,7 +46,9 @@ def aws_credentials_for(key_id: str, secret: str, scope: str, host: str) -> AwsC
     if scope or not (match := _HOST.fullmatch(host)):
         hint = "set them as the connection's scope, such as eu-west-1/sqs"
         raise ValueError(f"cannot determine the AWS region and service of {host}: {hint}")
-    return AwsCredentials(key_id, secret, match[2], _SERVICES.get(match[1], match[1]))
+    from engine.dispatch.credentials.signing_names import signing_name  # few nodes need it
+
+    return AwsCredentials(key_id, secret, match[2], signing_name(match[1]))
 
 
 def authorization(

@@ -26,10 +26,9 @@ def apply_connection(webhook: Webhook, server: Connection) -> Webhook:
         )
         raise Unsendable(reason, is_final=True)
     headers = webhook.headers
-    if server.auth == "aws" and webhook.auth is None:  # the AWS signature uses this header
-        headers = {
-            name: value for name, value in headers.items() if name.lower() != "authorization"
-        }
+    if server.auth == "aws" and webhook.auth is None:  # the AWS signature sets these headers
+        signed = ("authorization", "x-amz-security-token" if server.session_token else "")
+        headers = {name: value for name, value in headers.items() if name.lower() not in signed}
     return structs.replace(
         webhook,
         url=server.at(webhook.url),

@@ -26,6 +26,7 @@ from engine.dispatch.http.response_headers import parse_response_metadata, retry
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.remote_work import RemoteWork, run_remote_work
 from engine.dispatch.replies import NotSent, Refusal, Reply
+from engine.dispatch.secrets.substitution import renewed
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
 from engine.model.jobs.job import Guarantee
@@ -127,7 +128,7 @@ class CloudRunClient:
         """
         server = self._api.server
         if server.auth != GOOGLE:
-            return server.password
+            return (await renewed(server)).password
         if token := self._tokens.cached_token((server, reach)):
             return token
         future: asyncio.Future[tuple[str, str]] = asyncio.get_running_loop().create_future()

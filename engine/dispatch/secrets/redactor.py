@@ -32,7 +32,9 @@ def credentials_of(server: Connection | None) -> tuple[str, ...]:
     if server is None or not (server.password or server.private_key or server.vaulted):
         return ()
     vaulted = (value for _, value in server.vaulted)
-    return tuple(filter(None, (server.password, server.private_key, *vaulted)))
+    return tuple(
+        filter(None, (server.password, server.private_key, server.session_token, *vaulted))
+    )
 
 
 def secrets_of(request: Request) -> tuple[str, ...]:

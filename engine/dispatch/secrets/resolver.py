@@ -17,8 +17,10 @@ from engine.dispatch.http.async_targets import (
 )
 from engine.dispatch.secrets.redactor import redact_result
 from engine.dispatch.secrets.substitution import (
+    CloudLogin,
     OpenConnection,
     OpenSecret,
+    no_cloud_login,
     no_connections,
     no_secrets,
     with_secrets,
@@ -29,7 +31,8 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 NO_CALLBACKS: Final = NoCallbacks()
-AUTH_FAILURE_CODES: Final = (401, 403)
+UNAUTHORIZED: Final = 401
+AUTH_FAILURE_CODES: Final = (UNAUTHORIZED, 403)
 """HTTP status codes with which a target rejects credentials."""
 
 
@@ -41,6 +44,7 @@ class Resolver:
     Args:
         open_secret: returns a secret that a job refers to.
         open_connection: returns a connection that a job refers to.
+        cloud_login: gives a connection its temporary cloud credentials.
         reach_of: returns the hosts that a namespace's jobs may call, or None if unrestricted.
         residency_violation: returns why this node must not send a job, or an empty string if it
             may.
@@ -54,6 +58,7 @@ class Resolver:
         *,
         open_secret: OpenSecret = no_secrets,
         open_connection: OpenConnection = no_connections,
+        cloud_login: CloudLogin = no_cloud_login,
         reach_of: Callable[[str], EgressPolicy | None] = lambda _: None,
         residency_violation: Callable[[Job], str] = lambda _: "",
         callbacks: Callbacks = NO_CALLBACKS,
@@ -61,6 +66,7 @@ class Resolver:
     ):
         self._open_secret = open_secret
         self._open_connection = open_connection
+        self._cloud_login = cloud_login
         self._reach_of = reach_of
         self._residency_violation = residency_violation
         self._callbacks = callbacks
@@ -84,11 +90,11 @@ class Resolver:
             taken.request = structs.replace(taken.request, reach=reach)
         if spec.target is not None:
             taken.request, taken.secrets = with_server(
-                taken.request, self._open_secret, self._open_connection
+                taken.request, self._open_secret, self._open_connection, self._cloud_login
             )
         elif spec.secrets or spec.webhook.connection or spec.has_escapes:
             taken.request, taken.secrets = with_secrets(
-                taken.request, self._open_secret, self._open_connection
+                taken.request, self._open_secret, self._open_connection, self._cloud_login
             )
         if spec.webhook.accepted is not None:
             taken.request, secret = with_callback(taken.request, self._callbacks)
@@ -106,8 +112,12 @@ class Resolver:
         if taken.secrets and result.status_code in AUTH_FAILURE_CODES:
             request = taken.request
             sent = dict(zip(request.job.spec.secrets, taken.secrets, strict=False))
-            if request.server is not None:
-                sent |= dict(request.server.vaulted)
-            if self._report_rejection(sent):
+            is_renewed = False
+            if (server := request.server) is not None:
+                sent |= dict(server.vaulted)
+                if server.lease is not None and result.status_code == UNAUTHORIZED:
+                    server.lease.discard()
+                    is_renewed = True
+            if self._report_rejection(sent) or is_renewed:
                 return structs.replace(result, retry_after_us=result.retry_after_us or 0)
         return result

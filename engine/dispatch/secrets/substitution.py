@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from contextlib import suppress
 from functools import lru_cache
 from typing import Final, NamedTuple, TypeVar
@@ -66,6 +66,14 @@ still being fetched.
 OpenConnection = Callable[[str], Connection]
 """Function that returns a connection by `namespace/name`, or raises `ChronosError`."""
 
+CloudLogin = Callable[[Connection, Collection[str], EgressPolicy | None], Connection]
+"""Function that replaces a connection's `node_identity` and `role` with temporary credentials.
+
+It takes the connection, the namespaces that own or use it, and the hosts that they may call. It
+never blocks. It raises `Unsendable` if a namespace may not use the node's identity, and
+`SecretPending` while the credentials are being fetched.
+"""
+
 T = TypeVar("T")
 
 _NO_SERVER_REASON: Final = "a job that does not call a known server could send it anywhere"
@@ -81,8 +89,32 @@ def no_connections(name: str) -> Connection:
     raise ChronosError(f"this node has no connection {name}")
 
 
+def no_cloud_login(
+    _server: Connection, _namespaces: Collection[str], _reach: EgressPolicy | None
+) -> Connection:
+    """Fail every cloud login. This is the default for a node without cloud credentials."""
+    raise Unsendable("this node has no cloud credentials", is_final=True)
+
+
+def namespaces_using(connection: str, namespace: str) -> set[str]:
+    """Return a connection's own namespace and that of its user, which is "" if cluster-wide."""
+    return {connection.partition("/")[0], namespace} - {""}
+
+
+async def renewed(server: Connection) -> Connection:
+    """Return an open connection with credentials that are valid now.
+
+    Raises:
+        ChronosError: its temporary credentials cannot be renewed.
+    """
+    return server if server.lease is None else await await_secrets(server.lease.current)
+
+
 def with_secrets(
-    request: Request, open_secret: OpenSecret, open_connection: OpenConnection = no_connections
+    request: Request,
+    open_secret: OpenSecret,
+    open_connection: OpenConnection = no_connections,
+    cloud_login: CloudLogin = no_cloud_login,
 ) -> tuple[Request, tuple[str, ...]]:
     """Return an HTTP request with its secrets and connection, and the secret values used.
 
@@ -100,6 +132,8 @@ def with_secrets(
     written, server = spec.webhook, None
     if name := written.connection:
         server = _open_all((name,), open_connection)[name]
+        if server.node_identity or server.role:
+            server = cloud_login(server, namespaces_using(name, spec.namespace), request.reach)
         written = apply_connection(written, server)
     webhook = (
         resolve_webhook_secrets(written, spec.namespace, values)
@@ -121,7 +155,10 @@ def with_secrets(
 
 
 def with_server(
-    request: Request, open_secret: OpenSecret, open_connection: OpenConnection
+    request: Request,
+    open_secret: OpenSecret,
+    open_connection: OpenConnection,
+    cloud_login: CloudLogin = no_cloud_login,
 ) -> tuple[Request, tuple[str, ...]]:
     """Return a request with its target options and server, and the secret values used.
 
@@ -154,6 +191,9 @@ def with_server(
         if server.scheme not in options.PORTS:
             mismatch = f"{server.scheme}://, which does not work with {spec.protocol}"
             raise Unsendable(f"the connection {connection} uses {mismatch}", is_final=True)
+        if server.node_identity or server.role:
+            namespaces = namespaces_using(connection, spec.namespace)
+            server = cloud_login(server, namespaces, request.reach)
     elif has_references:
         server = _filled_server(options.url, spec.namespace, tuple(values.items()))
     else:
@@ -214,6 +254,7 @@ def resolve_vault_credentials(server: Connection, name: str, open_secret: OpenSe
         "username": server.username,
         "password": server.password,
         "private_key": server.private_key,
+        "session_token": server.session_token,
     }
     if "${secret:" not in "".join(written.values()):
         return server

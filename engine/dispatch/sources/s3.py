@@ -19,6 +19,8 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.ids import Instant
 from engine.dispatch.credentials.signing import aws_headers
 from engine.dispatch.egress import Route
+from engine.dispatch.secrets.redactor import credentials_of, redact
+from engine.dispatch.secrets.substitution import renewed
 from engine.dispatch.source import (
     LOOKBACK_MAX_US,
     READ_BATCH_MAX,
@@ -113,7 +115,8 @@ class S3Source:
             query["continuation-token"] = token
 
     async def _page(self, query: dict[str, str]) -> ElementTree.Element:
-        server, now_us = self._config.server, self._config.clock.now_us()
+        server = await renewed(self._config.server)
+        now_us = self._config.clock.now_us()
         url = f"{server.at('/' + quote(self._bucket))}?{urlencode(query, quote_via=quote)}"
         headers = aws_headers(server, "GET", url, {}, b"", now_us)
         response = await self._calls.call("GET", url, headers=headers)
@@ -125,7 +128,8 @@ class S3Source:
                 f"the response did not come from an S3 server: HTTP {response.status}"
             ) from None
         if not response.is_good:
-            raise ConnectionError(page.findtext("{*}Message") or f"HTTP {response.status}")
+            reason = page.findtext("{*}Message") or f"HTTP {response.status}"
+            raise ConnectionError(redact(reason, credentials_of(server)))
         return page
 
     def _source_message(self, entry: _Object) -> SourceMessage:

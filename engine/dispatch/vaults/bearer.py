@@ -10,7 +10,8 @@ from engine.core.errors import ChronosError
 from engine.dispatch.credentials.grants import TokenRequest, fetch_token
 from engine.dispatch.vaults.calls import SecretUnavailable
 from engine.dispatch.vaults.provider import ProviderContext
-from engine.model.connection import Connection
+from engine.model.connection import Connection, CredentialLease
+from engine.model.credentials.vault import NODE_AUTH, VaultAccess
 
 TOKEN_LIFETIME_FRACTION: Final = 0.8
 """Fraction of a token's lifetime after which it is renewed."""
@@ -19,7 +20,9 @@ TOKEN_LIFETIME_FRACTION: Final = 0.8
 class BearerToken:
     """Cached bearer token for one vault login. It must be used from a single event loop."""
 
-    def __init__(self, tools: ProviderContext):
+    def __init__(self, access: VaultAccess, tools: ProviderContext):
+        self._uses_node_identity = access.auth == NODE_AUTH
+        self._lease: CredentialLease | None = None
         self._tools = tools
         self._lock = asyncio.Lock()
         self._text = ""
@@ -31,6 +34,10 @@ class BearerToken:
         Raises:
             SecretUnavailable: no token could be obtained.
         """
+        if self._uses_node_identity:
+            server = await self._tools.with_node_identity(server)
+            self._lease = server.lease
+            return {"Authorization": f"Bearer {server.password}"}
         async with self._lock:
             if self._tools.clock.monotonic_us() >= self._ends_us:
                 await self._get(server)
@@ -39,6 +46,8 @@ class BearerToken:
     def forget(self) -> None:
         """Discard the bearer token because a server rejected it."""
         self._ends_us = 0
+        if self._lease is not None:
+            self._lease.discard()
 
     async def _get(self, server: Connection) -> None:
         loop, clock = asyncio.get_running_loop(), self._tools.clock

@@ -17,9 +17,17 @@ from typing import Any, Final, NamedTuple
 import msgspec
 
 from engine.core.clock import Clock
+from engine.core.errors import ChronosError
 from engine.core.registry import Registry
 from engine.dispatch.credentials.grants import MetadataEndpoints
-from engine.dispatch.vaults.calls import SecretUnavailable, StoreHttpClient, StoreResponse
+from engine.dispatch.secrets.substitution import CloudLogin, await_secrets, no_cloud_login
+from engine.dispatch.vaults.calls import (
+    SecretUnavailable,
+    StoreHttpClient,
+    StoreResponse,
+    VaultUnreachable,
+)
+from engine.model.connection import Connection
 from engine.model.credentials.vault import VaultAccess
 
 ACCESS_DENIED_CODES: Final = (401, 403)
@@ -43,13 +51,27 @@ class FetchedSecret(NamedTuple):
 class ProviderContext(NamedTuple):
     """Services that a vault provider needs in addition to its access settings.
 
-    `password` re-reads the password of those settings. `own` is the node's own cloud identity.
+    `password` re-reads the password of those settings. `own` has the metadata servers that the
+    node's settings name.
     """
 
     calls: StoreHttpClient
     clock: Clock
     password: Callable[[], str]
     own: MetadataEndpoints = MetadataEndpoints()
+    cloud_login: CloudLogin = no_cloud_login
+
+    async def with_node_identity(self, server: Connection) -> Connection:
+        """Return a connection with temporary credentials for the node's own cloud identity.
+
+        Raises:
+            VaultUnreachable: there are no credentials at the moment.
+        """
+        wanted = server._replace(node_identity=True)
+        try:
+            return await await_secrets(lambda: self.cloud_login(wanted, (), None))
+        except ChronosError as error:
+            raise VaultUnreachable(str(error)) from None
 
 
 class Provider(ABC):

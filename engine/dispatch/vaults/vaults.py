@@ -22,7 +22,7 @@ from engine.dispatch.credentials.grants import MetadataEndpoints
 from engine.dispatch.egress import Route
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.secrets.redactor import redact
-from engine.dispatch.secrets.substitution import Secret, SecretPending
+from engine.dispatch.secrets.substitution import CloudLogin, Secret, SecretPending, no_cloud_login
 from engine.dispatch.vaults.cached_secret import CachedSecret, secret_field_value
 from engine.dispatch.vaults.calls import SecretUnavailable, StoreHttpClient, VaultUnreachable
 from engine.dispatch.vaults.provider import FetchedSecret, Provider, ProviderContext, providers
@@ -67,6 +67,7 @@ class Vaults:
             to vaults.
         clock: this node's clock.
         settings: the node's proxies, certificate authorities and cloud identities.
+        cloud_login: provides the node's identity. `find` checks who may use it.
     """
 
     def __init__(
@@ -75,7 +76,9 @@ class Vaults:
         open_local: Callable[[str], str],
         clock: Clock,
         settings: HttpSettings | None = None,
+        cloud_login: CloudLogin = no_cloud_login,
     ):
+        self._cloud_login = cloud_login
         self._find = find
         self._open_local = open_local
         self._clock = clock
@@ -252,7 +255,9 @@ class Vaults:
             )
         except Exception as error:  # its message may contain a secret
             reason = f"unexpected response ({type(error).__name__})"
-        return None, kind(f"the vault {vault}: {redact(reason, (access.password,))}")
+        return None, kind(
+            f"the vault {vault}: {redact(reason, (access.password, access.session_token))}"
+        )
 
     def _provider(self, vault: str, access: VaultAccess) -> Provider:
         if (opened := self._providers.get(access)) is not None:
@@ -263,7 +268,9 @@ class Vaults:
             return self._open_local(match[4]) if match and match[4] else access.password
 
         calls = StoreHttpClient(access.url, access.ca, self._route, FETCH_TIMEOUT_S)
-        tools = ProviderContext(calls, self._clock, password, self._metadata_endpoints)
+        tools = ProviderContext(
+            calls, self._clock, password, self._metadata_endpoints, self._cloud_login
+        )
         provider = providers.get(access.provider)(access, tools)
         self._providers[access] = _OpenProvider(vault, provider, calls)
         return provider

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import Final, NamedTuple
+
+NODE_AUTH: Final = "node"
+"""The authentication method of a vault that uses the node's own cloud identity."""
 
 
 class VaultAccess(NamedTuple):
@@ -22,6 +25,7 @@ class VaultAccess(NamedTuple):
     region: str = ""
     project: str = ""
     ca: str = ""
+    session_token: str = ""
 
 
 class Vault(NamedTuple):

@@ -42,6 +42,11 @@ _REQUIRED_AUTH_FIELDS: Final = {
     "aws": ("username",),
 }
 """The fields that each authentication method requires in addition to the password."""
+_REPLACED_BY_NODE_IDENTITY: Final = {
+    "aws": ("username", "password", "session_token"),
+    "google": ("username", "password", "token_url"),
+    "azure": ("password", "token_url"),
+}
 
 Pem = Annotated[str, Field(max_length=PEM_MAX), AfterValidator(_is_pem)]
 
@@ -102,12 +107,42 @@ class ConnectionSpec(Spec):
             )
         ),
     ] = SecretStr("")
+    session_token: Annotated[
+        SecretStr,
+        Field(description="The session token of a temporary access key (aws). Write-only."),
+    ] = SecretStr("")
+    node_identity: Annotated[
+        bool,
+        Field(
+            description=(
+                "Whether to use the node's own cloud identity instead of a password (aws, google, "
+                "azure). The node's operator must allow this for the namespace."
+            )
+        ),
+    ] = False
+    role: Annotated[
+        str,
+        Field(
+            max_length=2_048,
+            pattern=r"^(arn:[\w-]+:iam::\d*:role/\S+)?$",
+            description=(
+                "The ARN of an IAM role to assume with the access key or the node's identity (aws)."
+            ),
+        ),
+    ] = ""
+    external_id: Annotated[
+        str,
+        Field(max_length=1_224, description="The external ID that the role requires (aws)."),
+    ] = ""
     token_url: Annotated[
         str,
         Field(
             max_length=2_000,
             pattern=r"^(https?://\S+)?$",
-            description="The URL from which oauth2 authentication requests tokens.",
+            description=(
+                "The URL from which oauth2 authentication requests tokens. For aws, the STS "
+                "endpoint at which the role is assumed, if it is not the default."
+            ),
         ),
     ] = ""
     tenant: Annotated[
@@ -133,7 +168,8 @@ class ConnectionSpec(Spec):
         Field(
             max_length=2_000,
             description=(
-                "The audience of the access token, if the server requires one (oauth2, google)."
+                "The audience of the access token, if the server requires one (oauth2, google), "
+                "or the name of an EKS cluster (aws)."
             ),
         ),
     ] = ""
@@ -200,7 +236,11 @@ class ConnectionSpec(Spec):
 
     def new_problems(self) -> list[Problem]:
         """Return a problem for each credential whose reference would be sent as literal text."""
-        credentials = {"username": self.username, "password": self.password.get_secret_value()}
+        credentials = {
+            "username": self.username,
+            "password": self.password.get_secret_value(),
+            "session_token": self.session_token.get_secret_value(),
+        }
         reason = "contains a reference that is not a valid vault reference"
         hint = "write ${secret:VAULT/PATH#FIELD}, or the value itself"
         return [
@@ -215,9 +255,25 @@ class ConnectionSpec(Spec):
             raise ValueError(
                 f"auth {self.auth} is for HTTP only; other protocols use username and password"
             )
-        for field in _REQUIRED_AUTH_FIELDS.get(self.auth, ()):
+        self._check_cloud_fields()
+        for field in () if self.node_identity else _REQUIRED_AUTH_FIELDS.get(self.auth, ()):
             if not getattr(self, field):
                 raise ValueError(f"auth {self.auth} needs {field}")
         if connection_of(self.url).scheme == "ssh" and not self.username:
             raise ValueError("ssh:// needs username")
         return self
+
+    def _check_cloud_fields(self) -> None:
+        """Reject fields for cloud credentials that would be ignored."""
+        for field in ("session_token", "role", "external_id"):
+            if getattr(self, field) and self.auth != "aws":
+                raise ValueError(f"{field} needs auth aws")
+        if self.external_id and not self.role:
+            raise ValueError("external_id needs role")
+        if not self.node_identity:
+            return
+        if self.auth not in _REPLACED_BY_NODE_IDENTITY:
+            raise ValueError("node_identity needs auth aws, google or azure")
+        for field in _REPLACED_BY_NODE_IDENTITY[self.auth]:
+            if getattr(self, field):
+                raise ValueError(f"{field} is not used with node_identity; remove one of them")

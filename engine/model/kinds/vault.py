@@ -14,14 +14,14 @@ from engine.core.errors import Problem
 from engine.core.extensions import extension_names
 from engine.model.credentials.hosts import host_port_of, read_host
 from engine.model.credentials.references import REFERENCE, looks_like_reference
-from engine.model.credentials.vault import Vault, VaultAccess
+from engine.model.credentials.vault import NODE_AUTH, Vault, VaultAccess
 from engine.model.jobs.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
 from engine.model.kinds.secret import HOSTS_MAX
 from engine.model.validation.checked import Duration, reference_schema
 
-Auth: TypeAlias = Literal["token", "approle", "kubernetes"]
+Auth: TypeAlias = Literal["token", "approle", "kubernetes", "node"]
 REQUIRED_PROVIDER_FIELDS: Final[dict[str, tuple[str, ...]]] = {
     "vault": ("url", "password"),
     "aws": ("region", "username", "password"),
@@ -73,7 +73,9 @@ class VaultSpec(Spec):
             description=(
                 "The authentication method. approle (vault): username is the role ID and "
                 "password the secret ID. kubernetes (vault, aws): username is the role, or "
-                "its ARN for aws, and password is a service account token."
+                "its ARN for aws, and password is a service account token. node (aws, google, "
+                "azure): the node's own cloud identity; username may be the ARN of a role to "
+                "assume (aws) or a client ID (azure)."
             )
         ),
     ] = "token"
@@ -95,6 +97,10 @@ class VaultSpec(Spec):
                 "${file:/path} or ${env:NAME} reads it on the sending node. Write-only."
             )
         ),
+    ] = SecretStr("")
+    session_token: Annotated[
+        SecretStr,
+        Field(description="The session token of a temporary access key (aws). Write-only."),
     ] = SecretStr("")
     mount: Annotated[
         str,
@@ -200,7 +206,9 @@ class VaultSpec(Spec):
         return text
 
     def new_problems(self) -> list[Problem]:
-        """Return a problem if the password has a reference that would be sent as literal text."""
+        """Return a problem if a credential has a reference that would be sent as literal text."""
+        if looks_like_reference(self.session_token.get_secret_value()):
+            return [Problem("session_token", "contains a reference", "write the value itself")]
         password = self.password.get_secret_value()
         reference = REFERENCE.fullmatch(password)
         if (reference and reference[4]) or not looks_like_reference(password):
@@ -211,6 +219,15 @@ class VaultSpec(Spec):
     @model_validator(mode="after")
     def _can_log_in(self) -> Self:
         needed = REQUIRED_PROVIDER_FIELDS.get(self.provider, ())
+        if self.session_token and (self.provider, self.auth) != ("aws", "token"):
+            raise ValueError("session_token needs the provider aws and an access key")
+        if self.auth == NODE_AUTH:
+            if self.provider not in ("aws", "google", "azure"):
+                raise ValueError("auth node needs the provider aws, google or azure")
+            if self.password or (self.username and self.provider == "google"):
+                field = "password" if self.password else "username"
+                raise ValueError(f"{field} is not used with auth node; remove it")
+            needed = tuple(field for field in needed if field not in ("username", "password"))
         if self.provider == "vault" and self.auth != "token":
             needed = (*needed, "username")
         for field in needed:
@@ -220,13 +237,13 @@ class VaultSpec(Spec):
         return self
 
 
-def vault_of(name: str, body: Document, password: str) -> Vault:
+def vault_of(name: str, body: Document, password: str, session_token: str = "") -> Vault:
     """Build a `Vault` from a stored resource, which was validated when it was saved."""
-    return _vault_of(name, msgspec.json.encode(body), password)
+    return _vault_of(name, msgspec.json.encode(body), password, session_token)
 
 
 @lru_cache(maxsize=256)
-def _vault_of(name: str, body: bytes, password: str) -> Vault:
+def _vault_of(name: str, body: bytes, password: str, session_token: str) -> Vault:
     """Build and cache a `Vault`, since every attempt that uses one of its secrets needs it."""
     fields: dict[str, Any] = {
         field: tuple(value) if isinstance(value, list) else value
@@ -244,6 +261,7 @@ def _vault_of(name: str, body: bytes, password: str) -> Vault:
         region=spec.region,
         project=spec.project,
         ca=spec.ca,
+        session_token=session_token,
     )
     refresh_us, keep_us = parse_duration(spec.refresh), parse_duration(spec.keep or "0")
     return Vault(name, access, spec.namespaces, spec.hosts, refresh_us, keep_us)

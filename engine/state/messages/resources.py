@@ -25,9 +25,11 @@ from engine.state.messages import Command, Event
 
 LEVEL_4_FIELDS: Final = {
     "backup": ("daily_at",),
+    "connection": ("session_token", "node_identity", "role", "external_id"),
     "rule": ("remind_every",),
     "trigger": ("settle",),
     "user": ("sso_subject", "sso_binding_version"),
+    "vault": ("session_token",),
 }
 """The fields that nodes below log format level 4 would ignore, by resource kind."""
 
@@ -77,8 +79,10 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         """Return the required log format level. Some fields need a higher one than their kind."""
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
-                if name in draft.body:
+                if name in draft.body or name in draft.sealed:
                     return 4, f"the field {name} of a {draft.kind}"
+            if draft.kind == "vault" and draft.body.get("auth") == "node":
+                return 4, "a vault that uses the node's cloud identity"
             if draft.kind == "rule" and AlertKind.EXPERIMENT in draft.body.get("on", ()):
                 return 4, "an alert rule for chaos experiments"
         return self.LEVEL, self.FEATURE

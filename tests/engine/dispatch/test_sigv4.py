@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+import gzip
+import re
 from hashlib import sha256
+from pathlib import Path
 
+import botocore
 import pytest
 from botocore.auth import SigV4Auth
 from botocore.awsrequest import AWSRequest
@@ -87,6 +91,9 @@ def test_signatures_match_the_aws_test_vectors(
         ("sqs.eu-west-1.amazonaws.com", "", ("eu-west-1", "sqs")),
         ("abc.lambda-url.us-gov-west-1.on.aws", "", ("us-gov-west-1", "lambda")),
         ("b.s3.cn-north-1.amazonaws.com.cn", "", ("cn-north-1", "s3")),
+        ("bedrock-runtime-fips.us-east-1.amazonaws.com", "", ("us-east-1", "bedrock")),
+        ("a1-ats.iot.eu-west-1.amazonaws.com", "", ("eu-west-1", "iotdata")),
+        ("b.s3.dualstack.eu-west-1.amazonaws.com", "", ("eu-west-1", "s3")),
         ("127.0.0.1", "eu-west-1/sqs", ("eu-west-1", "sqs")),
         ("sqs.eu-west-1.amazonaws.com", "eu-west-2/other", ("eu-west-2", "other")),
     ],
@@ -103,11 +110,25 @@ def test_region_and_service_are_not_guessed(scope: str) -> None:
         aws_credentials_for("id", "secret", scope, "api.example.com")
 
 
-def test_a_lambda_signature_matches_botocore() -> None:
-    server = Connection("https://lambda.eu-west-1.amazonaws.com", ACCESS.key_id, ACCESS.secret)
+def test_the_signing_name_of_every_service_matches_botocore() -> None:
+    expected = {}
+    for model in Path(botocore.__file__).parent.glob("data/*/*/service-2.json*"):
+        with (gzip.open if model.suffix == ".gz" else open)(model, "rb") as file:
+            start = file.read(3_000).decode(errors="ignore")  # the metadata comes first
+        names = dict(re.findall(r'"(endpointPrefix|signingName)": ?"(.*?)"', start))
+        host = f"{names['endpointPrefix']}.eu-west-1.amazonaws.com"
+        expected[host] = names.get("signingName", names["endpointPrefix"])
+    assert len(expected) > 300
+    assert {host: aws_credentials_for("", "", "", host).service for host in expected} == expected
+
+
+@pytest.mark.parametrize("token", ["", "session/token="])
+def test_a_lambda_signature_matches_botocore(token: str) -> None:
+    server = Connection("https://lambda.eu-west-1.amazonaws.com", *ACCESS[:2], session_token=token)
     url = server.at("/2015-03-31/functions/arn%3Aaws%3Alambda%3Aeu-west-1%3A1%3Af/invocations")
     headers = {"content-type": "application/json", "x-amz-invocation-type": "Event"}
     sent = headers | aws_headers(server, "POST", url, headers, b"{}", 1_700_000_000_000_000)
+    assert sent.get("x-amz-security-token", "") == token
     proof = sent.pop("Authorization")
     request = AWSRequest("POST", url, sent, b"{}")
     request.context["timestamp"] = sent["x-amz-date"]

@@ -11,10 +11,11 @@ import httpx
 import msgspec
 
 from engine.dispatch.egress import Route
-from engine.dispatch.http.headers import USER_AGENT, auth_header
+from engine.dispatch.http.headers import USER_AGENT
 from engine.dispatch.http.http_client import http_client
-from engine.dispatch.http.webhook_connection import static_auth_of
+from engine.dispatch.protocols.kubernetes.login import ClusterLogin
 from engine.dispatch.replies import Refusal, Reply
+from engine.dispatch.secrets.redactor import redact
 from engine.model.connection import Connection
 from engine.model.targets.kubernetes import Json
 
@@ -47,11 +48,12 @@ class Api:
     """
 
     def __init__(self, server: Connection, route: Route):
+        self._login = ClusterLogin(server)
         self._client = http_client(
             route,
             server,
             base_url=server.url,
-            headers={"User-Agent": USER_AGENT} | _login(server),
+            headers={"User-Agent": USER_AGENT},
             limits=httpx.Limits(max_connections=None),  # each running Job holds two
             timeout=CALL_S,
         )
@@ -136,12 +138,14 @@ class Api:
 
     @asynccontextmanager
     async def _request(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
+        headers = await self._login.headers()
         try:
-            response = await self._send_shielded(self._client.build_request(method, path, **how))
+            request = self._client.build_request(method, path, headers=headers, **how)
+            response = await self._send_shielded(request)
             try:
                 if not response.is_success:
                     await response.aread()
-                    raise _error_for_response(response)
+                    raise _error_for_response(response, headers)
                 yield response
             finally:
                 await response.aclose()
@@ -178,30 +182,16 @@ async def lines_of(response: httpx.Response) -> AsyncIterator[bytes]:
             yield line
 
 
-def _login(server: Connection) -> dict[str, str]:
-    """Return the authorization header. A password without a username is a bearer token."""
-    if server.auth == "password" and not server.username:
-        server = server._replace(auth="bearer")
-    if server.auth not in ("password", "bearer", "header"):
-        supported = "auth bearer with a service account token, or a certificate"
-        raise ConnectionError(
-            f"auth {server.auth} is not supported for Kubernetes; use {supported}"
-        )
-    auth = static_auth_of(server) if server.password else None
-    return dict([auth_header(auth).split(": ", 1)]) if auth else {}
-
-
-def _error_for_response(response: httpx.Response) -> Exception:
+def _error_for_response(response: httpx.Response, login: dict[str, str]) -> Exception:
     """Return the exception for an unsuccessful Kubernetes API response."""
     try:
         body: Any = msgspec.json.decode(response.content)
     except msgspec.DecodeError:
         body = None
     body = body if isinstance(body, dict) else {}
-    status, reason = (
-        response.status_code,
-        str(body.get("message") or response.reason_phrase)[:ERROR_CHARS_MAX],
-    )
+    tokens = [value.removeprefix("Bearer ") for value in login.values()]
+    message = redact(str(body.get("message") or response.reason_phrase), tokens)
+    status, reason = response.status_code, message[:ERROR_CHARS_MAX]
     if body.get("reason") == "AlreadyExists":
         return AlreadyExists(reason)
     if status in RETRYABLE_STATUSES or status >= 500:

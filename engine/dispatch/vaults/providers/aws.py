@@ -22,7 +22,8 @@ from engine.dispatch.vaults.provider import (
     secret_from_base64,
     secret_from_text,
 )
-from engine.model.credentials.vault import VaultAccess
+from engine.model.connection import Connection
+from engine.model.credentials.vault import NODE_AUTH, VaultAccess
 
 SERVICE: Final = "secretsmanager"
 MISSING: Final = "ResourceNotFoundException"
@@ -51,7 +52,8 @@ class _Keys(NamedTuple):
 class SecretsManager(Provider):
     """Reads secrets from AWS Secrets Manager. A path is a secret's name or ARN.
 
-    Requests are signed with an access key, or with a role that a Kubernetes pod may assume.
+    Requests are signed with an access key, the node's identity, or a role that a Kubernetes pod
+    may assume. The last does not use botocore, so that it works without the extra.
     """
 
     def __init__(self, access: VaultAccess, tools: ProviderContext):
@@ -111,8 +113,14 @@ class SecretsManager(Provider):
         return f"{secret_error(response, path)} ({kind})", body
 
     async def _keys(self) -> _Keys:
-        if self.access.auth != ROLE:
-            return _Keys(self.access.username, self.tools.password())
+        access = self.access
+        if access.auth == NODE_AUTH:
+            server = await self.tools.with_node_identity(
+                Connection(access.url, auth="aws", scope=access.region, role=access.username)
+            )
+            return _Keys(server.username, server.password, server.session_token)
+        if access.auth != ROLE:
+            return _Keys(access.username, self.tools.password(), access.session_token)
         async with self._lock:
             now_us = self.tools.clock.monotonic_us()
             if self._role_keys is None or now_us >= self._role_keys.ends_us:

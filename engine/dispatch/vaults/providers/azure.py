@@ -33,7 +33,7 @@ class KeyVault(Provider):
 
     def __init__(self, access: VaultAccess, tools: ProviderContext):
         super().__init__(access, tools)
-        self._bearer = BearerToken(tools)
+        self._bearer = BearerToken(access, tools)
         self._server: Connection | None = None
 
     async def read(self, path: str) -> FetchedSecret:

@@ -23,7 +23,7 @@ class SecretManager(Provider):
 
     def __init__(self, access: VaultAccess, tools: ProviderContext):
         super().__init__(access, tools)
-        self._bearer = BearerToken(tools)
+        self._bearer = BearerToken(access, tools)
 
     async def read(self, path: str) -> FetchedSecret:
         """Return the latest version of a Google secret, unless the path names a version."""

@@ -1,0 +1,1 @@
+"""Temporary credentials from AWS, Google Cloud and Azure, obtained with their own libraries."""
