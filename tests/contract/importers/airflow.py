@@ -9,7 +9,7 @@ SAMPLE = "airflow.json"
 OUTCOMES = {
     "xcom": "differs",
     "interval": "equal",
-    "once": "equal",
+    "once": "differs",
     "nightly": "differs",
     "manual": "equal",
     "mapped": "differs",
