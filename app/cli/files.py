@@ -105,15 +105,17 @@ def text_or_file(argument: str) -> str:
     return read_text(Path(argument[1:])) if argument.startswith("@") else argument
 
 
-def read_objects(path: Path, example: str) -> list[dict[str, Any]]:
+def read_objects(path: Path, example: str, field: str = "") -> list[dict[str, Any]]:
     """Read the documents in a YAML or JSON file, each of which must be an object.
+
+    `field` names the field that the objects are values of, if they are not whole documents.
 
     Raises:
         InvalidDocument: the file cannot be read, or contains something other than objects.
     """
     from app.formats.document import parse  # slow to import
 
-    documents = parse(read_text(path), file_display_name(path))
+    documents = parse(read_text(path), file_display_name(path), field=field)
     for document in documents:
         if not isinstance(document, dict):
             raise InvalidDocument([Problem(file_display_name(path), "is not an object", example)])

@@ -142,7 +142,7 @@ class Sheet:
                 [Problem("file", "is a single JSON value larger than 256 MB", hint)]
             )
         try:
-            values = parse(decode(data, "file", self._encoding), "file")
+            values = parse(decode(data, "file", self._encoding), "file", allow_ambiguous=True)
         except InvalidDocument:
             if self.form == "jsonl":
                 return None  # JSON Lines with an invalid first line

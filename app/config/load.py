@@ -230,7 +230,7 @@ def read_yaml(path: Path) -> dict[str, Any]:
     except NotUnicode as error:  # there is no option to specify this file's encoding
         (problem,) = error.problems
         raise InvalidDocument([replace(problem, hint="save it as UTF-8")]) from None
-    documents = parse(text, str(path))
+    documents = parse(text, str(path), allow_ambiguous=True)  # every setting has a type
     if len(documents) > 1:
         raise InvalidDocument(
             [

@@ -2,13 +2,16 @@
 
 Input that would be silently misread is rejected with its line number, such as a duplicate key or an
 alias that expands without limit. Anything that is not a number, a boolean or null stays a string:
-dates, `12:30`, `0123`, `NO` and all keys.
+dates, `12:30`, `0123`, `NO` and all keys. Spellings such as `no`, `007` and `1.10` are converted
+only for fields that declare a type; see `ambiguous_values`.
 """
 
 from __future__ import annotations
 
 import json
 import re
+from collections.abc import Iterable
+from functools import partial
 from typing import Any, Final
 
 import yaml
@@ -20,6 +23,7 @@ from yaml.reader import Reader
 from yaml.resolver import Resolver
 from yaml.scanner import Scanner
 
+from app.formats.ambiguous_values import AmbiguousValue, ambiguous_values
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import format_size_limit, lines
 from engine.core.errors import InvalidDocument, Problem
@@ -39,6 +43,8 @@ except ImportError:  # PyYAML without libyaml, which is ten times slower
 
 ALIAS_EXPANSION_MAX: Final = 200_000
 """Maximum total number of values that a document's aliases may expand to."""
+
+AMBIGUOUS_VALUES_REPORTED_MAX: Final = 20
 
 _TAG: Final = "tag:yaml.org,2002:"
 _MISREAD: Final = re.compile(r"[-+]?0+[1-7][0-7_]+|.*:.*", re.DOTALL)
@@ -83,6 +89,10 @@ _REASONS: Final = (
 )
 
 
+class AmbiguousValuesError(InvalidDocument):
+    """Raised for unquoted values, such as `no`, that YAML would retype in a free-form field."""
+
+
 class _AmbiguousYamlError(ComposerError):
     """Raised for valid YAML that would be silently misread."""
 
@@ -96,13 +106,23 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
     allows_aliases = True
     is_lenient = False
 
-    def __init__(self, text: str):
+    def __init__(self, text: str, field: str = "", found: list[AmbiguousValue] | None = None):
+        """Create a loader that adds the text's ambiguous values to `found`, if that is given."""
         CParser.__init__(self, text)
         Composer.__init__(self)
         SafeConstructor.__init__(self)
         Resolver.__init__(self)
         self._sizes: dict[int, int] = {}  # keyed by id(); all nodes live as long as the loader
         self._copies = 0
+        self._field = field
+        self._found = found
+
+    def construct_document(self, node: Node) -> Any:
+        """Build a document's value, and note its ambiguous values."""
+        document = super().construct_document(node)
+        if self._found is not None:  # by now, merge keys (<<) have been resolved
+            self._found += ambiguous_values(node, self._field)
+        return document
 
     def resolve(self, kind: type[Node], value: Any, implicit: Any) -> str:
         """Return a value's YAML tag, treating values that YAML 1.1 would misread as strings."""
@@ -181,7 +201,14 @@ def _child_nodes(node: Node) -> list[Node]:
 
 
 def parse(
-    text: str, name: str, *, aliases: bool = True, bytes_max: int = 0, is_kept: bool = False
+    text: str,
+    name: str,
+    *,
+    aliases: bool = True,
+    bytes_max: int = 0,
+    is_kept: bool = False,
+    allow_ambiguous: bool = False,
+    field: str = "",
 ) -> list[Any]:
     r"""Parse a YAML or JSON text, and return its non-empty documents in order.
 
@@ -194,8 +221,12 @@ def parse(
         aliases: whether YAML aliases are allowed.
         bytes_max: the maximum size in bytes, or 0 for no limit.
         is_kept: whether the text was accepted earlier, so that newer input rules do not apply.
+        allow_ambiguous: whether to read `no`, `007` and the like as YAML does in every field. Use
+            it for other systems' formats, which have their own rules.
+        field: the name of the field, if the text is the value of a single field.
 
     Raises:
+        AmbiguousValuesError: a free-form field has values that YAML would silently retype.
         InvalidDocument: the text is too long, or is neither YAML nor JSON. It has one problem, with
             the line number.
     """
@@ -204,6 +235,71 @@ def parse(
             [Problem(name, f"is longer than {format_size_limit(bytes_max)}", "shorten it")]
         )
     loader = _LenientLoader if is_kept else _Loader if aliases else _NoAliasLoader
+    found: list[AmbiguousValue] = []
+    is_checked = not (is_kept or allow_ambiguous)
+    documents = _json_or_yaml(
+        text, name, partial(loader, field=field, found=found if is_checked else None)
+    )
+    if found:
+        reported = found[:AMBIGUOUS_VALUES_REPORTED_MAX]
+        raise AmbiguousValuesError(_ambiguity_problem(value, name) for value in reported)
+    return documents
+
+
+def _ambiguity_problem(value: AmbiguousValue, name: str) -> Problem:
+    written = value.node.value[:60]
+    return Problem(
+        f"{name}:{value.node.start_mark.line + 1}",
+        f"the unquoted value {written} would be read as {value.explicit[:60]}",
+        f'put it in quotes if it is text, as "{written}", or write {value.explicit[:60]}',
+    )
+
+
+def with_explicit_values(text: str) -> str:
+    """Respell the ambiguous values in a stored YAML text as what they have always meant.
+
+    >>> with_explicit_values("inputs: {dry: no, n: 007} # mine")
+    'inputs: {dry: false, n: 7} # mine'
+
+    Raises:
+        InvalidDocument: the text is not YAML.
+    """
+    found: list[AmbiguousValue] = []
+    _json_or_yaml(text, "text", partial(_Loader, found=found))
+    return _with_replacements(
+        text, [(node.end_mark.index, node.value, explicit) for node, explicit in found]
+    )
+
+
+def with_quoted_text(text: str) -> str:
+    """Quote the values of a valid YAML text that `parse` would retype if `is_kept` were set.
+
+    >>> with_quoted_text("country: NO # mine")
+    'country: "NO" # mine'
+    """
+    if parse(text, "text", is_kept=True) == parse(text, "text"):
+        return text
+    replacements = [
+        (token.end_mark.index, token.value, f'"{token.value}"')
+        for token in yaml.scan(text, Loader=yaml.SafeLoader)
+        if isinstance(token, yaml.ScalarToken)
+        and token.plain
+        and _TEXT.fullmatch(token.value)
+        and Resolver().resolve(ScalarNode, token.value, (True, False)) != f"{_TAG}str"  # type: ignore[no-untyped-call]
+    ]
+    return _with_replacements(text, replacements)
+
+
+def _with_replacements(text: str, replacements: Iterable[tuple[int, str, str]]) -> str:
+    """Apply ordered replacements, each given as its end offset, the old text and the new text."""
+    parts, offset = [], 0
+    for end, old, new in replacements:
+        parts += [text[offset : end - len(old)], new]
+        offset = end
+    return "".join([*parts, text[offset:]])
+
+
+def _json_or_yaml(text: str, name: str, loader: partial[_Loader]) -> list[Any]:
     if _BEGINS_JSON.match(text):
         try:
             return _json(text, name)
@@ -220,7 +316,7 @@ def parse(
     return _yaml(text, name, loader)
 
 
-def _yaml(text: str, name: str, loader: type[_Loader]) -> list[Any]:
+def _yaml(text: str, name: str, loader: partial[_Loader]) -> list[Any]:
     try:
         loaded = list(yaml.load_all(text, Loader=loader))  # type: ignore[arg-type]  # a safe loader
     except (yaml.YAMLError, RecursionError, ValueError) as error:

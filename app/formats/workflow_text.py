@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from app.formats.document import write_yaml
+from app.formats.document import with_explicit_values, write_yaml
 from app.formats.yaml_editing import with_changes
 from app.formats.yaml_fields import read_object
 from engine.core.errors import InvalidDocument
@@ -36,7 +36,7 @@ def workflow_source_text(stored: Mapping[str, Any]) -> str:
     now[_EDGES] = [_arrow(edge) for edge in now.get(_EDGES, ())]
     if text:
         try:
-            text = _updated_text(text, now)
+            text = _updated_text(with_explicit_values(text), now)
         except InvalidDocument:
             text = ""
     fields = {name: value for name, value in now.items() if name != _EDGES}

@@ -35,5 +35,7 @@ def changed_inputs(usual: Json, *, key: str) -> Json:
         default_text = value if isinstance(value, str) else json.dumps(value)
         typed = st.text_input(name, default_text, key=f"input_{key}_{name}")
         if typed != default_text:
-            changed[name] = typed if isinstance(value, str) else read_yaml(typed)
+            # The type of a boolean or numeric default says how to read `no` or `1.10`.
+            field = "" if isinstance(value, int | float) else "inputs"
+            changed[name] = typed if isinstance(value, str) else read_yaml(typed, field)
     return changed

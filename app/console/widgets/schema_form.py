@@ -303,7 +303,7 @@ class _Field:
     def _yaml(self, value: Any, arguments: Mapping[str, Any]) -> None:
         """Show a structured value as YAML. Invalid YAML is sent as text, for the node to reject."""
         text = value if isinstance(value, str) else write_yaml(value) if value else ""
-        binding = self._widget_arguments(text, read_yaml)
+        binding = self._widget_arguments(text, partial(read_yaml, field=self._name))
         st.text_area(self._label, height=120, placeholder="as YAML", **binding, **arguments)
 
     def _text(self, value: Any, choices: Choices, arguments: Mapping[str, Any]) -> None:
@@ -349,14 +349,14 @@ def pairs_of(text: str) -> dict[str, str]:
     return {name.strip(): value.strip() for name, _, value in lines}
 
 
-def read_yaml(text: str) -> Any:
-    r"""Parse a text as YAML. Return the text itself if it is not valid YAML.
+def read_yaml(text: str, field: str = "") -> Any:
+    r"""Parse a field's text as YAML. Return the text itself if it is invalid or ambiguous.
 
     >>> read_yaml("- 1\n- a"), read_yaml("{"), read_yaml("")
     ([1, 'a'], '{', None)
     """
     try:
-        return next(iter(parse(text, "line")), None)
+        return next(iter(parse(text, "line", field=field)), None)
     except InvalidDocument:
         return text
 

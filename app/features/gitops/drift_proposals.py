@@ -182,7 +182,7 @@ def push_cluster_changes(
         affected = {path: blob for path, blob in files.items() if blob in blobs}
         for path, data in git.contents(affected):
             text = before = decode(data, path)
-            documents = flatten(parse(text, path))
+            documents = flatten(parse(text, path, allow_ambiguous=True))
             for number, document in enumerate(documents):
                 digest = f"{affected[path]}.{number}"
                 if digest in wanted:
@@ -191,7 +191,7 @@ def push_cluster_changes(
                     except InvalidDocument as error:
                         refused[digest] = str(error)
             if text != before:
-                edited[path] = text if parse(text, path) else None
+                edited[path] = text if parse(text, path, allow_ambiguous=True) else None
         if not edited:
             return None
         git.push(git.commit(edited, TITLE, head), ref, force=True)

@@ -5,11 +5,12 @@ from __future__ import annotations
 import os
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 from app.features.gitops.documents import flatten, reason_to_ignore
 from app.features.gitops.git import Git, open_repository
 from app.features.gitops.messages import Checkout, RepositoryEntry
-from app.formats.document import parse
+from app.formats.document import AmbiguousValuesError, parse
 from app.formats.text import decode
 from engine.core.errors import InvalidDocument, Problem
 
@@ -68,11 +69,22 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
-    for index, document in enumerate(flatten(parse(decode(data, path), path))):
+    for index, document in enumerate(_parse(decode(data, path), path)):
         if reason := reason_to_ignore(document, path):
             yield RepositoryEntry(path=path, ignored=reason)
         else:
             yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
+
+
+def _parse(text: str, path: str) -> list[Any]:
+    """Parse a file's documents. Files for other programs may contain ambiguous values."""
+    try:
+        return flatten(parse(text, path))
+    except AmbiguousValuesError:
+        documents = flatten(parse(text, path, allow_ambiguous=True))
+        if all(reason_to_ignore(document, path) for document in documents):
+            return documents
+        raise
 
 
 def _printable(path: str) -> str:

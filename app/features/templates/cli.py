@@ -289,7 +289,7 @@ def _collect_values(
     """Merge values from a file, `--set` and `--set-file`. Later sources take precedence."""
     values: dict[str, Any] = {}
     if file is not None:
-        for document in read_objects(file, "variable: value"):
+        for document in read_objects(file, "variable: value", field="values"):
             values |= document
     values |= _pairs(pairs, "--set")
     for name, path in _pairs(files, "--set-file").items():

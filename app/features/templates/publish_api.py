@@ -40,7 +40,7 @@ from app.features.templates.schemas import (
 )
 from app.features.templates.writes import TemplateWrites
 from app.formats.definitions import TEXT_BYTES_MAX, read_yaml
-from app.formats.document import write_yaml
+from app.formats.document import with_quoted_text, write_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.templates.template_document import (
     parse_template,
@@ -78,6 +78,7 @@ async def publish_template(
             "template", f"contains {len(loaded)} documents", "send one template at a time"
         )
     template = parse_template(loaded[0])
+    text = with_quoted_text(text)  # the stored text is parsed again, by the oldest rules
     target_namespace = namespace or "default"
     if find(by_name(catalogue_of(services)), template.ref) is not None:
         reason = f"{template.ref} is the name of a built-in template"

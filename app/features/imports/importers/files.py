@@ -65,7 +65,7 @@ def documents_of(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
         InvalidDocument: a file is neither valid YAML nor valid JSON.
     """
     for file in files_with_suffix(files, ".yaml", ".yml", ".json"):
-        for document in parse(file.text(encoding), file.name):
+        for document in parse(file.text(encoding), file.name, allow_ambiguous=True):
             yield from document if isinstance(document, list) else [document]
 
 

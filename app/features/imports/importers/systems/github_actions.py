@@ -24,7 +24,7 @@ _BRANCH: Final = "main"
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for file in files_with_suffix(files, ".yml", ".yaml"):
-        for document in parse(file.text(options.encoding), file.name):
+        for document in parse(file.text(options.encoding), file.name, allow_ambiguous=True):
             if isinstance(document, dict) and "jobs" in document:
                 name = PurePosixPath(file.name).name
                 yield from convert_or_refuse(
