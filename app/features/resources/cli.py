@@ -5,11 +5,13 @@ They work on jobs and on all kinds of resources.
 
 from __future__ import annotations
 
+import re
 import sys
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
 from itertools import count
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, NamedTuple
 
 import typer
 from pydantic import TypeAdapter
@@ -20,11 +22,13 @@ from app.cli.field_help import UnknownKindOrField, describe_field_path
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
 from app.client.api import ApiClient
+from app.client.errors import ApiError
 from app.features.calendars.schemas import CalendarRequest
 from app.features.jobs.schemas import JobDocument
 from app.features.sql.schemas import QueryRequest
 from app.features.templates.schemas import TemplateDocument
 from app.features.workflows.schemas import WorkflowDocument
+from app.formats.text import file_display_name
 from app.formats.workflow_text import workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job_references import creation_order
@@ -50,6 +54,7 @@ OWN_COMMANDS: Final = {
     "template": ("template", "templates"),
 }
 """The command for each kind of document that the generic commands do not handle."""
+_DOCUMENT_INDEX: Final = re.compile(r"documents\[(\d+)\](\.?)")
 
 Kind = Annotated[
     str, typer.Argument(metavar="KIND", help="Kind of the object, such as job, channel or rota.")
@@ -65,6 +70,13 @@ Files = Annotated[
 ]
 
 
+class FileDocument(NamedTuple):
+    """A document, and the file and position that it was read from."""
+
+    document: dict[str, Any]
+    location: str
+
+
 def apply(
     context: typer.Context,
     file: Files,
@@ -78,12 +90,12 @@ def apply(
     A field such as `kind: rota` gives each document's kind. With --dry-run, exits with code 1 if
     anything would change.
     """
+    done = []
     with connected(context) as client:
-        done = [
-            result
-            for batch in _batches(file)
-            for result in client.apply_documents({"documents": batch}, dry_run=dry_run)["documents"]
-        ]
+        for batch in _batches(file):
+            with _errors_by_file(batch) as documents:
+                applied = client.apply_documents({"documents": documents}, dry_run=dry_run)
+            done += applied["documents"]
     done.sort(key=_is_job)  # the order in which they are written
     show(done, output, rows(done, ("kind", "name", "result")))
     if dry_run and any(result["result"] != "unchanged" for result in done):
@@ -95,7 +107,8 @@ def diff(context: typer.Context, file: Files) -> None:
     differs = False
     with connected(context) as client:
         for batch in _batches(file):
-            plan = client.apply_documents({"documents": batch}, dry_run=True, detail=True)
+            with _errors_by_file(batch) as documents:
+                plan = client.apply_documents({"documents": documents}, dry_run=True, detail=True)
             for result in sorted(plan["documents"], key=_is_job):
                 if result["result"] == "unchanged":
                     continue
@@ -106,17 +119,48 @@ def diff(context: typer.Context, file: Files) -> None:
         raise typer.Exit(REFUSED)
 
 
-def _batches(files: Iterable[Path]) -> Iterator[list[dict[str, Any]]]:
+def _batches(files: Iterable[Path]) -> Iterator[list[FileDocument]]:
     """Read the documents in files, and split them into batches that fit in one request."""
-    documents = [document for path in _files(files) for document in read_documents(path, "thing")]
-    # Errors name a document by its index, so a single request keeps the order of the files.
+    documents = [document for path in _files(files) for document in _read_file(path)]
     if len(documents) > BATCH_SIZE:
         # Send referenced objects first, because their users may be in a later request.
-        jobs = [document for document in documents if _is_job(document)]
-        resources = [document for document in documents if not _is_job(document)]
-        documents = resources + [jobs[index] for index in creation_order(jobs)]
+        jobs = [entry for entry in documents if _is_job(entry.document)]
+        resources = [entry for entry in documents if not _is_job(entry.document)]
+        order = creation_order([job.document for job in jobs])
+        documents = resources + [jobs[index] for index in order]
     for first in range(0, len(documents), BATCH_SIZE):
         yield documents[first : first + BATCH_SIZE]
+
+
+def _read_file(path: Path) -> Iterator[FileDocument]:
+    name, documents = file_display_name(path), read_documents(path, "resource")
+    for number, document in enumerate(documents, 1):
+        yield FileDocument(document, f"{name}, document {number}" if len(documents) > 1 else name)
+
+
+@contextmanager
+def _errors_by_file(batch: Sequence[FileDocument]) -> Iterator[list[dict[str, Any]]]:
+    """Provide a batch's documents, and replace their indexes in an API error with their files."""
+
+    def with_files(text: str) -> str:
+        return _DOCUMENT_INDEX.sub(
+            lambda match: (
+                batch[int(match[1])].location + (": " if match[2] else "")
+                if int(match[1]) < len(batch)
+                else match[0]
+            ),
+            text,
+        )
+
+    try:
+        yield [entry.document for entry in batch]
+    except ApiError as error:
+        error.message = with_files(error.message)
+        for detail in error.details:
+            detail.update(
+                {key: with_files(detail[key]) for key in ("field", "reason") if key in detail}
+            )
+        raise
 
 
 def _is_job(document: Mapping[str, Any]) -> bool:
@@ -128,10 +172,22 @@ def _files(paths: Iterable[Path]) -> Iterator[Path]:
         if not path.is_dir():
             yield path
             continue
-        files = sorted(file for file in path.rglob("*") if file.suffix.lower() in SUFFIXES)
+        files = sorted(_visible_documents(path))
         if not files:
             raise InvalidDocument([Problem(str(path), "contains no documents", "*.yaml or *.json")])
         yield from files
+
+
+def _visible_documents(folder: Path) -> Iterator[Path]:
+    """Yield the YAML and JSON files below a folder, skipping hidden files and folders."""
+    for entry in folder.iterdir():
+        if entry.name.startswith("."):
+            continue
+        if entry.is_dir():
+            if not entry.is_symlink():  # it could form a cycle
+                yield from _visible_documents(entry)
+        elif entry.suffix.lower() in SUFFIXES:
+            yield entry
 
 
 def get(

@@ -43,9 +43,30 @@ def test_errors_name_documents_and_fields_as_they_were_written(run: Run) -> None
         "{kind: semaphore, name: s, permits: lots}\n"
     )
     output = run("apply", "-f", "-", stdin=documents).output
-    assert "documents[0].nodes.x.type" in output
-    assert "documents[1].permits" in output
+    assert "document 1: nodes.x.type" in output
+    assert "document 2: permits" in output
     assert "chronosctl config calendar --help" in run("get", "calendar", "office").output
+
+
+def test_apply_skips_hidden_files_and_names_the_invalid_one(run: Run, tmp_path: Path) -> None:
+    folder = tmp_path / ".config"
+    (folder / ".git").mkdir(parents=True)
+    (folder / ".git" / "a.yaml").write_text("{kind: semaphore, name: hidden}")
+    (folder / "._a.yaml").write_bytes(b"\0\5\26\7")
+    (folder / "a.yaml").write_text("{kind: semaphore, name: a, permits: 1}")
+    assert run("apply", "-f", str(folder), "--dry-run").output.count("created") == 1
+    (folder / "b.yaml").write_text("{kind: semaphore, name: b, permits: lots}")
+    for command in ("apply", "diff"):
+        output = run(command, "-f", str(folder)).output
+        assert "b.yaml: permits" in output
+        assert "documents[" not in output
+
+
+def test_a_policy_with_an_unquoted_yes_is_refused(run: Run) -> None:
+    rule = "{name: a, condition: {field: tags.pii, operator: not_equals, value: yes}}"
+    result = run("apply", "-f", "-", stdin=f"{{kind: policy, id: a, name: a, rules: [{rule}]}}")
+    assert result.exit_code == 2
+    assert "put it in quotes" in result.output
 
 
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
