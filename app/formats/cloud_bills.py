@@ -9,6 +9,7 @@ from __future__ import annotations
 import gzip
 import zlib
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from decimal import Decimal
 from fnmatch import fnmatchcase
@@ -79,7 +80,13 @@ class Charge(NamedTuple):
         return Charge(self.billed + other.billed, since, until)
 
 
-def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: str = "") -> Charge:
+def read_bill(
+    file: BinaryIO,
+    name: str,
+    where: Sequence[str] = (),
+    encoding: str = "",
+    spelling: Spelling | None = None,
+) -> Charge:
     """Return the total cost and time range of the selected rows of a cloud bill.
 
     Args:
@@ -87,6 +94,7 @@ def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: st
         name: the file name.
         where: row filters, each as COLUMN=TEXT, where `*` matches any text.
         encoding: the encoding of a text file that is not Unicode.
+        spelling: how to read ambiguous dates and numbers, and times without a zone.
 
     Raises:
         InvalidDocument: the file is not a bill, is not in dollars, or has no matching rows.
@@ -98,7 +106,7 @@ def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: st
         try:
             with gzip.GzipFile(fileobj=file) as unpacked:
                 return read_bill(
-                    cast("BinaryIO", unpacked), name.removesuffix(".gz"), where, encoding
+                    cast("BinaryIO", unpacked), name.removesuffix(".gz"), where, encoding, spelling
                 )
         except (EOFError, gzip.BadGzipFile, zlib.error):
             problem = Problem("file", "is damaged or incomplete", "download it again")
@@ -120,7 +128,8 @@ def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: st
         )
     filters = [_wanted(columns, text) for text in where]
     total: Charge | None = None
-    for charge in _charges(sheet, form, columns, filters):
+    spelling = replace(spelling or Spelling(), commas=sheet.has_commas)
+    for charge in _charges(sheet, form, columns, filters, spelling):
         total = charge if total is None else total.and_also(charge)
     if total is None:
         field, hint = (
@@ -133,19 +142,22 @@ def read_bill(file: BinaryIO, name: str, where: Sequence[str] = (), encoding: st
 
 
 def _charges(
-    sheet: Sheet, form: _Form, columns: Mapping[str, str], wanted: Sequence[tuple[str, str]]
+    sheet: Sheet,
+    form: _Form,
+    columns: Mapping[str, str],
+    wanted: Sequence[tuple[str, str]],
+    spelling: Spelling,
 ) -> Iterator[Charge]:
-    spelling = Spelling(commas=sheet.has_commas)
     for line in sheet.lines():
         if line.fault is not None:
             raise _at(line, line.fault.reason, line.fault.hint)
         row = line.values
         cost = form.costs.get(plain(str(row.get(columns[form.kind]))))
         if cost is None or not all(
-            fnmatchcase(str(row.get(column) or "").lower(), text) for column, text in wanted
+            fnmatchcase(str(row.get(column) or "").strip().lower(), text) for column, text in wanted
         ):
             continue
-        currency = str(row.get(columns.get(form.currency, "")) or CURRENCY)
+        currency = str(row.get(columns.get(form.currency, "")) or "").strip() or CURRENCY
         if currency.upper() != CURRENCY:
             raise _at(line, f"is in {currency[:20]}", "convert the bill to US dollars")
         try:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import sys
 from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal
+from zoneinfo import ZoneInfo
 
 import typer
 
@@ -15,6 +16,8 @@ from app.cli.files import encoding, opened
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 from app.formats.cloud_bills import read_bill
+from app.formats.spelled import Spelling
+from engine.timing.zones import find_zone
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -182,12 +185,23 @@ def calibrate(
             help="Use only the bill's rows that match. Can be repeated, and * is a wildcard.",
         ),
     ] = None,
+    timezone: Annotated[str, typer.Option(help="Time zone for times that specify none.")] = "UTC",
+    dates: Annotated[
+        Literal["dmy", "mdy"] | None,
+        typer.Option(
+            help="Whether the day (dmy) or the month (mdy) comes first in dates such as 03/04/2026."
+        ),
+    ] = None,
+    decimal: Annotated[
+        Literal[".", ","] | None, typer.Option(help="Decimal separator used in the bill.")
+    ] = None,
     yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
 ) -> None:
     """Compare a cloud bill with the computed costs, and adjust the price's discount to match."""
     with connected(context) as client:
+        spelling = Spelling(ZoneInfo(find_zone(timezone).name), dates or "", decimal or "")
         with opened(file) as stream:
-            charge = read_bill(stream, file.name, where or (), encoding())
+            charge = read_bill(stream, file.name, where or (), encoding(), spelling)
         calibration = client.cost.calibrate_rate(
             rate=rate,
             billed=float(charge.billed),

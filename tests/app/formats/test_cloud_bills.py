@@ -60,6 +60,11 @@ def parquet(text: str) -> bytes:
         ("focus.csv", FOCUS.encode(), "ServiceName"),
         ("focus.csv", FOCUS.replace(",", ";").replace(".", ",").encode("utf-16"), "ServiceName"),
         ("focus.csv", b"Costs of November\n\n" + FOCUS.encode(), "service name"),
+        (
+            "focus.csv",
+            FOCUS.replace(",USD", ", USD").replace(",AWS", ", AWS").encode(),
+            "ServiceName",
+        ),
         ("cur.csv.gz", gzip.compress(CUR.encode()), "product/ServiceName"),
         ("cur.snappy.parquet", parquet(CUR), "product_service_name"),
     ],

@@ -45,3 +45,10 @@ def test_costs_are_shown_explained_exported_and_calibrated(
     result = run("cost", "calibrate", "cloud", str(bill), "--where", "ResourceName=*orders", "-y")
     assert "100 % too low" in result.output
     assert json.loads(run("get", "rate", "cloud", "-o", "json").output)["discount"] == 0
+
+    bill.write_text(
+        "ChargeCategory,ChargePeriodStart,ChargePeriodEnd,EffectiveCost\n"
+        'Usage,03/04/2020,04/04/2090,"1,500"\n'
+    )
+    options = ("--dates", "dmy", "--decimal", ",", "--timezone", "Asia/Tokyo", "-y")
+    assert "2020-04-02 15:00" in run("cost", "calibrate", "cloud", str(bill), *options).output
