@@ -48,7 +48,7 @@ class ApiPolicy(Policy):
         )
         self._authenticates = config.auth.type != "none"
         self._trusted_uids = (os.geteuid(), *config.auth.trusted_uids())
-        self.allowed_origins = config.server.http.cors_origins
+        self.allowed_origins = config.server.http.cors_origins + config.server.http.event_origins
         if config.notifications.api_url:
             public = urlsplit(config.notifications.api_url)
             self.own_origins = (f"{public.scheme}://{public.netloc}",)

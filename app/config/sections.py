@@ -26,6 +26,7 @@ from app.config.values import (
     Paths,
     Proxy,
     RateText,
+    SenderNames,
     WebAddress,
 )
 from engine.core.certificates import TlsFiles
@@ -125,6 +126,7 @@ class HttpServerSettings(Section):
     limits: LimitSettings = LimitSettings()
     trusted_proxies: Networks = ("127.0.0.1", "::1")
     cors_origins: Origins = ()
+    event_origins: SenderNames = ()
     read_timeout_us: Duration = Field(default=30 * SECOND_US, alias="read_timeout", ge=1000)
     write_timeout_us: Duration = Field(default=30 * SECOND_US, alias="write_timeout", ge=1000)
 

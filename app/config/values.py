@@ -108,6 +108,18 @@ def _origins(value: object) -> object:
     return value
 
 
+def _sender_names(value: object) -> object:
+    """Validate a list of DNS names. Unlike a web page's origin, they have no scheme."""
+    value = split_list(value)
+    if isinstance(value, list | tuple):
+        for item in value:
+            if not re.fullmatch(r"[a-z0-9-]+(?:\.[a-z0-9-]+)+", str(item)):
+                raise ValueError(
+                    f"{item!r} is not a DNS name; write one such as events.example.org"
+                )
+    return value
+
+
 Duration = Annotated[int, BeforeValidator(_duration)]
 
 
@@ -128,6 +140,7 @@ Names = Annotated[tuple[str, ...], NoDecode, BeforeValidator(split_list)]
 Modes = Annotated[tuple[Literal["host", "sandbox"], ...], NoDecode, BeforeValidator(split_list)]
 Paths = Annotated[tuple[Path, ...], NoDecode, BeforeValidator(split_list)]
 Origins = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_origins)]
+SenderNames = Annotated[tuple[str, ...], NoDecode, BeforeValidator(_sender_names)]
 
 
 def _certificates(value: object) -> object:

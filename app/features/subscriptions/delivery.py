@@ -22,7 +22,7 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import target_error_of
 from engine.history.queries.journal import JournalEvent, LogPosition, with_job
-from engine.model.events.event import HOPS, hops_of
+from engine.model.events.event import HOPS, hops_of, identity_of
 from engine.model.expressions.expression import ExpressionError, as_text, evaluate
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
@@ -178,7 +178,7 @@ class Delivery:
             return None
         if spec.filter and evaluate(spec.filter, {"event": event}) is not True:
             return None
-        mark = event_mark(subscription.key, subscription.created_us, event["source"], event["id"])
+        mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
         identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
         key = as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
         return PendingEvent(

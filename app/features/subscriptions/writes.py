@@ -14,7 +14,7 @@ from app.writes.refused import Refused
 from engine.core.ids import event_mark, new_request_id
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import HOPS_MAX, Event, hops_of, matches_event_type
+from engine.model.events.event import HOPS_MAX, Event, hops_of, identity_of, matches_event_type
 from engine.state.messages.subscriptions import PublishedEvent, PublishEvents, ResendEvents
 
 CACHED_TYPES_MAX: Final = 10_000
@@ -64,7 +64,7 @@ class SubscriptionWrites:
             ]:
                 text = orjson.dumps(event).decode()
                 for destination in subscribed:
-                    mark = event_mark(f"journal/{destination}", 0, event["source"], event["id"])
+                    mark = event_mark(f"journal/{destination}", 0, *identity_of(event))
                     published.append(PublishedEvent(destination, mark, text))
         if published:
             await self._batcher.take(published)

@@ -9,13 +9,14 @@ import orjson
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
+from starlette.responses import Response
 
-from app.api.body import body_of, content_type, read_json
+from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.resources import find_resource
-from app.api.routing import ApiRouter
+from app.api.routing import ApiRouter, check
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.writes import SubscriptionWrites
 from app.features.triggers.metrics import source_states
@@ -147,10 +148,33 @@ async def send_events(
     return answer({"events": results}, 200 if dry_run else 202)
 
 
+@router.options("", include_in_schema=False)
+async def validate_event_sender(
+    request: Request,
+    namespace: str | None = None,
+    source: str = "",
+    type_: Annotated[str, Query(alias="type")] = "",
+) -> Response:
+    """Respond to the CloudEvents webhook handshake, for a caller that may send events.
+
+    The request has the same URL as later deliveries, so the same parameters are accepted.
+    """
+    headers = {"Allow": "OPTIONS, POST"}
+    origin = request.headers.get("webhook-request-origin")
+    if not origin:
+        return Response(status_code=204, headers=headers)
+    check(request, "event:create", namespace or "")
+    # A sender that exceeds the API's rate limits gets 429 with Retry-After, and must slow down.
+    return Response(
+        headers=headers | {"WebHook-Allowed-Origin": origin, "WebHook-Allowed-Rate": "*"}
+    )
+
+
 async def _read_events(request: Request) -> list[Event]:
     """Read the events from a request, before defaults and validation are applied."""
     kind = content_type(request)
-    if f"{PREFIX}specversion" in request.headers:
+    # A structured event may repeat its attributes in headers.
+    if f"{PREFIX}specversion" in request.headers and kind not in (STRUCTURED, BATCH):
         return [binary_event(request.headers, kind, await body_of(request))]
     value = await (_read_json_fast(request) if kind == BATCH else read_json(request))
     if kind == BATCH or isinstance(value, list):
@@ -164,6 +188,10 @@ async def _read_events(request: Request) -> list[Event]:
             raise Refusal("TOO_LARGE", message)
         return value
     is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())
+    if kind in YAML_TYPES and not is_event:
+        from app.formats.document import parse  # most clients send only JSON
+
+        (value,) = parse(text_of(request, await body_of(request)), "body", field="data")
     return [value if is_event else {"data": value}]
 
 

@@ -26,7 +26,7 @@ from engine.core.ids import (
 )
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event, identity_of
 from engine.model.events.event_batch import Intake
 from engine.model.expressions.expression import ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
@@ -354,7 +354,7 @@ def _match_trigger(
     if not intake.job_id:
         return f"there is no job {listener.job}"
     resource = listener.resource
-    mark = event_mark(resource.key, resource.created_us, event["source"], event["id"])
+    mark = event_mark(resource.key, resource.created_us, *identity_of(event))
     run = started_execution_id(intake.job_id, mark)
     return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits))
 

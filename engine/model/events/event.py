@@ -6,6 +6,7 @@ sender adds. The field names are those of the specification.
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
@@ -33,6 +34,10 @@ TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
 PREFIX: Final = "ce-"
+SPEC_VERSIONS: Final = ("1.0", "0.3")
+DEFAULT_SOURCE: Final = "/api/v1/events"
+DEFAULT_TYPE: Final = "untyped"
+"""CloudEvents requires a source and a type, so events that are sent without them get these."""
 CLUSTER_EVENT_PREFIX: Final = "chronos."
 """Type prefix of the cluster's own events. A trigger must name it explicitly to receive them."""
 RUN_STARTED: Final = f"{CLUSTER_EVENT_PREFIX}run.started"
@@ -47,6 +52,8 @@ HOPS_MAX: Final = 25
 """Maximum number of times that an event may be forwarded before it is treated as a loop."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
+_QUOTED: Final = re.compile(r'"((?:[^"\\]|\\.)*)"')
+_ESCAPE: Final = re.compile(r"\\(.)")
 TOO_DEEP: Final = Problem(
     "data",
     f"is nested too deeply: an event has at most {DEPTH_MAX} levels of arrays and objects",
@@ -98,7 +105,7 @@ def event_of(
         type_: the default type.
 
     Raises:
-        InvalidDocument: an attribute is not a string or is too long, or the event cannot be stored.
+        InvalidDocument: an attribute is invalid, or the event cannot be stored.
     """
     usual = {"specversion": "1.0", "id": identity, "source": source, "type": type_, "time": now}
     event = usual | {name: value for name, value in submitted.items() if value is not None}
@@ -109,13 +116,26 @@ def event_of(
         for name in _TEXTS
         if name in event and not (isinstance(event[name], str) and len(event[name]) <= TEXT_MAX)
     ]
+    event["specversion"] = str(event["specversion"])  # some senders write the number 1.0
+    if event["specversion"] not in SPEC_VERSIONS:
+        problems.append(Problem("specversion", "is not a known CloudEvents version", 'send "1.0"'))
     if not event["id"]:
         problems.append(Problem("id", "is empty"))
     if problem := _encoding_problem(event):
         problems.append(problem)
     if problems:
         raise InvalidDocument(problems)
+    event["source"] = event["source"] or DEFAULT_SOURCE
+    event["type"] = event["type"] or DEFAULT_TYPE
     return event
+
+
+def identity_of(event: Event) -> tuple[str, str]:
+    """Return the source and ID by which duplicates of an event are recognized.
+
+    Earlier releases left the source empty, and the history still has the events that they received.
+    """
+    return "" if event["source"] == DEFAULT_SOURCE else event["source"], event["id"]
 
 
 def _encoding_problem(event: Event) -> Problem | None:
@@ -151,17 +171,33 @@ def binary_event(headers: Mapping[str, str], kind: str, body: bytes) -> Event:
     {'id': '1', 'type': 'a b', 'datacontenttype': 'application/json', 'data': {'n': 1}}
     >>> binary_event({"ce-id": "1"}, "image/png", b"...")["data_base64"]
     'Li4u'
+
+    Raises:
+        InvalidDocument: a header or the body is not correctly encoded.
     """
     event: Event = {
-        name.removeprefix(PREFIX): unquote(value)
+        name.removeprefix(PREFIX): _header_attribute(name, value)
         for name, value in headers.items()
         if name.startswith(PREFIX)
     }
     if not body:
         return event
     if kind:
-        event["datacontenttype"] = kind
+        event["datacontenttype"] = headers.get("content-type", kind)  # with its parameters
     return event | data_of(kind, body)
+
+
+def _header_attribute(name: str, value: str) -> str:
+    """Decode a header as the CloudEvents HTTP binding requires: unquote, then percent-decode."""
+    if quoted := _QUOTED.fullmatch(value):
+        value = _ESCAPE.sub(r"\1", quoted[1])
+    try:
+        return unquote(value, errors="strict")
+    except UnicodeDecodeError:
+        problem = Problem(
+            name[:60], "is not percent-encoded UTF-8", "write a literal percent sign as %25"
+        )
+        raise InvalidDocument([problem]) from None
 
 
 def data_of(kind: str, body: bytes) -> dict[str, Any]:

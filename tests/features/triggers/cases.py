@@ -4,6 +4,7 @@ from tests.kit.routes.requests import Case
 
 CASES = {
     "send_events": Case("events", {"id": "$new_name", "source": "/shop", "type": "order.paid"}),
+    "validate_event_sender": Case("events", status=204),
     "list_trigger_events": Case("triggers/$resource:trigger/-/events"),
 }
 
