@@ -82,6 +82,10 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "a SQL parameter that is null or a boolean"))
     if (spec.has_escapes or spec.secrets) and uses_level_4_syntax(spec):
         requirements.append((4, "literal text such as ${!secret:NAME}, or a vault path with !"))
+    if spec.target is not None and any(map(_has_non_object_input, spec.parts)):
+        requirements.append((4, "an input for Lambda or Step Functions that is not a JSON object"))
+    if spec.runs_elsewhere and spec.target and spec.target.options.get("resume_on_ping"):
+        requirements.append((4, "the field resume_on_ping of a heartbeat"))
     if spec.concurrency is Concurrency.QUEUE:
         requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):
@@ -89,6 +93,14 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
     if SEPARATOR in spec.schedule:
         requirements.append((4, "several schedules for one job"))
     return max(requirements, default=(0, ""))
+
+
+def _has_non_object_input(spec: JobSpec) -> bool:
+    if spec.target is None or spec.target.protocol != "aws":
+        return False
+    options = spec.target.options
+    needs_json = str(options.get("arn")).split(":")[2:3] in (["lambda"], ["states"])
+    return needs_json and not str(options.get("body") or "{").lstrip().startswith("{")
 
 
 def _has_broadcast(workflow: Target) -> bool:

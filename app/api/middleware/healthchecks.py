@@ -1,4 +1,7 @@
-"""Applies the conventions of the Healthchecks API to requests under `/api/v3`.
+"""Applies the conventions of the Healthchecks API to its requests.
+
+Requests for versions 1 and 2 are routed to `/api/v3`. Chronos has its own `/api/v1/channels`, so
+only the form with Healthchecks' trailing slash is routed there.
 
 A trailing slash is ignored, the API key may be sent in the body as `api_key`, and errors have the
 form `{"error": "what was wrong"}`.
@@ -7,6 +10,7 @@ form `{"error": "what was wrong"}`.
 from __future__ import annotations
 
 import contextlib
+import re
 from collections.abc import Awaitable
 from typing import Final
 
@@ -19,6 +23,9 @@ from app.api.problems import from_chronos_error
 from engine.core.errors import ChronosError
 
 PREFIX: Final = "/api/v3/"
+API_VERSION: Final = "chronos.healthchecks_version"
+"""ASGI scope key for the version of the Healthchecks API that the client called."""
+_PATH: Final = re.compile(r"/api/v(?:[23]/|1/(?:checks(?:/|$)|channels/$|status/?$))")
 UNAUTHENTICATED_BODY_BYTES_MAX: Final = 1 << 16
 """Approximate limit on how much of a body is buffered before the caller is authenticated."""
 _KEY_HEADERS: Final = ("x-api-key", "authorization")
@@ -32,13 +39,15 @@ class HealthchecksMiddleware:
 
     def __call__(self, scope: Scope, receive: Receive, send: Send) -> Awaitable[None]:
         """Translate a Healthchecks request for the routes, and translate error responses back."""
-        if scope["type"] != "http" or not scope["path"].startswith(PREFIX):
+        if scope["type"] != "http" or not _PATH.match(scope["path"]):
             return self.app(scope, receive, send)
         return self._translate(scope, receive, send)
 
     async def _translate(self, scope: Scope, receive: Receive, send: Send) -> None:
         scope[ORIGINAL_PATH] = scope["path"]
-        scope["path"] = scope["path"].rstrip("/")
+        version, _, route = scope["path"].removeprefix("/api/v").partition("/")
+        scope[API_VERSION] = int(version)
+        scope["path"] = (PREFIX + route).rstrip("/")
         send = _with_plain_errors(send)
         headers = Headers(scope=scope)
         if scope["method"] == "POST" and not any(name in headers for name in _KEY_HEADERS):

@@ -22,7 +22,7 @@ JOB_NAME_SEPARATOR: Final = "\x1f"
 """Replaces the slash in a resolved `namespace/name`. No name can contain this character."""
 _JOBS: Final = "/api/v1/jobs/"
 _SECRET_SEGMENT: Final = re.compile(
-    r"^(/ping/|/api/v3/checks/|/answer/|/in/[^/]+/[^/]+/|/(?=[0-9A-Fa-f-]{32}))[^/]+"
+    r"^(/ping/|/api/v[123]/checks/|/answer/|/in/[^/]+/[^/]+/|/(?=[0-9A-Fa-f-]{32}))[^/]+"
 )
 
 

@@ -40,6 +40,17 @@ Off = Literal[False]
 Unique = Literal["name", "slug", "tags", "timeout", "grace"]
 
 
+class ApiRoot(NamedTuple):
+    """The base URL of this service, and the version of the Healthchecks API that was called."""
+
+    base: str
+    version: int
+
+    def check_url(self, key: object) -> str:
+        """Return the URL of the check with this UUID."""
+        return f"{self.base}/api/v{self.version}/checks/{key}"
+
+
 class Unserved(Checked):
     """Unsupported Healthchecks fields. Only their defaults are accepted, and always returned."""
 
@@ -128,12 +139,14 @@ def job_of(check: Asked, stored: Job | None, name: str) -> Document:
     desc = check.desc if "desc" in provided else desc
     first = "" if title == name else title
     document["description"] = f"{first}\n{desc}" if desc else first
+    heartbeat = heartbeat_of(stored.spec) if stored else None
+    options = heartbeat.model_dump() if heartbeat else {}
     if "grace" in provided:
-        heartbeat = heartbeat_of(stored.spec) if stored else None
         grace = format_duration(check.grace * SECOND_US)
-        options = heartbeat.model_dump() if heartbeat else {}
         options |= {"grace": grace, "longest": grace}
-        document["dispatch"] = {"type": "heartbeat", "heartbeat": options}
+    if "manual_resume" in provided:
+        options["resume_on_ping"] = not check.manual_resume
+    document["dispatch"] = {"type": "heartbeat", "heartbeat": options}
     return document
 
 
@@ -209,15 +222,15 @@ def unique_key_of(job: Job) -> str:
     return hashlib.blake2b(job.id.encode(), digest_size=20).hexdigest()
 
 
-def _uuid_fields(job: Job, access: Access, base: str) -> Document:
+def _uuid_fields(job: Job, access: Access, root: ApiRoot) -> Document:
     """Return a Healthchecks check's fields with its UUID, or `unique_key` if read-only."""
     if not may_ping(access, job):
         return {"unique_key": unique_key_of(job)}
     key = key_of(job)
-    url = f"{base}/api/v3/checks/{key}"
+    url = root.check_url(key)
     return {
         "uuid": key,
-        "ping_url": f"{base}/ping/{key}",
+        "ping_url": f"{root.base}/ping/{key}",
         "update_url": url,
         "pause_url": f"{url}/pause",
         "resume_url": f"{url}/resume",
@@ -226,7 +239,7 @@ def _uuid_fields(job: Job, access: Access, base: str) -> Document:
 
 
 def check_document(
-    job: Job, view: View, access: Access, now: Instant, reported: PingSummary, base: str
+    job: Job, view: View, access: Access, now: Instant, reported: PingSummary, root: ApiRoot
 ) -> Document:
     """Represent a heartbeat job as a Healthchecks check.
 
@@ -236,7 +249,7 @@ def check_document(
         access: the caller's permissions.
         now: the current time, which decides whether the check is late.
         reported: a summary of the job's pings.
-        base: the base URL of this service.
+        root: the base URL and the API version.
     """
     name, desc = title_of(job)
     status, due = _status(job, view, now, reported), view.next_us(job.id)
@@ -246,6 +259,9 @@ def check_document(
         if is_busy
         else 0
     )
+    if root.version == 1 and started:
+        status = "started"
+    heartbeat = heartbeat_of(job.spec)
     took = (
         {} if reported.duration_ms is None else {"last_duration": int(reported.duration_ms / 1000)}
     )
@@ -261,10 +277,9 @@ def check_document(
         "last_ping": format_whole_seconds(reported.last_us),
         "next_ping": format_whole_seconds(due) if status in ("up", "grace") else None,
         **took,
-        # A paused job accepts pings and stays paused.
-        "manual_resume": True,
+        "manual_resume": not (heartbeat and heartbeat.resume_on_ping),
         **_UNSERVED,
-        **_uuid_fields(job, access, base),
+        **_uuid_fields(job, access, root),
         **timing_of(job),
     }
 

@@ -1,4 +1,4 @@
-"""The Healthchecks management API (version 3), implemented over heartbeat jobs.
+"""The Healthchecks management API (versions 1 to 3), implemented over heartbeat jobs.
 
 Existing clients and scripts only need a different host, so names, types and statuses follow the
 Healthchecks documentation and not Chronos's conventions. A middleware handles the remaining
@@ -20,10 +20,12 @@ from starlette.responses import PlainTextResponse, Response
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, services_of
 from app.api.merge import MAX_EDIT_ATTEMPTS, retry_on_version_conflict
+from app.api.middleware.healthchecks import API_VERSION
 from app.api.problems import Refusal, encode, not_found
 from app.api.routing import GuardedRouter, needs
 from app.features.heartbeats.healthchecks import (
     NAMESPACE,
+    ApiRoot,
     Asked,
     Ping,
     check_document,
@@ -74,9 +76,9 @@ async def list_checks(
         jobs = [
             job
             for job in _heartbeat_jobs(services.view)
-            if slug in (None, job.name) and required_tags.issubset(tag_words(job))
+            if slug in (None, "", job.name) and required_tags.issubset(tag_words(job))
         ]
-        return _check_documents(services, jobs, _base_url(request))
+        return _check_documents(services, jobs, _api_root(request))
 
     return _json_response({"checks": await run_in_threadpool(found)})
 
@@ -100,7 +102,7 @@ async def create_check(request: Request, key: Key) -> Response:
         services.access,
         services.clock.now_us(),
         PingSummary(),
-        _base_url(request),
+        _api_root(request),
     )
     return _json_response(document, 201)
 
@@ -127,7 +129,7 @@ async def update_check(request: Request, code: UUID, key: Key) -> Response:
 async def delete_check(request: Request, code: UUID, key: Key) -> Response:
     """Delete a check and return its last state."""
     services, job = services_of(request), await _find(request, code)
-    (document,) = await run_in_threadpool(_check_documents, services, [job], _base_url(request))
+    (document,) = await run_in_threadpool(_check_documents, services, [job], _api_root(request))
     await services.gate.jobs.delete(job.id, actor=actor_of(request), request_id=key)
     return _json_response(document)
 
@@ -159,7 +161,7 @@ async def resume_check(request: Request, code: UUID, key: Key) -> Response:
 async def list_pings(request: Request, code: UUID) -> Response:
     """List a check's latest pings, newest first."""
     job = await _find(request, code)
-    url = f"{_base_url(request)}/api/v3/checks/{code}"
+    url = _api_root(request).check_url(code)
     pings = await run_in_threadpool(_pings, services_of(request), job)
     return _json_response({"pings": [ping_document(ping, number, url) for number, ping in pings]})
 
@@ -230,8 +232,8 @@ def _json_response(document: Document, status: int = 200) -> Response:
     return Response(encode(document), status, media_type="application/json")
 
 
-def _base_url(request: Request) -> str:
-    return str(request.base_url).rstrip("/")
+def _api_root(request: Request) -> ApiRoot:
+    return ApiRoot(str(request.base_url).rstrip("/"), request.scope[API_VERSION])
 
 
 def _heartbeat_jobs(view: View) -> list[Job]:
@@ -320,7 +322,7 @@ async def _set_enabled(request: Request, job: Job, key: str, *, enabled: bool) -
 
 async def _check_response(request: Request, job: Job) -> Response:
     (document,) = await run_in_threadpool(
-        _check_documents, services_of(request), [job], _base_url(request)
+        _check_documents, services_of(request), [job], _api_root(request)
     )
     return _json_response(document)
 
@@ -330,14 +332,14 @@ def _catch_up(services: Services) -> None:
     services.history.wait_for(services.view.applied_index, HISTORY_WAIT_S)
 
 
-def _check_documents(services: Services, jobs: Sequence[Job], base: str) -> list[Any]:
+def _check_documents(services: Services, jobs: Sequence[Job], root: ApiRoot) -> list[Any]:
     """Represent jobs as checks, using a single history query."""
     _catch_up(services)
     summaries = ping_summaries(services.history, [job.id for job in jobs]) if jobs else {}
     now, nothing = services.clock.now_us(), PingSummary()
     return [
         check_document(
-            job, services.view, services.access, now, summaries.get(job.id, nothing), base
+            job, services.view, services.access, now, summaries.get(job.id, nothing), root
         )
         for job in jobs
     ]

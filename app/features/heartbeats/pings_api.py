@@ -29,7 +29,12 @@ RUN_MAX: Final = 100
 EXIT_STATUS_MAX: Final = 255
 _SIGNALS: Final = {signal.value: signal for signal in Signal if signal is not Signal.OVERDUE}
 _TEXT: Final = {"text/plain": {"schema": {"type": "string"}}}
-_HEADERS: Final = {"Ping-Body-Limit": str(RUN_OUTPUT_MAX), "Access-Control-Allow-Origin": "*"}
+_HEADERS: Final = {
+    "Ping-Body-Limit": str(RUN_OUTPUT_MAX),
+    "Access-Control-Allow-Origin": "*",
+    # A proxy that caches the response would swallow later pings.
+    "Cache-Control": "no-store, no-cache, max-age=0, private",
+}
 
 _RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
     200: {"description": "The cluster has recorded the ping."},

@@ -4,14 +4,24 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
+from typing import Final
+
+import structlog
+from msgspec import structs
 
 from app.writes.gate import Gate
 from app.writes.gathering import BATCH_DELAY_S, BATCH_MAX, RequestBatcher
+from app.writes.refused import Refused
 from engine.core.ids import JobId, job_id_from_ping_key, new_request_id, requested_execution_id
 from engine.model.jobs.job import Job
-from engine.model.targets.heartbeat import accepts_key, key_of
+from engine.model.targets.heartbeat import accepts_key, heartbeat_of, key_of
 from engine.scheduler.pings import assign_fire_time
 from engine.state.messages.pings import Ping, RecordPings, Signal
+
+log = structlog.get_logger(__name__)
+
+PING_ACTOR: Final = "ping"
+"""The name under which versions and the audit log show that a ping enabled a job."""
 
 
 class PingBatcher(RequestBatcher[Ping, None]):
@@ -40,6 +50,7 @@ class PingWrites:
 
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
+        self._job_writes = gate.jobs
         self._view = gate.view
         self._clock = gate.clock
         self._batcher = PingBatcher(self._propose)
@@ -77,6 +88,8 @@ class PingWrites:
             Refused: a node does not support pings yet.
             ChronosError: there is no leader, so the ping must be sent again.
         """
+        if not job.enabled and signal in (Signal.SUCCESS, Signal.FAIL):
+            await self._resume_if_configured(job)
         ping = Ping(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, new_request_id()),
@@ -89,6 +102,17 @@ class PingWrites:
         )
         await self._batcher.take(ping)
 
+    async def _resume_if_configured(self, job: Job) -> None:
+        heartbeat = heartbeat_of(job.spec)
+        if heartbeat is None or not heartbeat.resume_on_ping:
+            return
+        try:
+            await self._job_writes.set_enabled(
+                job.id, True, actor=PING_ACTOR, request_id=new_request_id()
+            )
+        except Refused as refusal:  # for example by a policy; the ping still counts
+            log.warning("ping could not enable the job", job_id=job.id, reason=str(refusal))
+
     async def _propose(self, requests: list[Ping]) -> list[None]:
         pings = await asyncio.to_thread(self._with_fire_times, requests)
         await self._proposer.propose(RecordPings(pings=pings), "", new_request_id())
@@ -100,6 +124,23 @@ class PingWrites:
 
     def _with_fire_time(self, ping: Ping) -> Ping:
         job = self._view.job(ping.job_id)
+        if self._view.is_busy(ping.job_id):
+            ping = self._with_open_run(ping)
         if job is None or ping.signal is Signal.LOG:
             return ping
         return assign_fire_time(self._view, job, ping)
+
+    def _with_open_run(self, ping: Ping) -> Ping:
+        """Give a ping the ID of the open run that it belongs to, by Healthchecks' rules.
+
+        Letter case does not matter. If no ID matches, a failure or a success without an ID ends the
+        latest run.
+        """
+        open_ids = [run.run for run in self._view.open_executions(ping.job_id) if run.is_reported]
+        if ping.run in open_ids:
+            return ping
+        matches = [run_id for run_id in open_ids if run_id.lower() == ping.run.lower()]
+        ends_any = ping.signal is Signal.FAIL or (ping.signal is Signal.SUCCESS and not ping.run)
+        if not matches and ends_any:
+            matches = open_ids
+        return structs.replace(ping, run=matches[-1]) if matches else ping

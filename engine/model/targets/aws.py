@@ -23,8 +23,8 @@ class Service(NamedTuple):
     """What an AWS service accepts in addition to the message body.
 
     `resource` is the pattern for the last part of its ARNs. `needs` lists its required parameters
-    and `supported` all that it supports. `has_attributes` is set if it can carry headers, and
-    `wants_json` if the message must be a JSON object.
+    and `supported` all that it supports. `has_attributes` is set if it can carry headers,
+    `wants_json` if the message must be JSON, and `wants_object` if it must be a JSON object.
     """
 
     resource: str
@@ -32,12 +32,13 @@ class Service(NamedTuple):
     supported: tuple[str, ...] = ()
     has_attributes: bool = False
     wants_json: bool = False
+    wants_object: bool = False
 
 
 SERVICES: Final[Mapping[str, Service]] = {
     "sqs": Service(r"[\w-]+(?:\.fifo)?", supported=(_GROUP,), has_attributes=True),
     "sns": Service(r"[\w-]+(?:\.fifo)?", supported=(_GROUP,), has_attributes=True),
-    "events": Service(r"event-bus/[\w./-]+", needs=_EVENT, supported=_EVENT, wants_json=True),
+    "events": Service(r"event-bus/[\w./-]+", needs=_EVENT, supported=_EVENT, wants_object=True),
     "kinesis": Service(r"stream/[\w.-]+", needs=("PartitionKey",), supported=("PartitionKey",)),
     "firehose": Service(r"deliverystream/[\w.-]+"),
     "lambda": Service(r"function:[\w-]+(?::[\w$-]+)?", wants_json=True),
@@ -45,6 +46,24 @@ SERVICES: Final[Mapping[str, Service]] = {
 }
 """The supported AWS services, by their name in ARNs."""
 _ARN: Final = re.compile(r"arn:aws[a-z-]*:([a-z0-9-]*):([a-z0-9-]*):(\d{12}|):(.+)")
+_NAME_PREFIX: Final = "eventbridge."
+_NEEDS_PREFIX: Final = re.compile(rf"(?:{re.escape(_NAME_PREFIX)})*[_.-]")
+
+
+def stored_name(name: str) -> str:
+    """Return the job or namespace name for the name of a schedule or schedule group.
+
+    AWS allows names that start with punctuation, but Chronos does not, so those get a prefix.
+
+    >>> stored_name("daily"), stored_name("_daily"), aws_name(stored_name("eventbridge._daily"))
+    ('daily', 'eventbridge._daily', 'eventbridge._daily')
+    """
+    return _NAME_PREFIX + name if _NEEDS_PREFIX.match(name) else name
+
+
+def aws_name(name: str) -> str:
+    """Return the name by which AWS clients know a job or namespace; see `stored_name`."""
+    return name.removeprefix(_NAME_PREFIX) if _NEEDS_PREFIX.match(name) else name
 
 
 class Arn(NamedTuple):
@@ -62,7 +81,8 @@ class Arn(NamedTuple):
 
     def schedule(self, namespace: str, job: str) -> str:
         """Return the schedule ARN by which AWS clients know a job that sends to this resource."""
-        return f"arn:aws:scheduler:{self.region}:{self.account}:schedule/{namespace}/{job}"
+        path = f"{aws_name(namespace)}/{aws_name(job)}"
+        return f"arn:aws:scheduler:{self.region}:{self.account}:schedule/{path}"
 
 
 def arn_of(text: str) -> Arn:
@@ -163,8 +183,10 @@ class Aws(Message):
             raise ValueError(
                 f"has headers, which {name} cannot carry; CloudEvents must use structured mode"
             )
-        if service.wants_json and self.body and not _is_object(self.body):
+        if service.wants_object and self.body and not _is_json(self.body, dict):
             raise ValueError(f"has a body that is not a JSON object, which {name} needs")
+        if service.wants_json and self.body and not _is_json(self.body, object):
+            raise ValueError(f"has a body that is not JSON, which {name} needs")
         return self
 
     @property
@@ -174,8 +196,8 @@ class Aws(Message):
         return f"{arn.service}/{arn.name}"
 
 
-def _is_object(body: str) -> bool:
+def _is_json(body: str, kind: type) -> bool:
     try:
-        return isinstance(json.loads(REFERENCE.sub("0", body)), dict)
+        return isinstance(json.loads(REFERENCE.sub("0", body)), kind)
     except (ValueError, RecursionError):
         return False

@@ -53,6 +53,12 @@ class Heartbeat(Options):
             )
         ),
     ] = ""
+    resume_on_ping: Annotated[
+        bool,
+        Field(
+            description="Enable the job again if it is disabled and the end of a run is reported."
+        ),
+    ] = False
 
     @field_validator("grace", "longest")
     @classmethod

@@ -14,6 +14,8 @@ from botocore.config import Config
 from botocore.exceptions import ClientError
 
 from engine.core.clock import SECOND_US, SystemClock, to_datetime
+from engine.model.jobs.document import parse_job
+from engine.state.features import level_needed_by
 from tests.kit.access import ADMIN, bearer
 from tests.kit.certificates import Authority
 from tests.kit.cluster import Node, free_ports, wait_for
@@ -47,7 +49,7 @@ def node(aws: Ministack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[N
     folder: Path = tmp_path_factory.mktemp("node")
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
     settings = {
-        "server": {"eventbridge": {"sqs": "default/aws", "events": "default/aws"}},
+        "server": {"eventbridge": dict.fromkeys(("sqs", "events", "lambda"), "default/aws")},
         "auth": {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]},
     }
     file = folder / "settings.yaml"
@@ -218,6 +220,60 @@ def test_a_group_is_paginated_and_deleted_with_its_schedules(scheduler: Any, nod
     assert refused(scheduler.get_schedule_group, Name="etl")[0] == "ResourceNotFoundException"
     assert refused(scheduler.list_schedules, GroupName="etl")[0] == "ResourceNotFoundException"
     assert refused(scheduler.delete_schedule_group, Name="default")[0] == "ValidationException"
+
+
+@pytest.mark.parametrize(
+    ("sent", "stored"), [("rate(1 hours)", "rate(1 hour)"), ("rate(5 minute)", "rate(5 minutes)")]
+)
+def test_a_rate_is_stored_in_its_standard_form_and_returned_as_sent(
+    scheduler: Any, node: Node, sent: str, stored: str
+) -> None:
+    create(scheduler, "rated", ScheduleExpression=sent, State="DISABLED")
+    path, headers = "/api/v1/jobs/default/rated", bearer(ADMIN)
+    assert node.request("GET", path, headers=headers)["schedule"] == stored
+    assert scheduler.get_schedule(Name="rated")["ScheduleExpression"] == sent
+    node.request("PATCH", path, json={"schedule": "rate(2 days)"}, headers=headers)
+    assert scheduler.get_schedule(Name="rated")["ScheduleExpression"] == "rate(2 days)"
+    scheduler.update_schedule(
+        Name="rated",
+        ScheduleExpression=stored,
+        FlexibleTimeWindow=OFF,
+        State="DISABLED",
+        Target={"Arn": queue("orders"), "RoleArn": ROLE},
+    )
+    assert scheduler.get_schedule(Name="rated")["ScheduleExpression"] == stored
+    scheduler.delete_schedule(Name="rated")
+
+
+def test_names_may_start_with_punctuation(scheduler: Any) -> None:
+    tags = [{"Key": "app:cost center/ü", "Value": "a b+c=d@e"}]
+    group = scheduler.create_schedule_group(Name="-group", Tags=tags)["ScheduleGroupArn"]
+    assert group.endswith("/-group")
+    assert scheduler.list_tags_for_resource(ResourceArn=group)["Tags"] == tags
+    (listed,) = scheduler.list_schedule_groups(NamePrefix="-")["ScheduleGroups"]
+    assert listed["Name"] == "-group"
+    for name in ("_a", ".a", "eventbridge._a"):
+        assert create(scheduler, name, GroupName="-group")["ScheduleArn"].endswith(
+            f"/-group/{name}"
+        )
+        schedule = scheduler.get_schedule(Name=name, GroupName="-group")
+        assert (schedule["Name"], schedule["GroupName"]) == (name, "-group")
+    (found,) = scheduler.list_schedules(GroupName="-group", NamePrefix="_")["Schedules"]
+    assert found["Name"] == "_a"
+    scheduler.delete_schedule_group(Name="-group")
+
+
+@pytest.mark.parametrize(("body", "is_new"), [('"ping"', True), ("[1,2]", True), (" {}", False)])
+def test_a_function_takes_any_json_once_all_nodes_are_upgraded(
+    scheduler: Any, body: str, is_new: bool
+) -> None:
+    arn = f"arn:aws:lambda:{REGION}:{ACCOUNT}:function:a"
+    create(scheduler, "invoke", Target={"Arn": arn, "RoleArn": ROLE, "Input": body})
+    assert scheduler.get_schedule(Name="invoke")["Target"]["Input"] == body
+    scheduler.delete_schedule(Name="invoke")
+    dispatch = {"type": "aws", "aws": {"connection": "aws", "arn": arn, "body": body}}
+    spec, _ = parse_job({"name": "invoke", "schedule": "@daily", "dispatch": dispatch})
+    assert (level_needed_by(spec)[0] == 4) is is_new
 
 
 def soon() -> str:

@@ -9,9 +9,13 @@ from typing import Any
 import httpx
 import pytest
 
+from app.api.middleware.paths import redacted_path
 from app.config.load import load_config
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
+from engine.guard.need import target_needs
+from engine.model.jobs.document import parse_job
+from engine.state.features import level_needed_by
 from engine.state.messages.executions import Skip, StartExecutions
 from tests.kit.door import Door, open_door
 
@@ -90,6 +94,7 @@ async def test_check_is_stored_as_a_regular_heartbeat_job(client: httpx.AsyncCli
         "longest": "1h",
         "shortest": "",
         "key": "",
+        "resume_on_ping": False,
     }
 
 
@@ -304,3 +309,61 @@ async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> 
         assert door.store.view.jobs()[0].updated_by == "ops"
         door.store.is_ready = False
         assert (await client.get("/api/v3/status")).status_code == 503
+
+
+@pytest.mark.parametrize(
+    ("ending", "status", "is_started"),
+    [
+        ("", "up", False),
+        (f"?rid={UNUSED_UUID.upper()}", "up", False),
+        ("/fail?rid=other", "down", False),
+        ("?rid=other", "up", True),
+    ],
+)
+async def test_pings_end_the_started_state_as_in_healthchecks(
+    client: httpx.AsyncClient, ending: str, status: str, is_started: bool
+) -> None:
+    check = await create_check(client, **BACKUPS)
+    await client.get(f"{check['ping_url']}/start?rid={UNUSED_UUID}")
+    response = await client.get(check["ping_url"] + ending)
+    assert "no-store" in response.headers["cache-control"]
+    check = await read(client, check)
+    assert (check["status"], check["started"]) == (status, is_started)
+
+
+@pytest.mark.parametrize(("manual_resume", "status"), [(False, "up"), (True, "paused")])
+async def test_manual_resume_decides_whether_a_ping_resumes_a_check(
+    client: httpx.AsyncClient, manual_resume: bool, status: str
+) -> None:
+    check = await create_check(client, **BACKUPS, manual_resume=manual_resume)
+    updated = await client.post(check["update_url"], json={"grace": 120})
+    assert updated.json()["manual_resume"] is manual_resume
+    await client.post(check["pause_url"])
+    await client.get(f"{check['ping_url']}/log")
+    assert (await read(client, check))["status"] == "paused"
+    await client.get(check["ping_url"])
+    assert (await read(client, check))["status"] == status
+
+
+def test_resuming_on_a_ping_needs_upgraded_nodes_and_the_permission_to_enable() -> None:
+    dispatch = {"type": "heartbeat", "heartbeat": {"resume_on_ping": True}}
+    spec, _ = parse_job({"name": "backup", "schedule": "@daily", "dispatch": dispatch})
+    assert level_needed_by(spec)[0] == 4
+    assert [need.permission for need in target_needs(spec)] == ["job:enable"]
+    assert not list(target_needs(spec, before=spec))
+
+
+@pytest.mark.parametrize(("version", "status"), [(1, "started"), (2, "new")])
+async def test_earlier_api_versions_are_served(
+    client: httpx.AsyncClient, version: int, status: str
+) -> None:
+    root = f"/api/v{version}"
+    check = (await client.post(f"{root}/checks/", json=BACKUPS)).json()
+    assert check["update_url"] == f"http://127.0.0.1{root}/checks/{check['uuid']}"
+    assert check["uuid"] not in redacted_path({"path": f"{root}/checks/{check['uuid']}"})
+    await client.get(f"{check['ping_url']}/start")
+    (listed,) = (await client.get(f"{root}/checks/?slug=")).json()["checks"]
+    assert listed["status"] == status
+    assert (await client.get(f"{root}/channels/")).json() == {"channels": []}
+    assert (await client.get(f"{root}/status/")).text == "OK"
+    assert "data" in (await client.get("/api/v1/channels")).json(), "Chronos's own route"

@@ -21,6 +21,7 @@ from engine.core.ids import sub_request_id
 from engine.model.jobs.job_references import deletion_order
 from engine.model.kinds import KINDS
 from engine.model.resource import NAMESPACE, Resource, as_written, key_of
+from engine.model.targets.aws import aws_name
 
 DEFAULT: Final = "default"
 _KIND: Final = KINDS[NAMESPACE]
@@ -38,19 +39,19 @@ def find_group(call: AwsCall, name: str) -> Resource:
     if group is None and name == DEFAULT:
         return _IMPLICIT_DEFAULT_GROUP
     if group is None:
-        raise Refusal("NOT_FOUND", f"Schedule group {name} does not exist.")
+        raise Refusal("NOT_FOUND", f"Schedule group {aws_name(name)} does not exist.")
     return group
 
 
 def _arn(call: AwsCall, name: str) -> str:
-    return f"arn:aws:scheduler:{call.region}:000000000000:schedule-group/{name}"
+    return f"arn:aws:scheduler:{call.region}:000000000000:schedule-group/{aws_name(name)}"
 
 
 def _group_document(call: AwsCall, group: Resource) -> dict[str, Any]:
     dates = {"CreationDate": group.created_us, "LastModificationDate": group.updated_us}
     return {
         "Arn": _arn(call, group.name),
-        "Name": group.name,
+        "Name": aws_name(group.name),
         "State": "ACTIVE",
         **{name: instant / SECOND_US for name, instant in dates.items() if instant},
     }
@@ -76,7 +77,9 @@ async def list_schedule_groups(call: AwsCall, asked: Page) -> AwsDocument:
     groups = {DEFAULT: _IMPLICIT_DEFAULT_GROUP} | {
         group.name: group for group in call.services.view.resources(NAMESPACE)
     }
-    matching = [group for name, group in groups.items() if name.startswith(asked.name_prefix)]
+    matching = [
+        group for name, group in groups.items() if aws_name(name).startswith(asked.name_prefix)
+    ]
     page, cursor = page_of(
         matching, lambda group: (group.name,), asked.max_results, asked.next_token
     )

@@ -7,6 +7,7 @@ Client text is escaped because AWS has neither secret references nor expressions
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
@@ -17,7 +18,7 @@ from engine.core.durations import parse_duration
 from engine.model.credentials.references import escape, unescape
 from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec, RetryPolicy
 from engine.model.targets import options_of
-from engine.model.targets.aws import Aws, arn_of
+from engine.model.targets.aws import Aws, arn_of, aws_name
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 
@@ -33,6 +34,9 @@ _RETRY_BACKOFF: Final = {"initial_interval": "1s", "max_interval": "15m", "multi
 _AGE_S: Final = 86_400
 _WORKFLOW_TIMEOUT: Final = "26h"
 """Timeout that covers attempts starting up to a day after the fire time, plus the dead letter."""
+_RATE: Final = re.compile(r"\s*rate\(\s*0*([0-9]+)\s+(minute|hour|day)s?\s*\)\s*")
+EXPRESSION_TAG: Final = "eventbridge-expression"
+"""The job tag that holds the client's schedule expression, if it had to be normalized."""
 
 
 class ScheduleDelivery(NamedTuple):
@@ -65,12 +69,13 @@ def _options(spec: JobSpec) -> Aws:
     return options
 
 
-def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
+def as_job(schedule: Schedule, connections: Mapping[str, str], tags: Mapping[str, str]) -> Document:
     """Convert an EventBridge schedule to a job document.
 
     Args:
         schedule: the schedule as the client sent it.
         connections: connection names, keyed by AWS service or by `region/service`.
+        tags: the tags that the job already has.
 
     Raises:
         InvalidDocument: no connection is configured for the schedule's target.
@@ -102,11 +107,16 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
     # AWS ignores the start and end dates of a one-time schedule.
     bounds = (None, None) if _is_once(schedule) else (schedule.start_date, schedule.end_date)
     starts, ends = (None if date is None else rfc3339(round(date * SECOND_US)) for date in bounds)
+    expression = _normalized(schedule.schedule_expression)
+    job_tags = {key: value for key, value in tags.items() if key != EXPRESSION_TAG}
+    if expression != schedule.schedule_expression:
+        job_tags[EXPRESSION_TAG] = schedule.schedule_expression
     return {
         "name": schedule.name,
         "namespace": schedule.group_name,
         "description": schedule.description,
-        "schedule": schedule.schedule_expression,
+        "tags": job_tags,
+        "schedule": expression,
         "dialect": str(Dialect.AWS),
         "timezone": schedule.schedule_expression_timezone,
         "dst": str(DstPolicy.SKIP),
@@ -121,6 +131,25 @@ def as_job(schedule: Schedule, connections: Mapping[str, str]) -> Document:
         "enabled": schedule.state == "ENABLED",
         **does,
     }
+
+
+def _normalized(expression: str) -> str:
+    """Make a rate's unit agree with its number, which is the only form that all nodes parse.
+
+    >>> _normalized("rate(1 hours)"), _normalized("rate(5 day)")
+    ('rate(1 hour)', 'rate(5 days)')
+    """
+    match = _RATE.fullmatch(expression)
+    if match is None:
+        return expression
+    number, unit = match.groups()
+    return f"rate({number} {unit}{'' if number == '1' else 's'})"
+
+
+def _client_expression(spec: JobSpec) -> str:
+    """Return a job's schedule as the client wrote it, unless it has since been edited."""
+    written = spec.tags.get(EXPRESSION_TAG, "")
+    return written if _normalized(written) == spec.schedule else spec.schedule
 
 
 def _dead_letter_attributes(schedule: Schedule) -> dict[str, str]:
@@ -165,8 +194,8 @@ def summary(job: Job, sends: ScheduleDelivery) -> dict[str, Any]:
     """Return a job as an entry in a `ListSchedules` response."""
     return {
         "Arn": arn_of(sends.options.arn).schedule(job.namespace, job.name),
-        "Name": job.name,
-        "GroupName": job.namespace,
+        "Name": aws_name(job.name),
+        "GroupName": aws_name(job.namespace),
         "State": "ENABLED" if job.enabled else "DISABLED",
         "CreationDate": job.created_at / SECOND_US,
         "LastModificationDate": job.updated_at / SECOND_US,
@@ -201,7 +230,7 @@ def schedule_details(job: Job, sends: ScheduleDelivery) -> dict[str, Any]:
         **summary(job, sends),
         **{name: instant / SECOND_US for name, instant in bounds.items() if instant is not None},
         "Description": spec.description,
-        "ScheduleExpression": spec.schedule,
+        "ScheduleExpression": _client_expression(spec),
         "ScheduleExpressionTimezone": spec.timezone,
         "FlexibleTimeWindow": window,
         "ActionAfterCompletion": "DELETE" if is_deleted else "NONE",

@@ -23,11 +23,11 @@ from app.features.eventbridge.operations.operations import AwsCall, AwsDocument,
 from app.features.eventbridge.operations.shapes import OneSchedule, Schedule, Schedules
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
-from engine.model.targets.aws import arn_of
+from engine.model.targets.aws import arn_of, aws_name
 from engine.state.view import View
 
 _CHRONOS_ONLY_FIELDS: Final = (
-    *("tags", "semaphores", "on_full", "calendar", "on_closed"),
+    *("semaphores", "on_full", "calendar", "on_closed"),
     *("dependencies", "region_config"),
 )
 """Job fields that AWS clients cannot send, and that an update therefore preserves."""
@@ -42,7 +42,7 @@ def _find(call: AwsCall, name: str, group: str) -> tuple[Job, ScheduleDelivery]:
     job = call.services.view.job(f"{group}/{name}")
     sends = delivery_of(job) if job is not None else None
     if job is None or sends is None:
-        raise Refusal("NOT_FOUND", f"Schedule {name} does not exist.")
+        raise Refusal("NOT_FOUND", f"Schedule {aws_name(name)} does not exist.")
     return job, sends
 
 
@@ -54,7 +54,7 @@ def _arn_response(schedule: Schedule) -> AwsDocument:
 async def create_schedule(call: AwsCall, asked: Schedule) -> AwsDocument:
     """Create an EventBridge schedule in an existing group."""
     find_group(call, asked.group_name)
-    document = as_job(asked, call.services.config.server.eventbridge)
+    document = as_job(asked, call.services.config.server.eventbridge, {})
     await call.services.gate.jobs.create([document], actor=call.actor, request_id=call.key)
     return _arn_response(asked)
 
@@ -71,7 +71,7 @@ async def update_schedule(call: AwsCall, asked: Schedule) -> AwsDocument:
     job, _ = _find(call, asked.name, asked.group_name)
     stored = job_document(job)
     document = {name: stored[name] for name in _CHRONOS_ONLY_FIELDS}
-    document |= as_job(asked, call.services.config.server.eventbridge)
+    document |= as_job(asked, call.services.config.server.eventbridge, job.spec.tags)
     job_writer = call.services.gate.jobs
     await job_writer.update(job.id, document, actor=call.actor, request_id=call.key)
     return _arn_response(asked)
@@ -114,7 +114,7 @@ def _matching_schedules(view: View, query: Schedules) -> Iterator[tuple[Job, Sch
     for job in islice(jobs, first, None):
         if (
             query.group_name in (None, job.namespace)
-            and job.name.startswith(query.name_prefix)
+            and aws_name(job.name).startswith(query.name_prefix)
             and query.state in (None, "ENABLED" if job.enabled else "DISABLED")
             and (sends := delivery_of(job)) is not None
         ):

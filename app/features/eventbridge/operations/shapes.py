@@ -8,9 +8,10 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import AfterValidator, BaseModel, ConfigDict, Field, model_validator
 from pydantic.alias_generators import to_pascal
 
-from engine.model.targets.aws import arn_of
+from engine.model.targets.aws import arn_of, stored_name
 
-Name = Annotated[str, Field(pattern=r"^[0-9a-zA-Z][0-9a-zA-Z_.-]{0,63}$")]
+Name = Annotated[str, Field(pattern=r"^[0-9a-zA-Z_.-]{1,64}$"), AfterValidator(stored_name)]
+"""The name of a schedule or a schedule group, parsed to that of its job or namespace."""
 State = Literal["ENABLED", "DISABLED"]
 _GROUP: Final = re.compile(r"arn:aws[a-z-]*:scheduler:[a-z0-9-]*:\d*:schedule-group/([\w.-]+)")
 
@@ -84,7 +85,7 @@ class Schedule(Idempotent):
 
     name: Name
     group_name: Name = "default"
-    schedule_expression: str
+    schedule_expression: Annotated[str, Field(max_length=256)]
     schedule_expression_timezone: str = "UTC"
     start_date: float | None = None
     end_date: float | None = None
@@ -140,7 +141,7 @@ def _group_name_from_arn(arn: str) -> str:
     match = _GROUP.fullmatch(arn)
     if match is None:
         raise ValueError("is not the ARN of a schedule group")
-    return match[1]
+    return stored_name(match[1])
 
 
 GroupArn = Annotated[str, AfterValidator(_group_name_from_arn)]

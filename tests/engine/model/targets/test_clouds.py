@@ -60,7 +60,7 @@ def test_the_history_url_names_the_called_resource() -> None:
         (
             "aws",
             {"arn": ARN_TEMPLATE.format("states", "stateMachine:a"), "body": "x"},
-            "not a JSON object",
+            "is not JSON",
         ),
         (
             "aws",
