@@ -6,8 +6,9 @@ An expression is only shifted if its days do not change, so no fire time crosses
 
 from __future__ import annotations
 
+import re
 from itertools import pairwise
-from typing import Final
+from typing import Final, NamedTuple
 
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument
@@ -15,13 +16,30 @@ from engine.core.ids import Instant
 from engine.timing import spread
 from engine.timing.cron import Cron
 from engine.timing.dialects import canonical, fields_of
-from engine.timing.fields import HOUR, MINUTE, Unit, parse_fields, values_of
+from engine.timing.fields import HOUR, MINUTE, Fields, Unit, parse_fields, values_of
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.union import SEPARATOR
 
 _AHEAD_US: Final = 32 * DAY_US
 _YEAR_US: Final = 400 * DAY_US
 _AROUND_US: Final = 2 * DAY_US
+_AWS_CRON: Final = re.compile(r"cron\((.*)\)")
+
+
+class _Expression(NamedTuple):
+    """A cron expression: its fields as written and as parsed, and whether it is in `cron(...)`."""
+
+    parts: list[tuple[Unit, str]]
+    fields: Fields
+    is_wrapped: bool
+
+    def text_with(self, changes: dict[Unit, list[int]]) -> str:
+        """Return the expression in its original form, with new values for some fields."""
+        text = " ".join(
+            format_field_values(changes[unit]) if unit in changes else part
+            for unit, part in self.parts
+        )
+        return f"cron({text})" if self.is_wrapped else text
 
 
 def shifted(timing: Timing, minutes: int) -> Timing | None:
@@ -38,10 +56,10 @@ def shifted(timing: Timing, minutes: int) -> Timing | None:
     """
     if minutes == 0:
         return timing
-    parts = _parts(timing)
-    if minutes < 0 or parts is None:
+    expression = _expression_of(timing)
+    if minutes < 0 or expression is None:
         return None
-    fields = parse_fields(canonical(timing.dialect, timing.text))
+    fields = expression.fields
     later = [value + minutes for value in values_of(fields.minutes)]
     carry = later[0] // 60
     if later[-1] // 60 != carry:
@@ -49,13 +67,13 @@ def shifted(timing: Timing, minutes: int) -> Timing | None:
     hours = values_of(fields.hours)
     if carry and (len(hours) == 24 or hours[-1] + carry > 23):
         return None
-    moved = _replace_field(parts, MINUTE, [value % 60 for value in later])
+    changes = {MINUTE: [value % 60 for value in later]}
     if carry:
-        moved = _replace_field(moved, HOUR, [hour + carry for hour in hours])
-    after = timing._replace(text=_text(moved))
+        changes[HOUR] = [hour + carry for hour in hours]
+    after = timing._replace(text=expression.text_with(changes))
+    moved = _expression_of(after)
     # A leading star determines how daylight saving changes are handled, which must not change.
-    is_fixed = parse_fields(canonical(after.dialect, after.text)).is_fixed
-    return after if is_fixed == fields.is_fixed else None
+    return after if moved and moved.fields.is_fixed == fields.is_fixed else None
 
 
 def hours_of(timing: Timing) -> list[int] | None:
@@ -64,9 +82,8 @@ def hours_of(timing: Timing) -> list[int] | None:
     >>> hours_of(Timing(text="0 2,14 * * *")), hours_of(Timing(text="@every 1h"))
     ([2, 14], None)
     """
-    if _parts(timing) is None:
-        return None
-    return values_of(parse_fields(canonical(timing.dialect, timing.text)).hours)
+    expression = _expression_of(timing)
+    return values_of(expression.fields.hours) if expression else None
 
 
 def with_hours(timing: Timing, hours: list[int]) -> Timing:
@@ -75,33 +92,24 @@ def with_hours(timing: Timing, hours: list[int]) -> Timing:
     >>> with_hours(Timing(text="0 2,14 * * 1-5"), [3, 14]).text
     '0 3,14 * * 1-5'
     """
-    parts = _parts(timing)
-    if parts is None or not hours:
+    expression = _expression_of(timing)
+    if expression is None or not hours:
         raise ValueError(f"the schedule has no hour field that can be changed: {timing.text}")
-    return timing._replace(text=_text(_replace_field(parts, HOUR, hours)))
+    return timing._replace(text=expression.text_with({HOUR: hours}))
 
 
-def _parts(timing: Timing) -> list[tuple[Unit, str]] | None:
-    """Return the fields of a single cron expression without `H` as written, or else None."""
-    if spread.has_spread(timing.text) or SEPARATOR in timing.text:
+def _expression_of(timing: Timing) -> _Expression | None:
+    """Parse a schedule that is a single cron expression without `H`; return None for any other."""
+    text = timing.text.strip()
+    if wrapped := _AWS_CRON.fullmatch(text):
+        text = wrapped[1].strip()
+    if spread.has_spread(text) or SEPARATOR in text:
         return None
     try:
-        return fields_of(timing.dialect, timing.text)
+        fields = parse_fields(canonical(timing.dialect, text))
     except ValueError:
         return None
-
-
-def _replace_field(
-    parts: list[tuple[Unit, str]], unit: Unit, values: list[int]
-) -> list[tuple[Unit, str]]:
-    return [
-        (field_unit, format_field_values(values) if field_unit is unit else text)
-        for field_unit, text in parts
-    ]
-
-
-def _text(parts: list[tuple[Unit, str]]) -> str:
-    return " ".join(text for _, text in parts)
+    return _Expression(fields_of(timing.dialect, text), fields, is_wrapped=bool(wrapped))
 
 
 def format_field_values(values: list[int]) -> str:

@@ -7,7 +7,7 @@ import pytest
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
-from engine.timing.shift import keeps_window, shifted
+from engine.timing.shift import hours_of, keeps_window, shifted, with_hours
 
 WINTER = 20_820 * DAY_US  # 2027-01-02
 
@@ -48,6 +48,7 @@ def test_a_repeated_hour_breaks_a_window_that_every_other_day_keeps() -> None:
     [
         ("quartz", "0 0 2 ? * MON-FRI", "0 20 2 ? * MON-FRI"),
         ("aws", "50 1 ? * 2-6 *", "10 2 ? * 2-6 *"),
+        ("aws", "cron(50 1 ? * 2-6 *)", "cron(10 2 ? * 2-6 *)"),
         ("robfig", "15 0/30 * * * ?", "15 20,50 * * * ?"),
     ],
 )
@@ -55,3 +56,19 @@ def test_shifted_schedule_keeps_its_dialect(dialect: str, text: str, moved: str)
     timing = shifted(Timing(text=text, dialect=Dialect(dialect)), 20)
     assert timing is not None
     assert timing.text == moved
+
+
+def test_the_hours_of_an_eventbridge_expression_can_be_changed() -> None:
+    timing = Timing(text="cron(0 2 * * ? *)", dialect=Dialect.AWS)
+    assert hours_of(timing) == [2]
+    assert with_hours(timing, [3]).text == "cron(0 3 * * ? *)"
+
+
+@pytest.mark.parametrize("dialect", Dialect)
+def test_other_kinds_of_schedule_have_no_hours_and_are_not_shifted(dialect: Dialect) -> None:
+    for text in (
+        *("rate(5 minutes)", "at(2027-01-01T09:00:00)", "cron(H 2 * * ? *)", "@reboot"),
+        *("@manually", "@every 1h 2m 3s 4ms", "cron(0 2 * * ? *); cron(0 3 * * ? *)"),
+    ):
+        timing = Timing(text=text, dialect=dialect)
+        assert (hours_of(timing), shifted(timing, 5)) == (None, None), text
