@@ -53,6 +53,7 @@ class JobOptions:
     host: str = ""
     user: str = ""
     connection: str = ""
+    branch: str = ""
     url_template: str = ""
     incomplete: str = ""
     missing: MissingResource | None = None
@@ -82,6 +83,11 @@ def job_options(console: Console, system: types.ImportSystem, *, is_archive: boo
         "that `timedatectl` reports on its machine.",
     )
     options = JobOptions(namespace=namespace.strip() or DEFAULT, timezone=timezone.strip())
+    if system["system"] == "github-actions":
+        branch = st.text_input(
+            "Default branch", key="import_branch", persist_state="page", placeholder="main"
+        )
+        options = replace(options, branch=branch.strip())
     if system["runs_by"] == "connection":
         fields = {
             "url": {"x-placeholder": _API_URLS.get(system["system"], "")},

@@ -70,6 +70,7 @@ def _request(
         "encoding": job_import.encoding,
         "namespace": options.namespace,
         "timezone": options.timezone,
+        "branch": options.branch,
         "here": options.runner == NODE,
         "host": options.host,
         "user": options.user,

@@ -22,9 +22,10 @@ from tests.contract.targets import SECRET
 from tests.contract.targets.kubernetes import KubernetesTarget, target
 from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
+from tests.kit.imports import plan
 from tests.kit.jobs import SECOND
 from tests.kit.servers.helm import ALL, CHART, of_kind, rendered
-from tests.kit.servers.kubernetes import Cluster
+from tests.kit.servers.kubernetes import CRONJOBS, Cluster
 
 pytestmark = pytest.mark.external
 
@@ -50,6 +51,24 @@ def bench(server: KubernetesTarget) -> Iterator[DispatchHarness]:
     instance = DispatchHarness(server)
     yield instance
     instance.worker.stop(SECOND)
+
+
+def test_a_cronjob_with_the_servers_defaults_is_imported_as_equal(server: KubernetesTarget) -> None:
+    pod = {"restartPolicy": "Never", "containers": [{"name": "main", "image": "busybox"}]}
+    spec = {"schedule": "0 3 * * *", "jobTemplate": {"spec": {"template": {"spec": pod}}}}
+    cluster = server.cluster
+    cluster.ask("POST", CRONJOBS, {"metadata": {"name": "defaulted"}, "spec": spec})
+    try:
+        exports = [cluster.ask("GET", path).text for path in (CRONJOBS, f"{CRONJOBS}/defaulted")]
+    finally:
+        cluster.ask("DELETE", f"{CRONJOBS}/defaulted")
+    for export in exports:
+        items = {item.source_job.name: item for item in plan("kubernetes", export)}
+        assert "managedFields" in export
+        assert (items["default/defaulted"].outcome, items["default/defaulted"].differs) == (
+            "equal",
+            (),
+        )
 
 
 def test_the_next_leader_reattaches_to_a_running_job(

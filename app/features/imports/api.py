@@ -66,7 +66,7 @@ _FILE_BODY_SCHEMA: Final[dict[str, Any]] = {
         "content": {"application/octet-stream": {"schema": {"type": "string", "format": "binary"}}},
     }
 }
-_KNOWN_FLAG: Final = re.compile(r"--(url|auth|audience) (\S+)")
+_KNOWN_FLAG: Final = re.compile(r"--(url|auth|audience|scope) '?([^\s']+)")
 """Matches the flags of `SourceJob.connect` whose values are not placeholders."""
 _RUN_LOCATION_HINTS: Final = {
     "connection": (
@@ -147,6 +147,10 @@ async def import_jobs(
     name: Annotated[
         str, Query(description="Name of the file, used in messages about it.")
     ] = "file",
+    branch: Annotated[
+        str,
+        Query(description="For GitHub Actions, the repository's default branch, if not `main`."),
+    ] = "",
     enabled: Annotated[bool, Query(description="Enable the imported jobs immediately.")] = False,
     overwrite: Annotated[
         bool,
@@ -169,6 +173,8 @@ async def import_jobs(
     except UnknownName as error:
         raise not_found("importer", system, str(error)) from None
     _check_run_location(importer, place)
+    if branch and system != "github-actions":
+        raise invalid("branch", f"does not apply to {importer.things}", "leave it out")
     remarks = [*importer.remarks]
     if importer.runs_by and not place.is_specified:
         if not dry_run:
@@ -181,7 +187,10 @@ async def import_jobs(
     if missing := _missing_connections(services, {place.connection: "--url ..."}, namespace):
         raise InvalidDocument(_connection_problems(missing))
     options = ImportOptions(
-        timezone=timezone, place=_with_placeholder_location(place, importer), encoding=encoding
+        timezone=timezone,
+        place=_with_placeholder_location(place, importer),
+        encoding=encoding,
+        branch=branch,
     )
     files = unpack_files(await body_of(request), name)
     entries = await run_in_threadpool(read_source_jobs, importer, files, options)
@@ -219,7 +228,9 @@ async def import_jobs(
     )
     new_documents = [item.document for item in items if item.document is not None]
     servers = {
-        item.source_job.connection: item.source_job.connect for item in items if item.document
+        item.source_job.connection: item.source_job.connect
+        for item in items
+        if item.document or item.reimport.document
     }
     missing = _missing_connections(services, servers, namespace)
     if missing and not dry_run:

@@ -244,6 +244,12 @@ def _register_importer(system: str, importer: Importer) -> None:
         timezone: Annotated[
             str, typer.Option(help="Time zone for schedules that specify none.")
         ] = "UTC",
+        branch: Annotated[
+            str,
+            typer.Option(
+                help="For GitHub Actions, the repository's default branch, if it is not main."
+            ),
+        ] = "",
         enable: Annotated[
             bool, typer.Option("--enable", help="Enable the imported jobs immediately.")
         ] = False,
@@ -269,6 +275,7 @@ def _register_importer(system: str, importer: Importer) -> None:
             "user": user,
             "namespace": namespace,
             "timezone": timezone,
+            "branch": branch,
             "name": file.name if file != STDIN else "",
             "enabled": enable,
             "overwrite": overwrite,

@@ -12,6 +12,7 @@ from app.client.sheets import Sheet, form_of
 from app.features.imports.importers.files import ImportFile, unpack_files
 from app.features.imports.importers.importer import ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.unrendered import find_unrendered
 from engine.core.errors import InvalidDocument
 
 CRONTAB: Final = "crontab"
@@ -29,6 +30,8 @@ def detect_source(data: bytes, name: str, expected: str) -> str:
         files = unpack_files(data, name or "file")
     except InvalidDocument:
         return expected
+    if unrendered := find_unrendered(files):
+        return unrendered.system  # its importer explains what to do
     return next((system for system in candidates if _converts(system, files)), expected)
 
 

@@ -15,7 +15,7 @@ OUTCOMES = {
 CONNECTIONS = tuple(
     {"name": name, "url": url, "auth": "google", "password": "{}"}
     for name, url in (
-        ("google-reports-4x2abc-ew", "https://reports-4x2abc-ew.a.run.app"),
+        ("google-reports-4x2abc-ew-a-run-app-b055c2c3", "https://reports-4x2abc-ew.a.run.app"),
         ("google-pubsub", "https://pubsub.googleapis.com"),
     )
 )

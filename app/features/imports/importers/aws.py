@@ -3,18 +3,37 @@
 from __future__ import annotations
 
 import json
-from base64 import b64encode
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple
-from urllib.parse import urlencode
 
+from app.features.imports.importers.literals import literal
+from app.features.imports.importers.source_fields import SourceFields
 from engine.model.jobs.job import Document
+from engine.model.targets.aws import SERVICES
 
 _PLACEHOLDER: Final = "<aws.scheduler."
+_DEFAULT_EVENT_AGE_S: Final = 86_400
+_PARAMETER_SECTIONS: Final = {
+    "sqs": "SqsParameters",
+    "events": "EventBridgeParameters",
+    "kinesis": "KinesisParameters",
+}
+_ECS_PARAMETERS: Final = (
+    *("LaunchType", "NetworkConfiguration", "PlatformVersion", "Group", "ReferenceId"),
+    *("CapacityProviderStrategy", "PlacementConstraints", "PlacementStrategy"),
+    *("EnableECSManagedTags", "EnableExecuteCommand", "PropagateTags", "Tags"),
+)
+_CALL_HINT: Final = (
+    "call a Lambda function or a URL that does the work instead: see chronosctl explain job.webhook"
+)
 
 
 class UnsupportedTarget(ValueError):
     """An EventBridge target that cannot be converted into a job."""
+
+    def __init__(self, reason: str, hint: str = _CALL_HINT):
+        super().__init__(reason)
+        self.hint = hint
 
 
 class AwsCall(NamedTuple):
@@ -24,119 +43,144 @@ class AwsCall(NamedTuple):
     connection: str
     connect: str
     differs: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
 
 
 class Arn(NamedTuple):
     """A parsed Amazon Resource Name (ARN)."""
 
     text: str
+    partition: str
     service: str
     region: str
     account: str
     name: str
 
 
-def convert_aws_target(target: Document) -> AwsCall:
-    """Convert the target of an EventBridge schedule into an AWS API call.
+def convert_aws_target(target: SourceFields, rule: SourceFields | None = None) -> AwsCall:
+    """Convert the target of an EventBridge schedule, or of `rule`, into an AWS API call.
 
     Raises:
-        UnsupportedTarget: the importer does not support the target's service or action.
+        UnsupportedTarget: the importer does not support the target's service, action or input.
     """
     parts = str(target.get("Arn", "")).split(":", 5)
     if len(parts) != 6:
         raise UnsupportedTarget(f"the EventBridge target {target.get('Arn')!r} is not a valid ARN")
-    arn = Arn(":".join(parts), parts[2], parts[3], parts[4], parts[5])
-    sent = str(target.get("Input") or "")
-    differs = []
-    if _PLACEHOLDER in sent:
-        differs.append(
-            f"sends {_PLACEHOLDER}*> placeholders literally, whereas EventBridge substitutes "
-            "their values"
+    arn = Arn(":".join(parts), *parts[1:])
+    if target.get("InputPath") not in (None, "", "$") or target.get("InputTransformer"):
+        raise UnsupportedTarget(
+            "builds its input with InputPath or InputTransformer, which a job cannot evaluate",
+            "replace that with a constant Input in the file",
         )
-    if target.get("InputPath") or target.get("InputTransformer"):
-        differs.append("sends an empty event, whereas EventBridge sends parts of the rule's event")
-    if arn.service == "lambda":
-        function = {"function": arn.text, "body": sent, "wait": False}
-        config = {"connection": _connection(arn), **function}
-        does: Document = {"dispatch": {"type": "lambda", "lambda": config}}
+    sent, connection = str(target.get("Input") or ""), f"{arn.service}-{arn.region}"
+    is_message = arn.service in SERVICES and not (arn.service == "lambda" and _is_bare_value(sent))
+    differs = []
+    if _PLACEHOLDER in sent and is_message != (rule is None):
+        differs.append(
+            f"replaces the {_PLACEHOLDER}*> placeholders, whereas a rule sends them literally"
+            if is_message
+            else f"sends {_PLACEHOLDER}*> placeholders literally, whereas EventBridge "
+            "substitutes their values"
+        )
+    if is_message:
+        options = _message_options(arn, target, sent or (_rule_event(arn, rule) if rule else ""))
+        if rule and arn.service == "kinesis":
+            options["parameters"] = {"PartitionKey": arn.name}
+            differs.append("sends all records with the same partition key")
+        job_fields = _dispatch("aws", connection, options)
+    elif arn.service == "lambda":
+        options = {"function": arn.text, "body": sent, "wait": False}
+        job_fields = _dispatch("lambda", connection, options)
     elif arn.service in _ACTIONS:
-        action = _ACTIONS[arn.service]
-        headers = {"Content-Type": action.media, "X-Amz-Target": action.name}
-        webhook = {
-            "connection": _connection(arn),
-            "url": "/",
-            "method": "POST",
-            "headers": {name: value for name, value in headers.items() if value},
-            "body": action.body(arn, target, sent),
-        }
-        does = {"webhook": webhook}
+        job_fields = {"webhook": {"connection": connection, **_api_request(arn, target, sent)}}
     else:
         raise UnsupportedTarget(
             f"the EventBridge target {arn.service}:{arn.name[:60]} cannot be called by a job"
         )
-    connect = f"--url {_url(arn)} --auth aws --username KEY_ID --password"
-    return AwsCall(does, _connection(arn), connect, tuple(differs))
+    target.section("RetryPolicy").accept("MaximumEventAgeInSeconds", _DEFAULT_EVENT_AGE_S)
+    role = target.get("RoleArn")
+    notes = (f"the connection {connection} needs the permissions of {role}",) if role else ()
+    domain = "amazonaws.com.cn" if arn.region.startswith("cn-") else "amazonaws.com"
+    url = f"https://{arn.service}.{arn.region}.{domain}"
+    connect = f"--url {url} --auth aws --username KEY_ID --password"
+    return AwsCall(literal(job_fields), connection, connect, tuple(differs), notes)
 
 
-def _connection(arn: Arn) -> str:
-    return f"{arn.service}-{arn.region}"
+def _dispatch(protocol: str, connection: str, options: Document) -> Document:
+    return {"dispatch": {"type": protocol, protocol: {"connection": connection, **options}}}
 
 
-def _url(arn: Arn) -> str:
-    ending = ".cn" if arn.region.startswith("cn-") else ""
-    return f"https://{arn.service}.{arn.region}.amazonaws.com{ending}"
+def _is_bare_value(sent: str) -> bool:
+    """Return whether an input is not a JSON object, which only the `lambda` protocol can send."""
+    return bool(sent) and not sent.lstrip().startswith("{")
+
+
+def _message_options(arn: Arn, target: SourceFields, body: str) -> Document:
+    """Return options for the `aws` protocol, which sends a schedule's event for an empty body."""
+    options: Document = {"arn": arn.text, "body": body}
+    if section := _PARAMETER_SECTIONS.get(arn.service):
+        given = target.section(section)
+        names = SERVICES[arn.service].supported
+        options["parameters"] = {name: given[name] for name in names if given.get(name)}
+    if age_s := target.section("RetryPolicy").get("MaximumEventAgeInSeconds"):
+        options["max_age"] = f"{int(age_s)}s"
+    return options
+
+
+def _rule_event(target: Arn, rule: SourceFields) -> str:
+    """Return the event that a scheduled rule sends, with placeholders for its ID and time."""
+    default = f"arn:{target.partition}:events:{target.region}:{target.account}:rule/{rule['Name']}"
+    arn = str(rule.get("Arn") or default)
+    region, account = arn.split(":")[3:5]
+    event = {
+        "version": "0",
+        "id": f"{_PLACEHOLDER}execution-id>",
+        "detail-type": "Scheduled Event",
+        "source": "aws.events",
+        "account": account,
+        "time": f"{_PLACEHOLDER}scheduled-time>",
+        "region": region,
+        "resources": [arn],
+        "detail": {},
+    }
+    return json.dumps(event)
 
 
 class _Action(NamedTuple):
-    """An AWS API action: its name, content type, and the function that builds its body."""
+    """An AWS API action: its name, and the function that builds its body."""
 
     name: str
-    media: str
-    body: Callable[[Arn, Document, str], str]
+    body: Callable[[Arn, SourceFields, str], Document]
 
 
-def _sqs_body(arn: Arn, target: Document, sent: str) -> str:
-    group = (target.get("SqsParameters") or {}).get("MessageGroupId")
-    queue = f"{_url(arn)}/{arn.account}/{arn.name}"
-    body = {"QueueUrl": queue, "MessageBody": sent or "{}"}
-    return json.dumps(body | ({"MessageGroupId": group} if group else {}))
+def _api_request(arn: Arn, target: SourceFields, sent: str) -> Document:
+    action = _ACTIONS[arn.service]
+    return {
+        "url": "/",
+        "method": "POST",
+        "headers": {"Content-Type": "application/x-amz-json-1.1", "X-Amz-Target": action.name},
+        "body": json.dumps(action.body(arn, target, sent)),
+    }
 
 
-def _step_functions_body(arn: Arn, _target: Document, sent: str) -> str:
-    return json.dumps({"stateMachineArn": arn.text, "input": sent or "{}"})
-
-
-def _codebuild_body(arn: Arn, _target: Document, sent: str) -> str:
+def _codebuild_body(arn: Arn, _target: SourceFields, sent: str) -> Document:
     overrides = json.loads(sent) if sent else {}
-    return json.dumps({"projectName": arn.name.removeprefix("project/"), **overrides})
+    return {"projectName": arn.name.removeprefix("project/"), **overrides}
 
 
-def _eventbridge_body(arn: Arn, target: Document, sent: str) -> str:
-    about = target.get("EventBridgeParameters") or {}
-    entry = {"EventBusName": arn.name.removeprefix("event-bus/"), **about, "Detail": sent or "{}"}
-    return json.dumps({"Entries": [entry]})
-
-
-def _kinesis_body(arn: Arn, target: Document, sent: str) -> str:
-    key = (target.get("KinesisParameters") or {}).get("PartitionKey") or arn.name
-    data = b64encode((sent or "{}").encode()).decode()
-    stream = arn.name.removeprefix("stream/")
-    return json.dumps({"StreamName": stream, "PartitionKey": key, "Data": data})
-
-
-def _ecs_body(arn: Arn, target: Document, sent: str) -> str:
+def _ecs_body(arn: Arn, target: SourceFields, sent: str) -> Document:
     """Build the body of an ECS RunTask request.
 
     Schedules capitalize the field names, whereas the ECS API does not.
     """
-    about = _lower_camel_keys(target.get("EcsParameters") or {})
+    given = target.section("EcsParameters")
     body = {
         "cluster": arn.text,
-        "taskDefinition": about.pop("taskDefinitionArn", ""),
-        "count": about.pop("taskCount", 1),
-        **about,
+        "taskDefinition": given.get("TaskDefinitionArn", ""),
+        "count": given.get("TaskCount", 1),
+        **_lower_camel_keys({name: given.whole(name) for name in given if name in _ECS_PARAMETERS}),
     }
-    return json.dumps(body | ({"overrides": json.loads(sent)} if sent else {}))
+    return body | ({"overrides": json.loads(sent)} if sent else {})
 
 
 def _lower_camel_keys(value: Any) -> Any:
@@ -147,19 +191,7 @@ def _lower_camel_keys(value: Any) -> Any:
     return [*map(_lower_camel_keys, value)] if isinstance(value, list) else value
 
 
-def _sns_body(arn: Arn, _target: Document, sent: str) -> str:
-    params = {"Action": "Publish", "Version": "2010-03-31", "TopicArn": arn.text}
-    return urlencode(params | {"Message": sent or "{}"})
-
-
-_AMZ_JSON_1_0: Final = "application/x-amz-json-1.0"
-_AMZ_JSON_1_1: Final = "application/x-amz-json-1.1"
 _ACTIONS: Final = {
-    "sqs": _Action("AmazonSQS.SendMessage", _AMZ_JSON_1_0, _sqs_body),
-    "states": _Action("AWSStepFunctions.StartExecution", _AMZ_JSON_1_0, _step_functions_body),
-    "ecs": _Action("AmazonEC2ContainerServiceV20141113.RunTask", _AMZ_JSON_1_1, _ecs_body),
-    "events": _Action("AWSEvents.PutEvents", _AMZ_JSON_1_1, _eventbridge_body),
-    "codebuild": _Action("CodeBuild_20161006.StartBuild", _AMZ_JSON_1_1, _codebuild_body),
-    "kinesis": _Action("Kinesis_20131202.PutRecord", _AMZ_JSON_1_1, _kinesis_body),
-    "sns": _Action("", "application/x-www-form-urlencoded", _sns_body),
+    "ecs": _Action("AmazonEC2ContainerServiceV20141113.RunTask", _ecs_body),
+    "codebuild": _Action("CodeBuild_20161006.StartBuild", _codebuild_body),
 }

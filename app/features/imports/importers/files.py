@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import gzip
 import io
+import posixpath
 import tarfile
 import zipfile
 import zlib
 from collections.abc import Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
+from app.features.imports.importers.unrendered import find_unrendered
 from app.formats.document import parse
 from app.formats.text import decode, format_size_limit
 from engine.core.errors import InvalidDocument, Problem
@@ -17,6 +19,9 @@ from engine.core.errors import InvalidDocument, Problem
 BYTES_MAX: Final = 8 << 20
 """Maximum total size of an import's files, about 1,500 CronJobs as kubectl exports them."""
 FILES_MAX: Final = 20_000
+DEPTH_MAX: Final = 100
+"""Maximum nesting of a document's lists and mappings, which importers walk recursively."""
+LINK_HINT: Final = "create the archive with tar -chf, which stores the files that links point to"
 _GZIP: Final = b"\x1f\x8b"
 _ZIP: Final = b"PK\x03\x04"
 
@@ -27,6 +32,11 @@ class ImportFile(NamedTuple):
     name: str
     data: bytes
 
+    @property
+    def link(self) -> str:
+        """The path that the file points to, if the archive has only a symbolic link to it."""
+        return ""
+
     def text(self, encoding: str = "") -> str:
         """Decode the file, using `encoding` if the content does not indicate one.
 
@@ -34,6 +44,16 @@ class ImportFile(NamedTuple):
             InvalidDocument: the file is not text.
         """
         return decode(self.data, self.name, encoding)
+
+
+class _SymbolicLink(ImportFile):
+    """A link out of an archive. It has no data, and is still a pair of name and data."""
+
+    target = ""
+
+    @property
+    def link(self) -> str:
+        return self.target
 
 
 def unpack_files(data: bytes, name: str) -> list[ImportFile]:
@@ -46,8 +66,8 @@ def unpack_files(data: bytes, name: str) -> list[ImportFile]:
     if data.startswith(_GZIP):
         data = _gunzip(data, name)
     if data.startswith(_ZIP) or _is_tar(data):
-        members = _zip_members(data, name) if data.startswith(_ZIP) else _tar_members(data, name)
-        return [ImportFile(path, inner) for path, inner in sorted(members)]
+        read_members = _zip_members if data.startswith(_ZIP) else _tar_members
+        return sorted(read_members(data, name))
     return [ImportFile(name, data)]
 
 
@@ -62,11 +82,40 @@ def documents_of(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
     In an archive, files with other extensions are skipped.
 
     Raises:
-        InvalidDocument: a file is neither valid YAML nor valid JSON.
+        InvalidDocument: a file cannot be parsed, or its own tool must evaluate it first.
     """
+    if unrendered := find_unrendered(files):
+        raise InvalidDocument([unrendered.problem])
     for file in files_with_suffix(files, ".yaml", ".yml", ".json"):
-        for document in parse(file.text(encoding), file.name, allow_ambiguous=True):
+        for document in parse_file(file, encoding):
             yield from document if isinstance(document, list) else [document]
+
+
+def parse_file(file: ImportFile, encoding: str) -> list[Any]:
+    """Return the YAML or JSON documents in one file.
+
+    Raises:
+        InvalidDocument: the file is only a link, is neither YAML nor JSON, or is nested too deeply.
+    """
+    if file.link:
+        raise InvalidDocument([Problem(file.name, describe_link(file.link), LINK_HINT)])
+    documents = level = parse(file.text(encoding), file.name, allow_ambiguous=True)
+    for _ in range(DEPTH_MAX + 1):
+        level = [
+            child
+            for value in level
+            if isinstance(value, dict | list)
+            for child in (value.values() if isinstance(value, dict) else value)
+        ]
+        if not level:
+            return documents
+    reason = f"is nested more than {DEPTH_MAX} levels deep"
+    raise InvalidDocument([Problem(file.name, reason, "check that it is an unmodified export")])
+
+
+def describe_link(target: str) -> str:
+    """Return why a symbolic link in an archive cannot be imported."""
+    return f"is a symbolic link to {target}, which is not in the archive"
 
 
 def _check_size(length: int, name: str) -> None:
@@ -91,29 +140,47 @@ def _gunzip(data: bytes, name: str) -> bytes:
     return content
 
 
-def _zip_members(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
+def _zip_members(data: bytes, name: str) -> Iterator[ImportFile]:
     try:
         with zipfile.ZipFile(io.BytesIO(data)) as archive:
             members = [member for member in archive.infolist() if not member.is_dir()]
             _check_members(name, [member.file_size for member in members])
             for member in members:
                 with archive.open(member) as file:
-                    yield member.filename, file.read(member.file_size)
+                    yield ImportFile(member.filename, file.read(member.file_size))
     except (zipfile.BadZipFile, zlib.error, EOFError, NotImplementedError, RuntimeError) as error:
         raise _corrupt_archive_error(name, error) from None
 
 
-def _tar_members(data: bytes, name: str) -> Iterator[tuple[str, bytes]]:
+def _tar_members(data: bytes, name: str) -> Iterator[ImportFile]:
+    """Yield an archive's files and hard links, and the symbolic links that lead out of it."""
     try:
         with tarfile.open(fileobj=io.BytesIO(data), mode="r:") as archive:
-            members = [member for member in archive.getmembers() if member.isfile()]
-            _check_members(name, [member.size for member in members])
-            for member in members:
-                file = archive.extractfile(member)
-                assert file is not None  # only regular files were selected
-                yield member.name.removeprefix("./"), file.read()
+            members = [member for member in archive.getmembers() if not member.isdir()]
+            paths = {posixpath.normpath(member.name) for member in archive.getmembers()}
+            regular = {member.name: member for member in members if member.isfile()}
+            contents = [
+                (member.name, regular.get(member.linkname) if member.islnk() else member)
+                for member in members
+            ]
+            _check_members(name, [content.size if content else 0 for _, content in contents])
+            for path, content in contents:
+                if content is None:
+                    raise _corrupt_archive_error(name, f"{path} is a hard link to a missing file")
+                if content.isfile():
+                    file = archive.extractfile(content)
+                    assert file is not None  # it is a regular file
+                    yield ImportFile(path.removeprefix("./"), file.read())
+                elif content.issym() and _link_target(content) not in paths:
+                    link = _SymbolicLink(path.removeprefix("./"), b"")
+                    link.target = content.linkname
+                    yield link
     except tarfile.TarError as error:
         raise _corrupt_archive_error(name, error) from None
+
+
+def _link_target(link: tarfile.TarInfo) -> str:
+    return posixpath.normpath(posixpath.join(posixpath.dirname(link.name), link.linkname))
 
 
 def _check_members(name: str, sizes: list[int]) -> None:
@@ -123,7 +190,7 @@ def _check_members(name: str, sizes: list[int]) -> None:
     _check_size(sum(sizes), name)
 
 
-def _corrupt_archive_error(name: str, error: Exception) -> InvalidDocument:
+def _corrupt_archive_error(name: str, error: Exception | str) -> InvalidDocument:
     return InvalidDocument(
         [Problem(name, f"is a corrupt archive: {error}", "create the archive again")]
     )

@@ -34,12 +34,14 @@ class ImportOptions:
         timezone: the time zone for schedules that specify none.
         place: where the imported jobs run.
         encoding: the encoding of files that are not Unicode.
+        branch: the repository's default branch, for jobs that start a workflow in it.
         secrets: collects the secrets that readers extract from the export.
     """
 
     timezone: str = "UTC"
     place: JobPlacement = field(default_factory=JobPlacement)
     encoding: str = ""
+    branch: str = ""
     secrets: ExtractedSecrets = field(default_factory=ExtractedSecrets)
 
 

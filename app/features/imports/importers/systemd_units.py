@@ -5,14 +5,22 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
+from functools import cached_property
 from pathlib import PurePosixPath
-from typing import Final
+from typing import Final, NamedTuple
 
 from app.features.imports.importers.files import ImportFile, files_with_suffix
+from app.features.imports.importers.source_fields import SourceFields
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 
-_PATH_COMMENT: Final = re.compile(r"# (/\S+\.(?:timer|service|conf))\s*")
+_PATH_COMMENT: Final = re.compile(
+    r"# (/\S+\.(?:timer|service|target|socket|path|mount|d/[^/\s]+\.conf))(?: -> \S+)?\s*"
+)
+_USER_PATH: Final = re.compile(r"(?:^|/)systemd/user[./]")
+_HOME: Final = re.compile(r"(?:^|/)(?:home/([^/]+)|(root))/\.")
+_TRUE: Final = ("1", "yes", "y", "true", "t", "on")
+_FALSE: Final = ("0", "no", "n", "false", "f", "off")
 _SECTION: Final = re.compile(r"\[([^\]]+)\]")
 _SPAN: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([A-Za-zµ]*)\s*")
 _UNITS_US: Final = {
@@ -26,31 +34,53 @@ _UNITS_US: Final = {
     **dict.fromkeys(("M", "month", "months"), 2_629_800_000_000),
     **dict.fromkeys(("y", "year", "years"), 31_557_600_000_000),
 }
-_TIMERS: Final = re.compile(r"On[A-Z]\w+")
+_TRIGGERS: Final = (
+    *("OnCalendar", "OnActiveSec", "OnBootSec", "OnStartupSec"),
+    *("OnUnitActiveSec", "OnUnitInactiveSec"),
+)
+"""The settings of a timer that an empty value for any one of them resets."""
+
+
+class UnitId(NamedTuple):
+    """A unit's name, and whether it belongs to a user's service manager or to the system's."""
+
+    name: str
+    is_user: bool = False
 
 
 class Unit:
-    """The settings of a systemd unit, with each setting's values in the order read."""
+    """The settings of a systemd unit, with each setting's values in the order read.
 
-    def __init__(self) -> None:
-        self._values: defaultdict[tuple[str, str], list[str]] = defaultdict(list)
+    Attributes:
+        owner: the user in whose home directory the unit is, if the export shows it.
+        link: where the unit's file is, if the export has only a symbolic link to it.
+        has_file: whether the export has the unit's own file, and not only drop-ins.
+    """
+
+    def __init__(self, owner: str = "", link: str = "", *, has_file: bool = True):
+        self.owner, self.link, self.has_file = owner, link, has_file
+        self._sections: defaultdict[str, dict[str, list[str]]] = defaultdict(dict)
 
     def add(self, section: str, name: str, value: str) -> None:
-        """Add a value to a unit setting.
-
-        An empty value resets the setting. For a timer's `On...` settings, it resets all of them.
-        """
-        if value:
-            self._values[section, name].append(value)
+        """Add a value to a unit setting. An empty value resets the setting."""
+        if section.startswith("X-") or name.startswith("X-"):  # systemd ignores them
             return
-        for key in [*self._values]:
-            is_time = _TIMERS.fullmatch(name) and _TIMERS.fullmatch(key[1])
-            if key[0] == section and (key[1] == name or is_time):
-                del self._values[key]
+        settings = self._sections[section]
+        if value:
+            settings.setdefault(name, []).append(value)
+            return
+        for reset in _TRIGGERS if name in _TRIGGERS else (name,):
+            settings.pop(reset, None)
+
+    @cached_property
+    def fields(self) -> SourceFields:
+        """The unit's sections, which record the settings that were read."""
+        return SourceFields(dict(self._sections))
 
     def all(self, section: str, name: str) -> list[str]:
         """Return all values of a unit setting."""
-        return self._values.get((section, name), [])
+        values: list[str] = self.fields.section(section).whole(name, [])
+        return values
 
     def last(self, section: str, name: str) -> str:
         """Return the last value of a unit setting, which applies if it is single-valued."""
@@ -58,35 +88,100 @@ class Unit:
 
     def flag(self, section: str, name: str) -> bool:
         """Return whether a boolean unit setting is true."""
-        return self.last(section, name).lower() in ("1", "yes", "y", "true", "t", "on")
+        return self.last(section, name).lower() in _TRUE
+
+    def accept_false(self, section: str, *names: str) -> None:
+        """Account for those of the boolean settings that are turned off."""
+        for name in names:
+            if self._sections[section].get(name, [""])[-1].lower() in _FALSE:
+                self.all(section, name)
 
 
-def units_of(files: Sequence[ImportFile], encoding: str) -> dict[str, Unit]:
-    """Parse the units in the files, by name. Drop-ins apply after the unit's own file."""
+class _UnitFile(NamedTuple):
+    path: PurePosixPath
+    text: str
+    link: str
+
+    @property
+    def precedence(self) -> tuple[bool, ...]:
+        """A key by which the file that applies sorts last among those of the same name."""
+        is_local = bool({"etc", ".config"}.intersection(self.path.parts))
+        return not self.link, self.path.parent.suffix not in (".wants", ".requires"), is_local
+
+
+def units_of(files: Sequence[ImportFile], encoding: str) -> dict[UnitId, Unit]:
+    """Parse the units in the files. Drop-ins apply after the unit's own file, by file name."""
     chosen = files_with_suffix(files, ".timer", ".service", ".conf")
-    texts = [part for file in chosen for part in _split_unit_files(file, encoding)]
-    units: defaultdict[str, Unit] = defaultdict(Unit)
-    for path, text in sorted(texts, key=lambda part: part[0].endswith(".conf")):
-        file_path = PurePosixPath(path)
-        name = (
-            file_path.parent.name.removesuffix(".d")
-            if file_path.suffix == ".conf"
-            else file_path.name
-        )
-        _read(text, units[name])
-    return dict(units)
+    own_files: dict[UnitId, _UnitFile] = {}
+    drop_ins: defaultdict[UnitId, dict[str, _UnitFile]] = defaultdict(dict)
+    unit_files = [part for file in chosen for part in _split_unit_files(file, encoding)]
+    owner = _owner_of(unit_files)
+    for file in unit_files:
+        is_user = bool(_USER_PATH.search(str(file.path)))
+        if file.path.suffix == ".conf":
+            folder = drop_ins[UnitId(file.path.parent.name.removesuffix(".d"), is_user)]
+            folder[file.path.name] = _prevailing(folder.get(file.path.name), file)
+        else:
+            unit_id = UnitId(file.path.name, is_user)
+            own_files[unit_id] = _prevailing(own_files.get(unit_id), file)
+    units = {}
+    for unit_id in dict.fromkeys([*own_files, *drop_ins]):
+        own = own_files.get(unit_id)
+        if own is None and "-." in unit_id.name:
+            continue  # drop-ins for all units with this prefix
+        applied: dict[str, _UnitFile] = {}
+        for name in _drop_in_folders(unit_id.name):
+            applied |= drop_ins.get(unit_id._replace(name=name), {})
+        parts = [*([own] if own else []), *(applied[name] for name in sorted(applied))]
+        link = next((part.link for part in parts if part.link), "")
+        unit = Unit(owner if unit_id.is_user else "", link, has_file=own is not None)
+        for part in parts:
+            _read(part.text, unit)
+        units[unit_id] = unit
+    return units
 
 
-def _split_unit_files(file: ImportFile, encoding: str) -> Iterator[tuple[str, str]]:
-    """Yield the path and text of each unit in a file; `systemctl cat` prints several."""
+def _owner_of(files: Sequence[_UnitFile]) -> str:
+    """Return the user whose home directory has some of the unit files, or "".
+
+    Raises:
+        InvalidDocument: there are several such users, whose units could have the same names.
+    """
+    homes = (_HOME.search(str(file.path)) for file in files)
+    owners = sorted({home[1] or home[2] for home in homes if home})
+    if len(owners) > 1:
+        reason = f"has the units of several users: {', '.join(owners[:5])}"
+        hint = "import each user's units separately, into a namespace of their own"
+        raise InvalidDocument([Problem("file", reason, hint)])
+    return owners[0] if owners else ""
+
+
+def _prevailing(earlier: _UnitFile | None, later: _UnitFile) -> _UnitFile:
+    return earlier if earlier and earlier.precedence > later.precedence else later
+
+
+def _drop_in_folders(name: str) -> list[str]:
+    """Return the names whose `.d` folders apply to a unit, with the most specific last.
+
+    >>> _drop_in_folders("db-dump@shop.timer")
+    ['timer', 'db-.timer', 'db-dump@.timer', 'db-dump@shop.timer']
+    """
+    stem, _, kind = name.rpartition(".")
+    prefixes = [f"{stem[: match.end()]}.{kind}" for match in re.finditer("[-@]", stem[:255])]
+    return [kind, *prefixes, name]
+
+
+def _split_unit_files(file: ImportFile, encoding: str) -> Iterator[_UnitFile]:
+    """Yield each unit in a file; `systemctl cat` prints several."""
     path, lines = file.name, list[str]()
     for line in file.text(encoding).splitlines():
         if match := _PATH_COMMENT.fullmatch(line):
-            yield path, "\n".join(lines)
+            if any(map(_SECTION.match, lines)):
+                yield _UnitFile(PurePosixPath(path), "\n".join(lines), "")
             path, lines = match[1], []
         else:
             lines.append(line)
-    yield path, "\n".join(lines)
+    yield _UnitFile(PurePosixPath(path), "\n".join(lines), file.link)
 
 
 def _read(text: str, unit: Unit) -> None:

@@ -15,8 +15,10 @@ from app.features.imports.exporters.exporter import (
     exporters,
 )
 from app.features.imports.exporters.times import cron_schedule_for
+from app.features.imports.importers.literals import map_texts
 from app.formats.document import write_yaml
 from engine.core.clock import SystemClock
+from engine.model.credentials.references import unescape
 from engine.model.jobs.job import Concurrency, Document, Job, MissedRunPolicy
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
@@ -63,7 +65,7 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
                 "concurrencyPolicy": _POLICIES[job.spec.concurrency],
                 "suspend": not job.enabled,
                 **_deadline(job),
-                "jobTemplate": {"spec": spec},
+                "jobTemplate": {"spec": map_texts(spec, unescape)},
             },
         }
         parts.append(head + write_yaml(cronjob))

@@ -18,6 +18,7 @@ from app.features.imports.importers.importer import (
     importers,
     refused_job,
 )
+from app.features.imports.importers.source_fields import SourceFields
 from engine.core.clock import MINUTE_US, from_datetime, rfc3339
 from engine.model.jobs.job import Document
 from engine.timing.cron import DstPolicy
@@ -27,6 +28,11 @@ from engine.timing.parse import Timing
 _DEFAULT_RETRIES: Final = 185
 """EventBridge's default number of retries."""
 _ATTEMPTS_MAX: Final = 100
+_STATES: Final = {
+    "ENABLED": True,
+    "ENABLED_WITH_ALL_CLOUDTRAIL_MANAGEMENT_EVENTS": True,
+    "DISABLED": False,
+}
 _EXPORTS: Final = (
     "aws scheduler list-schedules --query 'Schedules[].[GroupName,Name]' --output text | "
     'while read -r group name; do aws scheduler get-schedule --group-name "$group" '
@@ -42,50 +48,75 @@ def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[Sourc
         if not isinstance(document, dict):
             continue
         if isinstance(document.get("Rule"), dict):
-            rule = document["Rule"]
-            name = f"rules/{rule.get('Name')}"
-            yield from convert_or_refuse(
-                name, partial(_convert_rule, rule, document.get("Targets") or [])
-            )
+            name = f"rules/{document['Rule'].get('Name')}"
+            yield from convert_or_refuse(name, partial(_convert_rule, name, document))
             continue
         for schedule in document.get("Schedules") or document.get("Rules") or [document]:
             if isinstance(schedule, dict) and "Name" in schedule:
-                yield from convert_or_refuse(
-                    str(schedule["Name"]), partial(_convert_schedule, schedule)
-                )
+                name = f"{schedule.get('GroupName') or 'default'}/{schedule['Name']}"
+                yield from convert_or_refuse(name, partial(_convert_schedule, name, schedule))
 
 
-def _convert_rule(rule: Document, targets: list[Document]) -> Iterator[SourceJob]:
+def _convert_rule(name: str, document: Document) -> Iterator[SourceJob]:
     """Yield one job for each target of a scheduled EventBridge rule. Rules use UTC."""
-    for target in targets:
-        name = str(rule["Name"]) + (f"/{target.get('Id')}" if len(targets) > 1 else "")
-        yield _convert_schedule({**rule, "Name": name, "GroupName": "rules", "Target": target})
+    targets = document.get("Targets") or []
+    if not targets:
+        expression = str(document["Rule"].get("ScheduleExpression") or "")
+        hint = "if it should have some, export it again; otherwise no action is needed"
+        yield refused_job(name, "has no targets, so it does nothing", hint, expression)
+    for index, target in enumerate(targets):
+        job_name = name + (f"/{target.get('Id')}" if len(targets) > 1 else "")
+        convert = partial(_convert_rule_target, job_name, document, index)
+        yield from convert_or_refuse(job_name, convert)
 
 
-def _convert_schedule(schedule: Document) -> SourceJob:
-    name = f"{schedule.get('GroupName') or 'default'}/{schedule['Name']}"
+def _convert_rule_target(name: str, document: Document, index: int) -> SourceJob:
+    export = SourceFields(document)
+    rule = export.section("Rule")
+    target = SourceFields(export.whole("Targets")[index], f"Targets[{index}]")
+    target.ignore("Id", because="it only names the target")
+    rule.accept("EventBusName", "default")
+    rule.ignore("CreatedBy", "ManagedBy", because="they only name the rule's owner")
+    rule.ignore("RoleArn", because="the connection provides the credentials")
+    return _convert(name, rule, target, (export, target), rule=rule)
+
+
+def _convert_schedule(name: str, document: Document) -> SourceJob:
+    schedule = SourceFields(document)
+    schedule.ignore("GroupName", because="it is part of the item's name")
+    schedule.ignore("CreationDate", "LastModificationDate", because="AWS only reports them")
+    schedule.ignore("KmsKeyArn", because="it only encrypts the schedule where AWS stores it")
+    schedule.accept("ActionAfterCompletion", "NONE", "DELETE")  # neither changes a run
+    return _convert(name, schedule, schedule.section("Target"), (schedule,))
+
+
+def _convert(
+    name: str,
+    schedule: SourceFields,
+    target: SourceFields,
+    sources: tuple[SourceFields, ...],
+    rule: SourceFields | None = None,
+) -> SourceJob:
+    """Convert a schedule, or one target of a rule, which has the same fields for its timing."""
     expression = str(schedule.get("ScheduleExpression") or "")
-    target = schedule.get("Target") or {}
-    if not expression or len(target) < 2:
+    if not expression or len(target) < 2:  # list-schedules shows only the target's ARN
         return refused_job(
             name, "has no schedule or no target in this file", _EXPORTS[0], expression
         )
     try:
-        call = convert_aws_target(target)
+        call = convert_aws_target(target, rule)
     except UnsupportedTarget as error:
-        hint = (
-            "call a Lambda function or a URL that does the work instead: see chronosctl "
-            "explain job.webhook"
-        )
-        return refused_job(name, str(error), hint, expression)
+        return refused_job(name, str(error), error.hint, expression)
     timing = Timing(
         text=expression,
         timezone=schedule.get("ScheduleExpressionTimezone") or "UTC",
         dialect=Dialect.AWS,
         dst=DstPolicy.SKIP,
     )
+    retries = int(target.section("RetryPolicy").get("MaximumRetryAttempts", _DEFAULT_RETRIES))
+    schedule.ignore("Name", "Arn", because="they identify the item")
     document: Document = {
-        "name": str(schedule["Name"]),
+        "name": name.partition("/")[2],
         "description": str(schedule.get("Description") or f"EventBridge {name}"),
         "schedule": timing.text,
         "timezone": timing.timezone,
@@ -94,9 +125,11 @@ def _convert_schedule(schedule: Document) -> SourceJob:
         **call.job_fields,
         "concurrency": "allow",
         "missed_run_policy": "execute_one",
-        "retry_policy": _retries(target.get("RetryPolicy") or {}),
+        "retry_policy": {"max_attempts": min(retries + 1, _ATTEMPTS_MAX), "max_interval": "15m"},
     }
     differs = [*call.differs]
+    if retries >= _ATTEMPTS_MAX and retries != _DEFAULT_RETRIES:
+        differs.append(f"retries {_ATTEMPTS_MAX - 1} times, whereas the original retries {retries}")
     for field, key in (("starts_at", "StartDate"), ("ends_at", "EndDate")):
         if schedule.get(key):
             document[field] = _to_rfc3339(schedule[key])
@@ -105,25 +138,26 @@ def _convert_schedule(schedule: Document) -> SourceJob:
             f"runs {expression} at fixed times, whereas EventBridge counts from when the "
             "schedule was created"
         )
-    flexible = schedule.get("FlexibleTimeWindow") or {}
+    flexible = schedule.section("FlexibleTimeWindow")
+    flexible.accept("Mode", "OFF", "FLEXIBLE")
     if minutes := flexible.get("MaximumWindowInMinutes"):
         window = window_of(timing, int(minutes) * MINUTE_US)
         document["window"] = window.window
         differs += window.differs
+    state = str(schedule.get("State") or "ENABLED")
+    if state not in _STATES:
+        differs.append(f"is disabled, because its state {state[:60]!r} is unknown")
     return SourceJob(
         name=name,
         schedule=expression,
         document=document,
         differs=tuple(differs),
-        is_off=schedule.get("State") == "DISABLED",
+        sources=sources,
+        notes=call.notes,
+        is_off=not _STATES.get(state),
         connection=call.connection,
         connect=call.connect,
     )
-
-
-def _retries(policy: Document) -> Document:
-    attempts = int(policy.get("MaximumRetryAttempts", _DEFAULT_RETRIES)) + 1
-    return {"max_attempts": min(attempts, _ATTEMPTS_MAX), "max_interval": "15m"}
 
 
 def _to_rfc3339(written: object) -> str | None:
@@ -141,10 +175,8 @@ importers.register("eventbridge")(
         read=_read,
         remarks=(
             "EventBridge may start at any time within the minute, whereas a job starts on time",
-            (
-                "events that cannot be delivered to AWS go to the Dead letters page instead "
-                "of a queue"
-            ),
+            f"EventBridge's default of {_DEFAULT_RETRIES} retries becomes {_ATTEMPTS_MAX} "
+            "attempts, after which the run goes to the Dead letters page",
         ),
     )
 )
