@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import subprocess
 from collections.abc import AsyncIterator, Iterable
 from pathlib import Path
 from typing import Any
@@ -10,6 +11,7 @@ import httpx
 import pytest
 
 from app.features.imports.exporters.exporter import exporters
+from app.features.imports.importers.crontab.lines import split_percent
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from tests.kit.door import Door, open_door
 
@@ -115,6 +117,35 @@ def later_minutes(fires: Iterable[list[str]]) -> list[list[str]]:
     soon = str(rfc3339(SystemClock().now_us() + 60 * SECOND_US))[:MINUTE]
     minutes = ([moment[:MINUTE] for moment in times] for times in fires)
     return sorted([moment for moment in times if moment > soon][:3] for times in minutes)
+
+
+def output_under_cron(text: str) -> str:
+    run, stdin = split_percent(text)
+    return subprocess.check_output(["/bin/sh", "-c", run], input=stdin or "", text=True)
+
+
+async def test_an_exported_command_keeps_its_input_and_environment(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    _, client = pair
+    cases = [
+        (command("cat", input="line one\nline two\n"), "line one\nline two\n"),
+        (command("cat # all of it", input="100%"), "100%"),
+        (command("cat", input=r"a\\b \% ${!env:A}"), r"a\\b \% ${env:A}"),
+        (command('printf %s "$A"', env={"A": "one\n${two}"}), "one\n${two}"),
+        (command("echo a\necho b", directory="/"), "a\nb\n"),
+    ]
+    jobs = [
+        {"name": f"j{number}", "schedule": "0 2 * * *", "enabled": True, **target}
+        for number, (target, _) in enumerate(cases)
+    ]
+    assert (await client.post("/api/v1/jobs/batch", json={"jobs": jobs})).status_code == 201
+    export = (await client.get("/api/v1/exports/crontab")).text
+    lines = [line for line in export.splitlines() if line.startswith("0 2 * * * root ")]
+    for line, (_, expected) in zip(lines, cases, strict=True):
+        assert output_under_cron(line.removeprefix("0 2 * * * root ")) == expected
+    assert export.count("names no user") == len(cases)
+    assert export.count("is in Base64") == len(cases) - 1
 
 
 async def test_an_unknown_export_format_is_not_found(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shlex
 from base64 import b64encode
 from collections.abc import Iterable
@@ -16,6 +17,7 @@ from app.features.imports.exporters.exporter import (
 )
 from app.features.imports.exporters.times import cron_schedule_for
 from engine.core.clock import SystemClock
+from engine.model.credentials.references import REFERENCE, unescape
 from engine.model.jobs.job import Job
 from engine.model.targets import options_document
 from engine.model.targets.container import arguments_of
@@ -24,11 +26,17 @@ from engine.timing.dialects import Dialect
 
 _HEADER: Final = """\
 # Jobs of Chronos. Debian's cron ignores CRON_TZ: there, all run on the machine's clock.
+# cron has no timeouts or retries, and lets runs overlap. curl, docker and ssh run as root.
 # m h dom mon dow user command
 SHELL=/bin/sh
 PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 """
 _DOCKER_FLAGS: Final = (("network", "--network"), ("user", "--user"), ("directory", "--workdir"))
+_ALTERED_BY_CRON: Final = re.compile(r"[\r\n]|\\[\\%]")
+"""Matches line breaks, and the backslashes that cron implementations treat differently."""
+_ENCODED_NOTE: Final = (
+    "the command is in Base64, because a crontab cannot hold its line breaks or backslashes"
+)
 
 
 def _write(jobs: Iterable[Job], servers: Servers) -> str:
@@ -42,7 +50,12 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
         except UnsupportedByFormat as error:
             lines.append(f"#   is left out: {error}\n")
             continue
-        lines += [f"#   {note}" for note in (*times.differs, *notes)]
+        command = unescape(command)
+        if _ALTERED_BY_CRON.search(command):
+            command = f'/bin/sh -c "$(echo {b64encode(command.encode()).decode()} | base64 -d)"'
+            notes = (*notes, _ENCODED_NOTE)
+        command = command.replace("%", r"\%")  # cron would read it as the start of the input
+        lines += [f"#   {' '.join(note.split())}" for note in (*times.differs, *notes)]
         if times.timezone != zone:
             zone = times.timezone
             lines.append(f"CRON_TZ={zone}")
@@ -56,35 +69,41 @@ def _command(job: Job, servers: Servers) -> tuple[str, str, tuple[str, ...]]:
     target = job.spec.target
     if target is None or target.protocol not in ("command", "ssh", "container"):
         arguments, notes = curl_arguments(job, servers)
-        return "root", _escaped(shlex.join(["curl", *arguments]) + " >/dev/null"), notes
+        return "root", shlex.join(["curl", *arguments]) + " >/dev/null", notes
     options = options_document(target)
     env = options["env"]
     notes = tuple(
         f"set {name} yourself: its value is {value}"
         for name, value in env.items()
-        if "${" in str(value)
+        if REFERENCE.search(str(value))
     )
-    plain = {name: value for name, value in env.items() if "${" not in str(value)}
+    plain = {name: value for name, value in env.items() if not REFERENCE.search(str(value))}
     if target.protocol == "container":
-        return "root", _escaped(_docker(options, plain)), notes
+        return "root", _docker(options, plain), notes
     line = _shell(options, plain)
+    if REFERENCE.search(options["input"]):
+        notes = (*notes, "replace the secret references in the command's input with their values")
+    if options["run"].startswith("#!") and options["shell"] == "/bin/sh":
+        notes = (*notes, "the script is run by /bin/sh, not by the interpreter in its first line")
     if target.protocol == "command":
         if labels := options["labels"]:
             notes = (*notes, f"runs on {', '.join(f'{k}={v}' for k, v in labels.items())}")
-        return options["user"] or "root", _escaped(line), notes
+        if not options["user"]:
+            notes = (
+                *notes,
+                "the job names no user, so this line runs as root: change it if needed",
+            )
+        return options["user"] or "root", line, notes
     server = servers(job.spec.connection)
     host = server.url.removeprefix("ssh://").partition("?")[0].rstrip("/")
     login = f"{server.username}@{host}" if server.username else host
-    return "root", _escaped(shlex.join(["ssh", f"ssh://{login}", line])), notes
+    return "root", shlex.join(["ssh", f"ssh://{login}", line]), notes
 
 
 def _shell(options: dict[str, Any], env: dict[str, str]) -> str:
-    """Return a one-line shell command that includes the directory, environment and input."""
-    run = str(options["run"])
-    if "\n" in run.strip():
-        text = b64encode(run.encode()).decode()
-        run = f'{options["shell"]} -c "$(echo {text} | base64 -d)"'
-    elif options["shell"] != "/bin/sh":
+    """Return a shell command that includes the directory, environment and input."""
+    run = str(options["run"]).strip()
+    if "\n" in run or options["input"] or options["shell"] != "/bin/sh":
         run = shlex.join([options["shell"], "-c", run])
     if options["directory"]:
         run = f"cd {shlex.quote(options['directory'])} && {run}"
@@ -107,11 +126,6 @@ def _docker(options: dict[str, Any], env: dict[str, str]) -> str:
     entry = arguments_of(options["entrypoint"])
     arguments += ["--entrypoint", entry[0]] if entry else []
     return shlex.join([*arguments, options["image"], *entry[1:], *arguments_of(options["command"])])
-
-
-def _escaped(command: str) -> str:
-    """Escape a command for cron, which needs a single line and treats % specially."""
-    return " ".join(command.splitlines()).replace("%", r"\%")
 
 
 exporters.register("crontab")(
