@@ -1459,6 +1459,7 @@ class Imports(Asking):
         timezone: str | None = None,
         encoding: str | None = None,
         name: str | None = None,
+        branch: str | None = None,
         enabled: bool | None = None,
         overwrite: bool | None = None,
         dry_run: bool | None = None,
@@ -1477,6 +1478,7 @@ class Imports(Asking):
             timezone: Time zone for schedules that do not specify one.
             encoding: Character encoding of the file, if it is not Unicode.
             name: Name of the file, used in messages about it.
+            branch: For GitHub Actions, the repository's default branch, if not `main`.
             enabled: Enable the imported jobs immediately.
             overwrite: Overwrite fields with the file's values, even if users changed them in
                 Chronos.
@@ -1494,6 +1496,7 @@ class Imports(Asking):
                 "timezone": timezone,
                 "encoding": encoding,
                 "name": name,
+                "branch": branch,
                 "enabled": enabled,
                 "overwrite": overwrite,
                 "dry_run": dry_run,

@@ -1943,8 +1943,19 @@ class Connection(TypedDict):
     username: NotRequired[str]
     """The user name, client ID (oauth2, azure), access key ID (aws) or header name (header)."""
     password: NotRequired[str]
+    session_token: NotRequired[str]
+    node_identity: NotRequired[bool]
+    """Whether to use the node's own cloud identity instead of a password (aws, google, azure).
+    The node's operator must allow this for the namespace.
+    """
+    role: NotRequired[str]
+    """The ARN of an IAM role to assume with the access key or the node's identity (aws)."""
+    external_id: NotRequired[str]
+    """The external ID that the role requires (aws)."""
     token_url: NotRequired[str]
-    """The URL from which oauth2 authentication requests tokens."""
+    """The URL from which oauth2 authentication requests tokens. For aws, the STS endpoint at
+    which the role is assumed, if it is not the default.
+    """
     tenant: NotRequired[str]
     """The Azure directory (tenant) to authenticate with."""
     scope: NotRequired[str]
@@ -1952,7 +1963,9 @@ class Connection(TypedDict):
     such as eu-west-1/sqs, if the host name does not contain them.
     """
     audience: NotRequired[str]
-    """The audience of the access token, if the server requires one (oauth2, google)."""
+    """The audience of the access token, if the server requires one (oauth2, google), or the
+    name of an EKS cluster (aws).
+    """
     ca: NotRequired[str]
     """Additional trusted certificate authorities, as PEM."""
     certificate: NotRequired[str]
@@ -1991,8 +2004,20 @@ class ConnectionRequest(TypedDict):
     """The password, token, client secret (oauth2, azure), secret access key (aws), service
     account JSON key (google) or SSH key passphrase. Write-only.
     """
+    session_token: NotRequired[str]
+    """The session token of a temporary access key (aws). Write-only."""
+    node_identity: NotRequired[bool]
+    """Whether to use the node's own cloud identity instead of a password (aws, google, azure).
+    The node's operator must allow this for the namespace.
+    """
+    role: NotRequired[str]
+    """The ARN of an IAM role to assume with the access key or the node's identity (aws)."""
+    external_id: NotRequired[str]
+    """The external ID that the role requires (aws)."""
     token_url: NotRequired[str]
-    """The URL from which oauth2 authentication requests tokens."""
+    """The URL from which oauth2 authentication requests tokens. For aws, the STS endpoint at
+    which the role is assumed, if it is not the default.
+    """
     tenant: NotRequired[str]
     """The Azure directory (tenant) to authenticate with."""
     scope: NotRequired[str]
@@ -2000,7 +2025,9 @@ class ConnectionRequest(TypedDict):
     such as eu-west-1/sqs, if the host name does not contain them.
     """
     audience: NotRequired[str]
-    """The audience of the access token, if the server requires one (oauth2, google)."""
+    """The audience of the access token, if the server requires one (oauth2, google), or the
+    name of an EKS cluster (aws).
+    """
     ca: NotRequired[str]
     """Additional trusted certificate authorities, as PEM."""
     certificate: NotRequired[str]
@@ -2032,6 +2059,10 @@ class ConnectionRequestPatch(TypedDict):
     ]
     username: NotRequired[str | None]
     password: NotRequired[str | None]
+    session_token: NotRequired[str | None]
+    node_identity: NotRequired[bool | None]
+    role: NotRequired[str | None]
+    external_id: NotRequired[str | None]
     token_url: NotRequired[str | None]
     tenant: NotRequired[str | None]
     scope: NotRequired[str | None]
@@ -3607,6 +3638,8 @@ class Heartbeat(TypedDict):
     """
     key: NotRequired[str]
     """The UUID for the ping URL, to keep one that another monitoring service already assigned."""
+    resume_on_ping: NotRequired[bool]
+    """Enable the job again if it is disabled and the end of a run is reported."""
 
 
 class HeartbeatPatch(TypedDict):
@@ -3616,6 +3649,7 @@ class HeartbeatPatch(TypedDict):
     shortest: NotRequired[str | None]
     longest: NotRequired[str | None]
     key: NotRequired[str | None]
+    resume_on_ping: NotRequired[bool | None]
 
 
 class HistoryImport(TypedDict):
@@ -3799,9 +3833,13 @@ class ImportedThing(TypedDict):
     hint: str
     """What to do if the item cannot be imported."""
     next: list[str]
-    """The next fire times of the imported job."""
+    """The next fire times of the imported job. Empty if they are not known yet, as for a new
+    job with an `@every` schedule, whose times derive from its ID.
+    """
     next_there: list[str]
-    """The next fire times of the original item, by the rules of its scheduler."""
+    """The next fire times of the original item, by the rules of its scheduler. Empty if the
+    importer does not compute them.
+    """
 
 
 class Incident(TypedDict):
@@ -9498,14 +9536,16 @@ class Vault(TypedDict):
     """The vault's URL, such as https://vault.example.com:8200 or https://NAME.vault.azure.net.
     The other providers have a default.
     """
-    auth: NotRequired[Literal["token", "approle", "kubernetes"]]
+    auth: NotRequired[Literal["token", "approle", "kubernetes", "node"]]
     """The authentication method. approle (vault): username is the role ID and password the
     secret ID. kubernetes (vault, aws): username is the role, or its ARN for aws, and
-    password is a service account token.
+    password is a service account token. node (aws, google, azure): the node's own cloud
+    identity; username may be the ARN of a role to assume (aws) or a client ID (azure).
     """
     username: NotRequired[str]
     """The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."""
     password: NotRequired[str]
+    session_token: NotRequired[str]
     mount: NotRequired[str]
     """The mount path of the authentication method (vault), if it differs from the method's
     name.
@@ -9562,10 +9602,11 @@ class VaultRequest(TypedDict):
     """The vault's URL, such as https://vault.example.com:8200 or https://NAME.vault.azure.net.
     The other providers have a default.
     """
-    auth: NotRequired[Literal["token", "approle", "kubernetes"]]
+    auth: NotRequired[Literal["token", "approle", "kubernetes", "node"]]
     """The authentication method. approle (vault): username is the role ID and password the
     secret ID. kubernetes (vault, aws): username is the role, or its ARN for aws, and
-    password is a service account token.
+    password is a service account token. node (aws, google, azure): the node's own cloud
+    identity; username may be the ARN of a role to assume (aws) or a client ID (azure).
     """
     username: NotRequired[str]
     """The login identity: a role (vault), an access key ID (aws) or a client ID (azure)."""
@@ -9574,6 +9615,8 @@ class VaultRequest(TypedDict):
     secret (azure) or a service account JSON key (google). ${file:/path} or ${env:NAME} reads
     it on the sending node. Write-only.
     """
+    session_token: NotRequired[str]
+    """The session token of a temporary access key (aws). Write-only."""
     mount: NotRequired[str]
     """The mount path of the authentication method (vault), if it differs from the method's
     name.
@@ -9606,9 +9649,10 @@ class VaultRequestPatch(TypedDict):
     name: NotRequired[str | None]
     provider: NotRequired[Literal["vault", "aws", "google", "azure", "kubernetes"] | None]
     url: NotRequired[str | None]
-    auth: NotRequired[Literal["token", "approle", "kubernetes"] | None]
+    auth: NotRequired[Literal["token", "approle", "kubernetes", "node"] | None]
     username: NotRequired[str | None]
     password: NotRequired[str | None]
+    session_token: NotRequired[str | None]
     mount: NotRequired[str | None]
     vault_namespace: NotRequired[str | None]
     region: NotRequired[str | None]
