@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from app.features.gitops.forges import FORGES, PENDING, SUCCESS, ForgeError
+from app.features.gitops.forges import FORGES, PENDING, SUCCESS, Forge, ForgeError
 from engine.dispatch.egress import Route
 from engine.model.connection import Connection
 from tests.kit.forges import MARK, SHA, mock_forge
+
+
+@pytest.fixture(autouse=True)
+def _without_write_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(Forge, "WRITE_INTERVAL_US", 0)
 
 
 @pytest.mark.parametrize("name", ["github", "gitlab"])

@@ -14,6 +14,8 @@ from urllib.parse import quote, urlsplit
 import httpx
 import msgspec
 
+from app.features.gitops.rate_limit import RateLimit
+from engine.core.clock import SECOND_US, SystemClock
 from engine.core.errors import ChronosError
 from engine.dispatch.egress import Route
 from engine.dispatch.http.http_client import http_client
@@ -24,8 +26,14 @@ T = TypeVar("T")
 TIMEOUT_S: Final = 60.0
 PAGES_MAX: Final = 20
 PAGE_SIZE: Final = 100
+REDIRECTS_MAX: Final = 5
+PERMANENT_REDIRECTS: Final = (301, 308)
+REDIRECTS: Final = (*PERMANENT_REDIRECTS, 302, 307)
+TEMPORARY_CLIENT_ERRORS: Final = (408, 409)
+"""Statuses that may not recur. GitLab returns 409 while a commit's status is being updated."""
 PENDING, SUCCESS, FAILURE = "pending", "success", "failure"
 _SCP: Final = re.compile(r"[\w.-]+@[\w.-]+:(?!//)")
+_FOUR_BYTE_CHARACTER: Final = re.compile("[\U00010000-\U0010ffff]")
 
 
 class Pull(NamedTuple):
@@ -48,6 +56,14 @@ class Pull(NamedTuple):
 
 class ForgeError(ChronosError):
     """Raised when a Git hosting server rejects a request or returns an invalid response."""
+
+
+class ForgeRejection(ForgeError):
+    """The server rejected a request, and would reject it again if it were repeated."""
+
+
+class ForgeBlocked(ForgeError):
+    """The server accepts no requests for now, because of a rate limit or an invalid token."""
 
 
 class User(msgspec.Struct):
@@ -102,9 +118,10 @@ class _Comment(msgspec.Struct):
 class _MergeRequest(msgspec.Struct):
     iid: int
     source_branch: str
-    source_project_id: int
     target_project_id: int
     web_url: str
+    source_project_id: int | None = None
+    """None if the source was a fork that has been deleted."""
     sha: str | None = None
     state: str = "opened"
     description: str | None = None
@@ -118,7 +135,7 @@ class _MergeRequest(msgspec.Struct):
             self.web_url,
             self.description or "",
             self.state == "opened",
-            self.source_project_id,
+            self.source_project_id or 0,
             self.source_project_id != self.target_project_id,
         )
 
@@ -130,6 +147,7 @@ class Forge:
         server: the connection to the server, with a token as its password.
         project: the repository's path on the server.
         route: the connection's network route.
+        rate_limit: the connection's rate limit, which outlives this client.
     """
 
     NAME = "GitHub"
@@ -138,9 +156,15 @@ class Forge:
         "Accept": "application/vnd.github+json",
         "X-GitHub-Api-Version": "2022-11-28",
     }
+    WRITE_INTERVAL_US = SECOND_US
+    """The pause that the server asks for between requests that change something."""
 
-    def __init__(self, server: Connection, project: str, route: Route):
+    def __init__(
+        self, server: Connection, project: str, route: Route, rate_limit: RateLimit | None = None
+    ):
         self._project = project
+        self._repository = self._repository_path(project)
+        self._rate_limit = rate_limit or RateLimit(SystemClock())
         self._client = http_client(
             route,
             server,
@@ -174,9 +198,9 @@ class Forge:
     async def __aexit__(self, *exc_info: Any) -> None:
         await self._client.__aexit__(*exc_info)
 
-    @property
-    def _repository(self) -> str:
-        return f"/repos/{quote(self._project)}"
+    @staticmethod
+    def _repository_path(project: str) -> str:
+        return f"/repos/{quote(project)}"
 
     async def pulls(self, branch: str, source: str = "") -> list[Pull]:
         """List the open pull requests into a branch or, with `source`, all from that branch.
@@ -235,7 +259,9 @@ class Forge:
         Raises:
             ForgeError: the server rejects the status.
         """
-        body = {"state": state, "context": context, "description": text}
+        # GitHub rejects a description with characters such as emoji.
+        description = _FOUR_BYTE_CHARACTER.sub("\N{REPLACEMENT CHARACTER}", text)
+        body = {"state": state, "context": context, "description": description}
         body |= {"target_url": link} if link else {}
         path = f"{self._repository}/statuses/{pull.head}"
         return (await self._request("POST", path, _Status, body)).creator
@@ -292,17 +318,68 @@ class Forge:
                 f"the response from {url} is not a valid {self.NAME} API response: {error}"
             ) from None
 
-    async def _send(self, method: str, path: str, **options: Any) -> httpx.Response:
+    async def _send(
+        self, method: str, path: str, *, params: Any = None, json: Any = None
+    ) -> httpx.Response:
+        """Send a request, repeating it with the same method and body after each redirect."""
+        url: httpx.URL | str = path
+        for _ in range(REDIRECTS_MAX + 1):
+            response = await self._send_once(method, url, params, json)
+            if response.is_success:
+                return response
+            if response.status_code not in REDIRECTS or response.next_request is None:
+                raise self._error(response, f"{method} {path}")
+            url, params = response.next_request.url, None
+            self._check_redirect(response.request.url, url)
+            if response.status_code in PERMANENT_REDIRECTS:
+                self._remember_move(response.request.url, url)
+        raise ForgeRejection(f"{self.NAME} redirected {method} {path} too many times")
+
+    async def _send_once(
+        self, method: str, url: httpx.URL | str, params: Any, json: Any
+    ) -> httpx.Response:
+        if method != "GET":
+            await self._rate_limit.pace_write(self.WRITE_INTERVAL_US)
+        if self._rate_limit.remaining_wait_us:
+            raise ForgeBlocked(f"{self.NAME} has limited the request rate; {self._describe_wait()}")
         try:
-            response = await self._client.request(method, path, **options)
+            response = await self._client.request(method, url, params=params, json=json)
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             reason = str(error) or type(error).__name__
             raise ForgeError(f"{self.NAME} did not respond: {reason}") from None
-        if not response.is_success:
-            reason = " ".join(response.text.split())[:200]
-            message = f"{self.NAME} answered {method} {path} with {response.status_code}: {reason}"
-            raise ForgeError(message)
+        self._rate_limit.record(response)
         return response
+
+    def _describe_wait(self) -> str:
+        return f"requests resume in {-(-self._rate_limit.remaining_wait_us // SECOND_US)} s"
+
+    def _error(self, response: httpx.Response, request: str) -> ForgeError:
+        status, reason = response.status_code, " ".join(response.text.split())[:200]
+        message = f"{self.NAME} answered {request} with {status}: {reason}"
+        if self._rate_limit.remaining_wait_us:
+            return ForgeBlocked(f"{message}; {self._describe_wait()}")
+        if status == httpx.codes.UNAUTHORIZED:
+            return ForgeBlocked(message)
+        if response.is_client_error and status not in TEMPORARY_CLIENT_ERRORS:
+            return ForgeRejection(message)
+        return ForgeError(message)
+
+    def _check_redirect(self, source: httpx.URL, target: httpx.URL) -> None:
+        """Refuse a redirect that would send the token to another server, or without TLS."""
+        is_same_address = (source.host, source.port) == (target.host, target.port)
+        if not is_same_address or target.scheme not in (source.scheme, "https"):
+            raise ForgeRejection(
+                f"{self.NAME} redirected to {target.scheme}://{target.netloc.decode()}, where the "
+                "token is not sent; if the server has moved, change the connection's URL"
+            )
+
+    def _remember_move(self, source: httpx.URL, target: httpx.URL) -> None:
+        """Use a moved repository's new path from now on, since GitLab redirects only reads."""
+        root = _raw_path(self._client.base_url).rstrip("/")
+        old_path, new_path = _raw_path(source), _raw_path(target)
+        suffix = old_path.removeprefix(root + self._repository)
+        if suffix != old_path and new_path.startswith(f"{root}/") and new_path.endswith(suffix):
+            self._repository = new_path.removeprefix(root).removesuffix(suffix)
 
 
 class Gitea(Forge):
@@ -310,6 +387,7 @@ class Gitea(Forge):
 
     NAME = "Gitea"
     ROOT = "/api/v1"
+    WRITE_INTERVAL_US = 0
     HEADERS: Mapping[str, str] = {}
 
     def _list_params(self, branch: str, source: str) -> dict[str, Any]:
@@ -324,11 +402,12 @@ class GitLab(Forge):
 
     NAME = "GitLab"
     ROOT = "/api/v4"
+    WRITE_INTERVAL_US = 0
     HEADERS: Mapping[str, str] = {}
 
-    @property
-    def _repository(self) -> str:
-        return f"/projects/{quote(self._project, safe='')}"
+    @staticmethod
+    def _repository_path(project: str) -> str:
+        return f"/projects/{quote(project, safe='')}"
 
     async def pulls(self, branch: str, source: str = "") -> list[Pull]:
         """List the open merge requests into a branch or, with `source`, all from that branch."""
@@ -362,7 +441,7 @@ class GitLab(Forge):
             await self._request(
                 "POST", f"/projects/{pull.project}/statuses/{pull.head}", _Status, body
             )
-        except ForgeError as error:
+        except ForgeRejection as error:
             # GitLab rejects a status that is already set.
             if not pull.is_fork and "Cannot transition status" not in str(error):
                 raise
@@ -376,6 +455,11 @@ class GitLab(Forge):
 
     async def _rewrite(self, pull: Pull, comment: int, text: str) -> None:
         await self._request("PUT", f"{self._thread(pull)}/{comment}", _Comment, {"body": text})
+
+
+def _raw_path(url: httpx.URL) -> str:
+    """Return a URL's path without decoding it, because GitLab's paths contain `%2F`."""
+    return url.raw_path.decode().partition("?")[0]
 
 
 def _from_source_branch(source: str, pulls: list[Pull]) -> list[Pull]:

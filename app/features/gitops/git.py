@@ -156,6 +156,10 @@ class Git:
                 f"the Git command did not finish within {TIMEOUT_S} s"
             ) from None
         if ended.returncode not in fine:
+            if b"The requested URL returned error: 30" in ended.stderr:
+                raise _repository_error(
+                    "has moved: the server responds with a redirect", "set url to its new address"
+                )
             raise _repository_error(_failure_reason(ended.stderr))
         return ended.stdout
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Iterator
-from typing import Final
+from typing import Final, NamedTuple
 
 import structlog
 
@@ -12,10 +12,21 @@ from app.features.gitops.comment import markdown, summary
 from app.features.gitops.drift_proposals import DriftProposer
 from app.features.gitops.errors import describe_sync_error
 from app.features.gitops.fetcher import Fetcher
-from app.features.gitops.forges import FAILURE, FORGES, PENDING, SUCCESS, Forge, Pull, project_of
+from app.features.gitops.forges import (
+    FAILURE,
+    FORGES,
+    PENDING,
+    SUCCESS,
+    Forge,
+    ForgeBlocked,
+    ForgeRejection,
+    Pull,
+    project_of,
+)
 from app.features.gitops.preview import Planner
+from app.features.gitops.rate_limit import RateLimit
 from app.features.notifications.sending import console_page_url
-from engine.core.clock import Clock
+from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError
@@ -30,8 +41,18 @@ log = structlog.get_logger(__name__)
 POLL_INTERVAL_S: Final = 1.0
 LINK_MAX: Final = 255
 """Maximum length of the URL in a commit status, which is GitLab's limit."""
+REJECTION_RETRY_US: Final = 15 * 60 * SECOND_US
+"""How long a plan that the server rejected is not posted again, unless something changes."""
 State = tuple[int, str]
 """What a plan depends on besides its pull request: repository version and synced commit."""
+
+
+class _Rejection(NamedTuple):
+    """Why the server rejected the plan for a pull request's commit and state, and when."""
+
+    inputs: tuple[str, State]
+    at_us: Instant
+    reason: str
 
 
 class PullPlans:
@@ -64,6 +85,7 @@ class PullPlans:
         self._last_checked: dict[str, tuple[Instant, State]] = {}
         self._posted: dict[tuple[str, int], tuple[str, State]] = {}
         """The commit and state of the last posted plan, by repository and pull request number."""
+        self._rejections: dict[tuple[str, int], _Rejection] = {}
         self._errors: dict[str, str] = {}
 
     async def run(self) -> None:
@@ -80,6 +102,7 @@ class PullPlans:
         finally:
             self._last_checked.clear()
             self._posted.clear()
+            self._rejections.clear()
             self._errors.clear()
             self._offers.forget()
 
@@ -114,24 +137,11 @@ class PullPlans:
             async with await self._forges.open(spec) as forge:
                 await self._offers.propose_drift(repository, spec, forge)
                 pulls = await forge.pulls(spec.branch)
-                are_open = {pull.number for pull in pulls}
-                for key in [*self._posted]:
-                    if key[0] == repository.name and key[1] not in are_open:
-                        del self._posted[key]
+                self._forget_closed(repository, pulls)
                 for pull in pulls:
-                    posted = self._posted.get((repository.name, pull.number))
-                    if posted == (pull.head, state) or not pull.head:
-                        continue
-                    try:
-                        await self._post_plan(repository, forge, pull)
-                    except Exception as error:  # the other pull requests still get their plans
-                        if not isinstance(error, ChronosError | OSError):
-                            report_item_failure(
-                                "pull request", f"{repository.name}#{pull.number}", error
-                            )
-                        errors.append(f"{pull.number}: {describe_sync_error(error)}")
-                    else:
-                        self._posted[repository.name, pull.number] = pull.head, state
+                    reason = await self._update_plan(repository, forge, pull, state)
+                    if reason:
+                        errors.append(f"{pull.number}: {reason}")
         except (ChronosError, OSError) as error:
             errors.append(describe_sync_error(error))
         if errors:
@@ -141,6 +151,46 @@ class PullPlans:
             self._errors[repository.name] = errors[0]
         else:
             self._errors.pop(repository.name, None)
+
+    def _forget_closed(self, repository: Resource, open_pulls: list[Pull]) -> None:
+        numbers = {pull.number for pull in open_pulls}
+        for records in (self._posted, self._rejections):
+            for name, number in [*records]:
+                if name == repository.name and number not in numbers:
+                    del records[name, number]
+
+    async def _update_plan(
+        self, repository: Resource, forge: Forge, pull: Pull, state: State
+    ) -> str:
+        """Post a pull request's plan unless it is up to date, and return why that failed, or "".
+
+        Raises:
+            ForgeBlocked: no other pull request can get its plan now either.
+        """
+        key, inputs = (repository.name, pull.number), (pull.head, state)
+        if self._posted.get(key) == inputs or not pull.head:
+            return ""
+        rejection = self._rejections.get(key)
+        if (
+            rejection is not None
+            and rejection.inputs == inputs
+            and self._view.sync_state(repository.name).asked_us <= rejection.at_us
+            and self._clock.now_us() - rejection.at_us < REJECTION_RETRY_US
+        ):
+            return rejection.reason
+        try:
+            await self._post_plan(repository, forge, pull)
+        except ForgeBlocked:
+            raise
+        except Exception as error:  # the other pull requests still get their plans
+            if isinstance(error, ForgeRejection):
+                self._rejections[key] = _Rejection(inputs, self._clock.now_us(), str(error))
+            elif not isinstance(error, ChronosError | OSError):
+                report_item_failure("pull request", f"{repository.name}#{pull.number}", error)
+            return describe_sync_error(error)
+        self._posted[key] = inputs
+        self._rejections.pop(key, None)
+        return ""
 
     async def _post_plan(self, repository: Resource, forge: Forge, pull: Pull) -> None:
         context = f"chronos/{repository.name}"
@@ -160,11 +210,15 @@ class Forges:
     Args:
         egress: opens the connections that repositories refer to.
         fetcher: provides the URL from which Git reads each repository.
+        clock: measures the waits that rate limits require.
     """
 
-    def __init__(self, egress: Egress, fetcher: Fetcher):
+    def __init__(self, egress: Egress, fetcher: Fetcher, clock: Clock):
         self._egress = egress
         self._fetcher = fetcher
+        self._clock = clock
+        self._rate_limits: dict[tuple[str, str], RateLimit] = {}
+        """Rate limits by the name and URL of their connection."""
 
     async def open(self, spec: RepositorySpec) -> Forge:
         """Return the pull request client for a repository.
@@ -181,7 +235,8 @@ class Forges:
         if not spec.forge_connection:
             server = server._replace(url=server.origin)
         url = (await self._fetcher.checkout(spec)).url
+        rate_limit = self._rate_limits.setdefault((name, server.url), RateLimit(self._clock))
         try:
-            return FORGES[spec.forge](server, project_of(url, server.url), route)
+            return FORGES[spec.forge](server, project_of(url, server.url), route, rate_limit)
         except ValueError as error:  # invalid certificates, or characters not allowed in a header
             raise ChronosError(f"the connection {name} cannot be used: {error}") from None

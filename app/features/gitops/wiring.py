@@ -36,7 +36,7 @@ def _preview_fetcher(node: NodeContext) -> Fetcher:
 
 
 def _forges(node: NodeContext) -> Forges:
-    return Forges(node.egress, node.get(_preview_fetcher))
+    return Forges(node.egress, node.get(_preview_fetcher), node.clock)
 
 
 def planner(node: NodeContext) -> Planner:

@@ -150,7 +150,7 @@ async def test_only_infrastructure_ignores_a_connections_namespace(door, client,
     with pytest.raises(ChronosError, match=DENIED):
         await Fetcher(egress, tmp_path).checkout(RepositorySpec(url="/a/b", connection="alpha/c"))
     spec = RepositorySpec(url=f"{url}/a/b", forge="gitea", forge_connection="alpha/c")
-    async with await Forges(egress, Fetcher(egress, tmp_path)).open(spec) as forge:
+    async with await Forges(egress, Fetcher(egress, tmp_path), door.clock).open(spec) as forge:
         with pytest.raises(ForgeError, match=DENIED):
             await forge.pulls("main")
     webhook = {"connection": "alpha/c", "url": "/"}

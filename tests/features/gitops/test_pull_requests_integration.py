@@ -12,8 +12,11 @@ import pytest
 from app.features.gitops.drift import Drift
 from app.features.gitops.drift_proposals import DriftProposer
 from app.features.gitops.fetcher import Fetcher
+from app.features.gitops.forges import FORGES, PENDING
 from app.features.gitops.pulls import Forges, PullPlans
 from app.features.gitops.wiring import planner
+from engine.dispatch.egress import Route
+from engine.model.connection import Connection
 from engine.model.jobs.document import Defaults
 from tests.kit.cluster import wait_for
 from tests.kit.door import open_door
@@ -43,7 +46,7 @@ class Project(WorkTree):
         door = keeper.door
         view, fetcher = door.store.view, Fetcher(door.opener.egress, folder / "plans")
         offers = DriftProposer(view, Drift(view, door.history), Defaults(), fetcher)
-        forges = Forges(door.opener.egress, fetcher)
+        forges = Forges(door.opener.egress, fetcher, door.clock)
         arguments = (door.context.get(planner), forges, offers, "http://console")
         self.plans = PullPlans(view, door.clock, *arguments)
 
@@ -243,3 +246,21 @@ async def test_staging_is_promoted_to_production(server: Gitea, tmp_path: Path) 
         for wrong, code in (("main", 409), ("nowhere", 400), ("-x", 400)):
             response = await keeper.client.post(path, json={"branch": wrong, "merge": True})
             assert response.status_code == code, response.text
+
+
+async def test_a_renamed_repository_is_followed_by_the_api_and_reported_by_git(
+    server: Gitea, tmp_path: Path
+) -> None:
+    async with gitea_project(tmp_path, server, "five") as project:
+        project.push("main", {"a.yaml": enabled_job("a")})
+        project.push("new", {"b.yaml": enabled_job("b")})
+        number = project.propose("new")
+        server.ask("PATCH", project.path, {"name": "renamed"})
+        project.path = f"/repos/{USER}/renamed"
+        connection = Connection(server.url, password=server.token)
+        async with FORGES["gitea"](connection, f"{USER}/five", Route()) as forge:
+            (pull,) = await forge.pulls("main")
+            own_user = await forge.set_status(pull, PENDING, "chronos/ops", "wait", "")
+            await forge.comment(pull, "<!-- mark -->", "plan", own_user)
+        assert project.comments(number) == ["<!-- mark -->\nplan"]
+        assert "has moved" in str(await project.keeper.look())
