@@ -17,9 +17,11 @@ from engine.dispatch.secrets.substitution import SecretPending
 from engine.dispatch.vaults.provider import providers
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.credentials.vault import Vault
+from tests.kit.certificates import Authority
 from tests.kit.jobs import SECOND
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
+from tests.kit.scripted_api import ApiResponse, scripted_api
 from tests.kit.servers.redis import redis_server
 from tests.kit.vaults import KeyValue, Peer, vaults
 
@@ -215,3 +217,72 @@ def test_a_leased_secret_is_renewed_and_replaced_after_revocation(
         bench.relay.cut()
         call("DELETE", "sys/mounts/redis")
         database.stop()
+
+
+@pytest.mark.parametrize("peer", ["vault-kv2-token"], indirect=True)
+def test_a_rotated_token_file_is_read_again(bench: VaultHarness) -> None:
+    peer, access = bench.peer, bench.vault.access
+    peer.token = access.password
+    bench.vault = bench.vault._replace(access=access._replace(password="${file:/run/token}"))
+    assert bench.get() == VALUE
+    peer.expire()
+    peer.token = peer.access(access.url).password
+    peer.put(f"{VALUE}-2")
+    bench.pass_(REFRESH)
+    assert bench.get() == f"{VALUE}-2"
+
+
+@pytest.mark.parametrize("peer", ["vault-kv2-token"], indirect=True)
+def test_a_token_does_not_need_the_default_policy(bench: VaultHarness, loop: Loop) -> None:
+    created = bench.peer.server.ask(
+        "POST", "auth/token/create", policies=["jobs"], no_default_policy=True
+    )
+    token = created.json()["auth"]["client_token"]
+    bench.vault = bench.vault._replace(access=bench.vault.access._replace(password=token))
+    assert bench.get() == VALUE
+    assert loop.run(bench.vaults.check("v")) == ""
+    bench.peer.expire()
+    assert "is refused" in loop.run(bench.vaults.check("v"))
+
+
+@pytest.mark.parametrize("peer", ["vault-kv2-approle"], indirect=True)
+def test_a_standby_nodes_redirect_is_followed_once(bench: VaultHarness) -> None:
+    target = bench.vault.access.url
+    with scripted_api(
+        lambda request: ApiResponse(307, headers={"Location": target + request.path})
+    ) as standby:
+        bench.vault = bench.vault._replace(access=bench.vault.access._replace(url=standby.url))
+        assert bench.get() == VALUE
+        target = standby.url
+        bench.pass_(REFRESH)
+        assert bench.get() == VALUE, "a redirect loop is an outage, so the cached value is used"
+        bench.pass_(KEEP)
+        assert "HTTP 307" in bench.fault()
+
+
+@pytest.mark.parametrize("peer", ["vault-kv2-token"], indirect=True)
+def test_a_redirect_from_https_to_http_is_refused(bench: VaultHarness, tmp_path: Path) -> None:
+    authority, access = Authority(tmp_path), bench.vault.access
+    with scripted_api(
+        lambda request: ApiResponse(307, headers={"Location": access.url + request.path}),
+        authority.issue("standby"),
+    ) as standby:
+        secured = access._replace(url=standby.url, ca=authority.file.read_text())
+        bench.vault = bench.vault._replace(access=secured)
+        assert "unencrypted address" in bench.fault()
+
+
+@pytest.mark.parametrize("peer", ["vault-kv2-token"], indirect=True)
+def test_vault_is_not_called_until_its_rate_limit_has_passed(bench: VaultHarness) -> None:
+    call, quota = bench.peer.server.ask, "sys/quotas/rate-limit/jobs"
+    call("POST", "sys/quotas/config", enable_rate_limit_response_headers=True)
+    call("POST", quota, path="secret/", rate=1, interval="300s")
+    try:
+        assert bench.get() == VALUE
+        assert "HTTP 429" in bench.fault(path="secret/team/other")
+    finally:
+        call("DELETE", quota)
+    bench.pass_(60 * SECOND)
+    assert "HTTP 429" in bench.fault(path="secret/team/other")
+    bench.pass_(300 * SECOND)
+    assert "there is no" in bench.fault(path="secret/team/other")

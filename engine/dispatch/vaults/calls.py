@@ -9,14 +9,20 @@ from urllib.parse import urlsplit
 
 import msgspec
 
+from engine.core.clock import SECOND_US, Clock, SystemClock
 from engine.core.errors import ChronosError
 from engine.core.lazy_imports import httpx
 from engine.dispatch.egress import Route
+from engine.dispatch.http.response_headers import parse_response_metadata, retry_after_wait_us
 from engine.model.connection import Connection
 
 RESPONSE_BYTES_MAX: Final = 1 << 20
 CONNECTIONS_MAX: Final = 20
 ERROR_LENGTH_MAX: Final = 200
+RETRY_AFTER_US_MAX: Final = 600 * SECOND_US
+"""The longest time for which `Retry-After` stops the requests to a host."""
+BACKOFF_US_MAX: Final = 16 * SECOND_US
+"""The longest pause after a 429 response without `Retry-After`. Pauses double from one second."""
 
 
 class SecretUnavailable(ChronosError):
@@ -64,6 +70,14 @@ class StoreResponse(NamedTuple):
         return " ".join(str(message).split())[:ERROR_LENGTH_MAX]
 
 
+class _Pause(NamedTuple):
+    """A time without requests to a host: its monotonic end, its length and its cause."""
+
+    until_us: int = 0
+    length_us: int = 0
+    reason: str = ""
+
+
 class StoreHttpClient:
     """HTTP client for one secret store. It must be used from a single event loop.
 
@@ -72,11 +86,14 @@ class StoreHttpClient:
         ca: additional certificate authorities to trust, as PEM.
         route: the node's proxies and certificate authorities.
         most_s: the timeout for each phase of a request, in seconds.
+        clock: measures the pauses that a store asks for.
     """
 
-    def __init__(self, url: str, ca: str, route: Route, most_s: float):
+    def __init__(self, url: str, ca: str, route: Route, most_s: float, clock: Clock | None = None):
         from engine.dispatch.http.http_client import http_client  # imports httpx
 
+        self._clock = clock or SystemClock()
+        self._pauses: dict[str, _Pause] = {}
         self._client = http_client(
             route,
             Connection(url, ca=ca),
@@ -95,8 +112,49 @@ class StoreHttpClient:
     ) -> StoreResponse:
         """Send an HTTP request and return the whole response, without following redirects.
 
+        After a host has limited the request rate, calls to it fail at once until the wait is over.
+
         Raises:
             VaultUnreachable: there was no response, or it was a temporary error.
+        """
+        host = urlsplit(url).netloc
+        pause = self._pauses.get(host)
+        if pause is not None and self._clock.monotonic_us() < pause.until_us:
+            raise VaultUnreachable(pause.reason)
+        response = await self.send(method, url, headers=headers, content=content, form=form)
+        if response.status in (408, 429) or response.status >= 500:
+            detail = f": {response.reason}" if response.reason else ""
+            reason = f"{host} answered HTTP {response.status}{detail}"
+            self._start_pause(host, response, reason)
+            raise VaultUnreachable(reason)
+        if pause is not None and self._pauses.get(host) is pause:
+            del self._pauses[host]
+        return response
+
+    def _start_pause(self, host: str, response: StoreResponse, reason: str) -> None:
+        """Stop the requests to a host for as long as its error response requires."""
+        now_us, previous = self._clock.monotonic_us(), self._pauses.get(host, _Pause())
+        metadata = parse_response_metadata(response.headers)
+        wait_us = min(retry_after_wait_us(metadata, self._clock.now_us()), RETRY_AFTER_US_MAX)
+        # Concurrent requests that are limited together lengthen the pause only once.
+        if not wait_us and response.status == 429 and now_us >= previous.until_us:
+            wait_us = min(max(2 * previous.length_us, SECOND_US), BACKOFF_US_MAX)
+        if wait_us and now_us + wait_us > previous.until_us:
+            self._pauses[host] = _Pause(now_us + wait_us, wait_us, reason)
+
+    async def send(
+        self,
+        method: str,
+        url: str,
+        *,
+        headers: Mapping[str, str] = MappingProxyType({}),
+        content: bytes = b"",
+        form: Mapping[str, str] | None = None,
+    ) -> StoreResponse:
+        """Send one HTTP request and return its response, whatever the status.
+
+        Raises:
+            VaultUnreachable: there was no response, or it was too long.
         """
         host, body = urlsplit(url).netloc, bytearray()
         payload: dict[str, Any] = {"data": dict(form)} if form is not None else {"content": content}
@@ -111,11 +169,7 @@ class StoreHttpClient:
         except httpx.HTTPError as error:
             cause = str(error) or type(error).__name__
             raise VaultUnreachable(f"no answer from {host}: {cause}") from None
-        response = StoreResponse(stream.status_code, bytes(body), stream.headers)
-        if response.status == 429 or response.status >= 500:
-            detail = f": {response.reason}" if response.reason else ""
-            raise VaultUnreachable(f"{host} answered HTTP {response.status}{detail}")
-        return response
+        return StoreResponse(stream.status_code, bytes(body), stream.headers)
 
     async def close(self) -> None:
         """Close the HTTP connections to the secret store."""

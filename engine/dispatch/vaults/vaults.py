@@ -267,7 +267,7 @@ class Vaults:
             match = REFERENCE.fullmatch(access.password)
             return self._open_local(match[4]) if match and match[4] else access.password
 
-        calls = StoreHttpClient(access.url, access.ca, self._route, FETCH_TIMEOUT_S)
+        calls = StoreHttpClient(access.url, access.ca, self._route, FETCH_TIMEOUT_S, self._clock)
         tools = ProviderContext(
             calls, self._clock, password, self._metadata_endpoints, self._cloud_login
         )

@@ -36,7 +36,7 @@ class VaultServer(Server):
         wait_for(lambda: self.ask("GET", "secret/config", fails=True).is_success)
         return self
 
-    def ask(self, method: str, path: str, *, fails: bool = False, **body: Any) -> httpx.Response:
+    def ask(self, method: str, path: str, /, *, fails: bool = False, **body: Any) -> httpx.Response:
         """Send a request with the root token and return the response."""
         url = f"http://127.0.0.1:{self.port}/v1/{path}"
         response = httpx.request(method, url, json=body or None, headers={"X-Vault-Token": ROOT})

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 from typing import Any, Final, NamedTuple
-from urllib.parse import quote
+from urllib.parse import quote, urljoin, urlsplit
 
 import msgspec
 
@@ -24,6 +24,10 @@ from engine.model.credentials.vault import VaultAccess
 
 LOGIN_RENEWAL_FRACTION: Final = 0.5
 """Fraction of a login's lifetime after which it is renewed. Its leases expire with it."""
+REDIRECTS: Final = (301, 302, 307)
+"""Statuses with which a standby node refers to the active node."""
+NOT_REPLICATED: Final = 412
+"""The status of a node that has not yet received the data that a request needs."""
 
 
 class _Login(NamedTuple):
@@ -74,7 +78,8 @@ class HashiCorpVault(Provider):
 
     async def check(self) -> None:
         """Check that HashiCorp Vault accepts the login token."""
-        await self._request_json("GET", "auth/token/lookup-self", "the login")
+        # Every valid token may read this path, whatever its policies.
+        await self._request_json("GET", "sys/internal/ui/mounts", "the login")
 
     async def keep_up(self) -> None:
         """Renew the HashiCorp Vault login token if there is one and it is due."""
@@ -95,7 +100,7 @@ class HashiCorpVault(Provider):
     ) -> dict[str, Any]:
         token = await self._token()
         response = await self._call(method, path, body, token)
-        if response.status == 403 and self.access.auth != "token":
+        if response.status == 403 and (self.access.auth != "token" or self._is_rotated(token)):
             # The login may have been revoked early, or the role may have gained permissions.
             if self._login is not None and self._login.token == token:
                 self._login = None
@@ -103,6 +108,10 @@ class HashiCorpVault(Provider):
         if not response.is_good:
             raise secret_error(response, description)
         return response.body
+
+    def _is_rotated(self, token: str) -> bool:
+        """Return whether the configured token, which may come from a file, is now another one."""
+        return self.tools.password() != token
 
     async def _call(
         self, method: str, path: str, body: dict[str, Any] | None = None, token: str = ""
@@ -113,7 +122,16 @@ class HashiCorpVault(Provider):
             headers["X-Vault-Namespace"] = namespace
         content = b"" if body is None else msgspec.json.encode(body)
         url = f"{self.access.url}/v1/{quote(path)}"
-        return await self.tools.calls.call(method, url, headers=headers, content=content)
+        response = await self.tools.calls.call(method, url, headers=headers, content=content)
+        if response.status in REDIRECTS:
+            # Like Vault's own client, follow one redirect, and send the token along.
+            url = _redirect_target(url, response)
+            response = await self.tools.calls.call(method, url, headers=headers, content=content)
+        if response.status in (*REDIRECTS, NOT_REPLICATED):
+            raise VaultUnreachable(
+                f"{urlsplit(url).netloc} cannot serve the request now: HTTP {response.status}"
+            )
+        return response
 
     async def _token(self) -> str:
         """Return a valid login token. Concurrent callers share a single login."""
@@ -137,6 +155,10 @@ class HashiCorpVault(Provider):
         access, password = self.access, self.tools.password()
         if access.auth == "token":
             response = await self._call("GET", "auth/token/lookup-self", token=password)
+            if response.status == 403:
+                # A token without the default policy may not look itself up, so its lifetime is
+                # unknown. If it is invalid instead, the request that uses it reports that.
+                return _Login(password, math.inf, math.inf)
             token_info = response.body.get("data") or {}
             lasts = {
                 "lease_duration": token_info.get("ttl"),
@@ -162,3 +184,22 @@ class HashiCorpVault(Provider):
 
     def _now_s(self) -> float:
         return self.tools.clock.monotonic_us() / SECOND_US
+
+
+def _redirect_target(url: str, response: StoreResponse) -> str:
+    """Return the URL that a response redirects to.
+
+    Raises:
+        VaultUnreachable: the redirect has no valid target, or leads from HTTPS to HTTP.
+    """
+    source, location = urlsplit(url), response.headers.get("location", "")
+    try:
+        target = urljoin(url, location) if location else ""
+    except ValueError:
+        target = ""
+    if urlsplit(target).scheme not in (source.scheme, "https"):
+        raise VaultUnreachable(
+            f"{source.netloc} redirected to an invalid or unencrypted address, where the token is "
+            "not sent; check api_addr in the configuration of the active Vault node"
+        )
+    return target
