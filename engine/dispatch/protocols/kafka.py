@@ -49,7 +49,15 @@ _IN_DOUBT: Final = frozenset(
 )
 """Errors after which the message may have been stored."""
 _FINAL: Final = frozenset(
-    {KafkaError.INVALID_MSG, KafkaError.INVALID_RECORD, KafkaError.MSG_SIZE_TOO_LARGE}
+    {
+        KafkaError.CLUSTER_AUTHORIZATION_FAILED,
+        KafkaError.INVALID_MSG,
+        KafkaError.INVALID_RECORD,
+        KafkaError.MSG_SIZE_TOO_LARGE,
+        KafkaError.RECORD_LIST_TOO_LARGE,
+        KafkaError.TOPIC_AUTHORIZATION_FAILED,
+        KafkaError.TOPIC_EXCEPTION,  # the topic's name is invalid
+    }
 )
 """Errors that would recur if the same message were retried."""
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import ssl
 from collections import deque
+from contextlib import suppress
 from itertools import chain
 from typing import Any, Final
 
@@ -150,7 +151,6 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
         "db": database_of(server),
         "username": server.username or None,
         "password": server.password or None,
-        "client_name": "chronos",
         "protocol": 2,  # supported by all servers and proxies
         "socket_timeout": None,  # the job's timeout applies instead
         "socket_connect_timeout": limits.connect_us_max / 1e6,
@@ -164,6 +164,14 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
             else Plain(**address, **arguments)
         )
         await connection.connect()
+        # This also reveals a missing password. A restricted user may not set the name.
+        await connection.send_command("CLIENT", "SETNAME", "chronos")
+        try:
+            with suppress(NoPermissionError):
+                await connection.read_response()
+        except ResponseError:
+            await connection.disconnect()
+            raise
         return RedisClient(connection)
 
     return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)

@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from confluent_kafka import KafkaError
 
 from engine.core.errors import InvalidDocument
-from engine.dispatch.protocols.kafka import settings_of
+from engine.dispatch.protocols.kafka import _refusal, settings_of
 from engine.model.connection import Connection, connection_of
 from tests.kit.jobs import spec
 
@@ -64,3 +65,17 @@ def test_an_invalid_option_is_reported(field: str, value: Any, reason: str) -> N
     (problem,) = refused.value.problems
     assert problem.field == f"dispatch.kafka.{field}"
     assert reason in problem.reason
+
+
+@pytest.mark.parametrize(
+    ("name", "is_final"),
+    [
+        ("TOPIC_AUTHORIZATION_FAILED", True),
+        ("CLUSTER_AUTHORIZATION_FAILED", True),
+        ("TOPIC_EXCEPTION", True),
+        ("RECORD_LIST_TOO_LARGE", True),
+        ("NOT_ENOUGH_REPLICAS", False),
+    ],
+)
+def test_only_errors_that_would_recur_are_final(name: str, is_final: bool) -> None:
+    assert _refusal(KafkaError(getattr(KafkaError, name))).is_final is is_final
