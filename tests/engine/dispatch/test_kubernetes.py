@@ -155,3 +155,12 @@ UNSCHEDULABLE = {
 )
 def test_pod_status_is_summarized(found: dict[str, Any], told: Pod) -> None:
     assert pod_of(found) == told
+
+
+def test_a_job_that_retries_each_index_gets_no_limit_for_the_whole_job() -> None:
+    template = {"spec": {"restartPolicy": "Never", "containers": [{"name": "a", "image": "etl"}]}}
+    indexed = {"completionMode": "Indexed", "completions": 3, "backoffLimitPerIndex": 2}
+    manifest = {"kind": "Job", "spec": indexed | {"template": template}}
+    job = build_manifest(template_in(manifest), manifest=manifest)
+    assert job["spec"]["backoffLimitPerIndex"] == 2
+    assert "backoffLimit" not in job["spec"]

@@ -41,9 +41,12 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
         _add_env(container, order.variables())
     if options.service_account:
         pod["serviceAccountName"] = options.service_account
-    if "backoffLimit" not in spec:  # Chronos retries failures, not Kubernetes
-        spec["backoffLimit"] = 0
+    if "backoffLimit" not in spec:
         pod["restartPolicy"] = "Never"
+        # Chronos retries failures, unless the Job retries each index: a limit for the whole Job
+        # would then end it at the first failed pod.
+        if spec.get("backoffLimitPerIndex") is None:
+            spec["backoffLimit"] = 0
     if options.keep:
         spec["ttlSecondsAfterFinished"] = _seconds(parse_duration(options.keep))
     spec.setdefault("ttlSecondsAfterFinished", DEFAULT_TTL_S)
