@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from base64 import b64decode
 from collections.abc import Iterator
 from functools import partial
 from types import SimpleNamespace
+from unittest.mock import AsyncMock
 
 import pytest
 
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
+from engine.dispatch.protocols.cloudrun import Execution
+from engine.dispatch.replies import Refusal, Reply
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_of
@@ -219,3 +223,16 @@ def test_an_expired_token_is_refreshed(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_2", document)
     wait_for(lambda: len(bench.results) == 2)
     assert bench.results[1].outcome is AttemptOutcome.SUCCESS
+
+
+async def test_cloud_run_polling_waits_for_retry_after(monkeypatch: pytest.MonkeyPatch) -> None:
+    succeeded = {"conditions": [{"type": "Completed", "state": "CONDITION_SUCCEEDED"}]}
+    limited = Refusal("HTTP 429", Reply(b"", 429), wait_us=40 * SECOND)
+    client = SimpleNamespace(call_api=AsyncMock(side_effect=[limited, succeeded]))
+    execution, sleep = Execution(client, None, SimpleNamespace(reach=None)), AsyncMock()
+    monkeypatch.setattr(
+        "engine.dispatch.protocols.cloudrun.asyncio",
+        SimpleNamespace(sleep=sleep, get_running_loop=asyncio.get_running_loop),
+    )
+    await execution.outcome("jobs/a/executions/b")
+    sleep.assert_awaited_once_with(40)

@@ -13,7 +13,7 @@ from urllib.parse import quote
 
 import msgspec
 
-from engine.core.clock import Clock
+from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.dispatch.api import NOT_CONNECTED, Api, ApiCarrier
 from engine.dispatch.commands.order import order_of
@@ -208,6 +208,7 @@ class Execution(RemoteWork[str]):
         loop = asyncio.get_running_loop()
         began = loop.time()
         while True:
+            retry_after_s = 0.0
             try:
                 execution = await self._call_api("GET", handle)
             except Refusal as refusal:
@@ -217,6 +218,7 @@ class Execution(RemoteWork[str]):
                         f"failed: {refusal}"
                     )
                     raise Refusal(reason, is_final=refusal.is_final, is_doubtful=True) from None
+                retry_after_s = refusal.wait_us / SECOND_US
             else:
                 end = _completion_condition(execution)
                 message = str(end.get("message", ""))
@@ -231,12 +233,8 @@ class Execution(RemoteWork[str]):
                         await self._first_task_error(handle) or message or "the execution failed"
                     )
                     raise Refusal(reason, Reply(message, detail=detail))
-            await asyncio.sleep(
-                min(
-                    max(POLL_INTERVAL_S, POLL_INTERVAL_RATIO * (loop.time() - began)),
-                    POLL_INTERVAL_S_MAX,
-                )
-            )
+            interval_s = max(POLL_INTERVAL_S, POLL_INTERVAL_RATIO * (loop.time() - began))
+            await asyncio.sleep(max(min(interval_s, POLL_INTERVAL_S_MAX), retry_after_s))
 
     async def _first_task_error(self, handle: str) -> str:
         """Describe the first failed task of an execution, or return "" if none gives a reason."""
