@@ -20,15 +20,13 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 from engine.core.version import VERSION
 from engine.dispatch.http.headers import USER_AGENT
+from engine.dispatch.http.response_headers import parse_response_metadata, retry_after_wait_us
 
 PROTOBUF: Final = "application/x-protobuf"
 RETRYABLE_STATUSES: Final = frozenset({429, 502, 503, 504})
 """HTTP status codes after which the OTLP specification says to retry a batch."""
 RETRYABLE_GRPC_CODES: Final = frozenset(
-    {
-        *("CANCELLED", "DEADLINE_EXCEEDED", "RESOURCE_EXHAUSTED", "ABORTED", "OUT_OF_RANGE"),
-        *("UNAVAILABLE", "DATA_LOSS"),
-    }
+    {"CANCELLED", "DEADLINE_EXCEEDED", "ABORTED", "OUT_OF_RANGE", "UNAVAILABLE", "DATA_LOSS"}
 )
 EXPORT: Final = "/opentelemetry.proto.collector.trace.v1.TraceService/Export"
 ERROR_LENGTH_MAX: Final = 300
@@ -109,7 +107,7 @@ class HttpSender:
         except (httpx.HTTPError, httpx.InvalidURL) as error:
             raise SpanExportError(str(error) or type(error).__name__) from None
         if not response.is_success:
-            raise _refusal(response)
+            raise _http_error(response, self._clock.now_us())
         is_otlp = response.headers.get("content-type", "").startswith(PROTOBUF)
         return _partial_rejection(response.content) if is_otlp and response.content else ""
 
@@ -155,10 +153,7 @@ class GrpcSender:
                 compression=self._compression,
             )
         except self._rpc_error as error:
-            code = error.code().name
-            raise SpanExportError(
-                f"{code}: {error.details()}", is_final=code not in RETRYABLE_GRPC_CODES
-            ) from None
+            raise _grpc_error(error) from None
         return _partial_rejection(response)
 
     def close(self) -> None:
@@ -193,14 +188,32 @@ class ServiceAccountToken:
         return self._text
 
 
-def _refusal(response: httpx.Response) -> SpanExportError:
-    text = response.text if response.headers.get("content-type", "").startswith("text/") else ""
-    reason = f"HTTP {response.status_code} {' '.join(text.split())}".strip()[:ERROR_LENGTH_MAX]
-    wait = response.headers.get("retry-after", "")
+def _http_error(response: httpx.Response, now_us: Instant) -> SpanExportError:
+    from app.features.tracing.rpc_status import parse_rpc_status  # imports protobuf
+
+    content_type = response.headers.get("content-type", "")
+    if content_type.startswith(PROTOBUF):
+        text = parse_rpc_status(response.content).message
+    else:
+        text = response.text if content_type.startswith(("text/", "application/json")) else ""
     return SpanExportError(
-        reason,
+        f"HTTP {response.status_code} {' '.join(text.split())}".strip()[:ERROR_LENGTH_MAX],
         is_final=response.status_code not in RETRYABLE_STATUSES,
-        wait_s=float(wait) if wait.isascii() and wait.isdecimal() else 0.0,
+        wait_s=retry_after_wait_us(parse_response_metadata(response.headers), now_us) / SECOND_US,
+    )
+
+
+def _grpc_error(error: Any) -> SpanExportError:
+    from app.features.tracing.rpc_status import parse_rpc_status  # imports protobuf
+
+    code, trailers = error.code().name, dict(error.trailing_metadata() or ())
+    delay_s = parse_rpc_status(trailers.get("grpc-status-details-bin", b"")).retry_delay_s
+    # Without a retry delay, this code may mean that the batch is too large to ever be accepted.
+    is_throttled = code == "RESOURCE_EXHAUSTED" and delay_s is not None
+    return SpanExportError(
+        f"{code}: {error.details()}",
+        is_final=code not in RETRYABLE_GRPC_CODES and not is_throttled,
+        wait_s=delay_s or 0.0,
     )
 
 
