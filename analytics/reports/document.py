@@ -8,8 +8,6 @@ from typing import Literal, TypeAlias
 
 import msgspec
 
-from analytics.charts.colors import TONES
-
 Cell: TypeAlias = str | int | float | None
 Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "exact"]
 """Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else.
@@ -55,6 +53,8 @@ class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     def series_colors(self) -> tuple[str, ...]:
         """Return the color of each series, as `#RRGGBB`."""
+        from analytics.charts.colors import TONES  # every node loads this module at start-up
+
         return self.colors or tuple(TONES[tone] for tone in self.tones)
 
     def positions(self) -> list[float]:

@@ -89,6 +89,8 @@ def test_a_workflow_is_drawn_undone_saved_and_run(node: Node, console: str, page
     idle(page)
     text = page.get_by_label("YAML")
     graph = page.get_by_label("Steps of the workflow")
+    expect(text).to_contain_text("nodes: {}")
+    idle(page)  # the editor's first rerun would drop an edit
     page.get_by_label("Type of the new step").select_option("join")
     page.get_by_role("button", name="Add step").press("Enter")
     expect(text).to_contain_text("join: {type: join}")

@@ -137,7 +137,6 @@ def test_a_setting_without_an_equivalent_is_reported(row: dict[str, Any], warnin
         (dag(python_task("a", _task_module="airflow.operators.hitl")), "waits for input"),
         (dag(timetable=timetable("CronPartitionTimetable")), "each partition"),
         (dag(task("a", "b"), task("b", "a")), "cycle"),
-        (dag(doc_md=json.loads("[" * 150 + "]" * 150)), "levels of nesting"),
     ],
 )
 def test_a_dag_that_cannot_run_is_refused(row: dict[str, Any], reason: str) -> None:

@@ -71,7 +71,7 @@ def test_referenced_jobs_are_sent_in_earlier_batches(tmp_path, monkeypatch):
     file = tmp_path / "all.yaml"
     documents = [workflow("w", "b"), job("b", dependencies=["a"]), job("a")]
     file.write_text(yaml.safe_dump_all(documents))
-    assert [batch[0]["name"] for batch in kinds._batches([file])] == ["a", "b", "w"]
+    assert [batch[0].document["name"] for batch in kinds._batches([file])] == ["a", "b", "w"]
 
 
 async def test_changes_from_another_region_are_accepted_in_any_order(node):

@@ -34,7 +34,6 @@ _EXPORT: Final = (
     'ORDER BY dag_id, last_updated DESC" > dags.json'
 )
 _WRAPPED_TYPES: Final = ("dict", "timedelta", "datetime", "set", "operator")
-_DEPTH_MAX: Final = 100
 _DEFAULT_LIMIT: Final = 16
 """Airflow's default for the active runs, and for the active tasks, of a DAG."""
 _DESCRIPTIVE: Final = (
@@ -59,17 +58,15 @@ def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[Sourc
                 yield from convert_or_refuse(name, partial(_convert_dag, name, row, options))
 
 
-def _unwrap_types(value: Any, depth: int = 0) -> Any:
+def _unwrap_types(value: Any) -> Any:
     """Remove the `__type` and `__var` wrappers that Airflow adds to serialized values."""
-    if depth > _DEPTH_MAX:
-        raise ValueError(f"more than {_DEPTH_MAX} levels of nesting")
     if isinstance(value, list):
-        return [_unwrap_types(item, depth + 1) for item in value]
+        return [_unwrap_types(item) for item in value]
     if not isinstance(value, dict):
         return value
     if value.keys() == {"__type", "__var"} and value["__type"] in _WRAPPED_TYPES:
-        return _unwrap_types(value["__var"], depth + 1)
-    return {name: _unwrap_types(item, depth + 1) for name, item in value.items()}
+        return _unwrap_types(value["__var"])
+    return {name: _unwrap_types(item) for name, item in value.items()}
 
 
 def _convert_dag(name: str, exported: Document, options: ImportOptions) -> Iterator[SourceJob]:
