@@ -167,7 +167,7 @@ class Notifier:
         self._number, self._planned_us = number, now
         for incident in view.incidents():
             for message in incident.due(now):
-                if message.id not in self._sending and message.id not in self._sent:
+                if not self._is_delivering(incident, message.channel):
                     self._sending.add(message.id)
                     pool.submit(self._deliver, incident, message)
 
@@ -197,6 +197,17 @@ class Notifier:
         """Return whether a delivery of one of an incident's messages ended since the last round."""
         return bool(self._sent) and any(message.id in self._sent for message in incident.messages)
 
+    def _is_delivering(self, incident: Incident, channel: str) -> bool:
+        """Return whether an incident has a delivery to a channel that is running or unrecorded.
+
+        Its other messages wait, or the retry of an email could overtake a later email.
+        """
+        return any(
+            message.id in self._sending or message.id in self._sent
+            for message in incident.messages
+            if message.channel == channel
+        )
+
     def _deliver(self, incident: Incident, message: Message) -> None:
         """Send one message and record the outcome. Called in a thread."""
         self._sent[message.id] = attempt_delivery(self._send, self._clock, incident, message)
@@ -204,7 +215,15 @@ class Notifier:
 
 
 def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Message) -> Message:
-    """Send a message once, and return it with the outcome and the next retry time. Blocks."""
+    """Send a message once, and return it with the outcome and the next retry time. Blocks.
+
+    An email is not retried after a later one has reached any recipient, because it is outdated.
+    """
+    if later := _later_delivery(incident, message):
+        if later.due_us is None:
+            return structs.replace(message, due_us=None)
+        # Abandoning it while the later email is still retried would raise the channel's alarm.
+        return structs.replace(message, due_us=max(later.due_us, clock.now_us()) + FIRST_WAIT_US)
     attempts = message.attempts + 1
     try:
         send(incident, message)
@@ -223,6 +242,16 @@ def attempt_delivery(send: Send, clock: Clock, incident: Incident, message: Mess
         )
     now = clock.now_us()
     return structs.replace(message, attempts=attempts, due_us=None, delivered_us=now, error="")
+
+
+def _later_delivery(incident: Incident, message: Message) -> Message | None:
+    """Return the latest message that has overtaken a partly delivered one, if any."""
+    for other in reversed(incident.messages) if message.delivered_us else ():
+        if other.id == message.id:
+            break
+        if other.channel == message.channel and other.delivered_us:
+            return other
+    return None
 
 
 def _updated(incident: Incident, sent: Mapping[str, Message]) -> Incident:

@@ -26,9 +26,10 @@ def new_message(reason=NotificationReason.OPENED):
     return incident().message("channel/default/ops", reason, SystemClock().now_us())
 
 
-def deliver(box, recipients, message):
+def deliver(box, recipients, message, *later):
     address = f"smtp://127.0.0.1:{box.port}?to={','.join(recipients)}"
-    return attempt_delivery(lambda *_: send(address, NOTE), SystemClock(), incident(), message)
+    record, note = incident(messages=(message, *later)), NOTE._replace(id=message.id)
+    return attempt_delivery(lambda *_: send(address, note), SystemClock(), record, message)
 
 
 def test_a_plus_sign_in_an_email_address_is_preserved():
@@ -65,6 +66,27 @@ def test_only_deferred_recipients_are_retried_and_they_delay_no_later_message():
     assert [recipients for recipients, _ in box.mails] == [[VALID], [BUSY]]
     assert message.due_us is None
     assert GONE in message.error
+
+
+@pytest.mark.parametrize("is_resolution_deferred", [False, True])
+def test_an_email_is_not_retried_after_a_later_one(is_resolution_deferred):
+    everyone = VALID, BUSY
+    with mailbox() as box:
+        box.replies = {BUSY: "451 try later"}
+        opening = deliver(box, everyone, new_message())
+        resolution = new_message(NotificationReason.RESOLVED)
+        if is_resolution_deferred:
+            resolution = deliver(box, everyone, resolution)
+            box.replies = {}
+            opening = deliver(box, everyone, opening, resolution)
+            assert opening.due_us > resolution.due_us
+        box.replies = {}
+        resolution = deliver(box, everyone, resolution)
+        opening = deliver(box, everyone, opening, resolution)
+    (received,) = [mail["Message-ID"] for recipients, mail in box.mails if BUSY in recipients]
+    assert resolution.id in received
+    assert (opening.due_us, resolution.due_us) == (None, None)
+    assert BUSY in opening.error
 
 
 def test_the_reply_to_the_message_applies_to_the_accepted_recipients():

@@ -4,6 +4,8 @@ import asyncio
 from functools import partial
 from types import SimpleNamespace
 
+from msgspec import structs
+
 from app.features.notifications import notifier as module
 from app.features.notifications import planning
 from app.features.notifications.notifier import Notifier
@@ -13,6 +15,7 @@ from engine.history.queries.recent_failures import recent_failures
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions, TriggerJob
+from engine.state.messages.incidents import RecordIncidents
 from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.door import open_door
 from tests.kit.jobs import SECOND
@@ -130,3 +133,39 @@ async def test_a_failure_applied_just_after_a_recovery_is_reported():
         story.run("a", code)
         await notifier._round(pool)
         assert story.incident.is_open == (code == 500)
+
+
+async def test_a_retried_email_and_a_later_one_are_not_sent_at_the_same_time():
+    story = NotifierScenario("a")
+    log, submitted = story.log, []
+    story.run("a", 500)
+    story.round()
+    story.round(3 * SECOND)
+    story.run("a")
+    story.round(SECOND)
+    opening, resolution = story.incident.messages
+    messages = (
+        structs.replace(opening, due_us=log.now, delivered_us=log.now, error="SMTP 451"),
+        structs.replace(resolution, due_us=log.now, delivered_us=0),
+    )
+    incident = structs.replace(story.incident, messages=messages)
+    log.ok(RecordIncidents(epoch=log.state.epoch, incidents=(incident,)))
+
+    async def propose(command, **_options):
+        return log.do(command).result
+
+    notifier = Notifier(
+        "n1",
+        SimpleNamespace(view=story.view, propose=propose),
+        SimpleNamespace(now_us=lambda: log.now),
+        epoch=lambda: log.state.epoch,
+        level=lambda: LEVEL,
+        alarms=list,
+        send=lambda *_: None,
+    )
+    pool = SimpleNamespace(submit=lambda *call: submitted.append(call))
+    for sent, message in enumerate(messages):
+        await notifier._round(pool)
+        ((deliver, *arguments),) = submitted[sent:]
+        assert arguments[1].id == message.id
+        deliver(*arguments)
