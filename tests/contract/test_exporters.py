@@ -148,6 +148,43 @@ async def test_an_exported_command_keeps_its_input_and_environment(
     assert export.count("is in Base64") == len(cases) - 1
 
 
+async def test_kubernetes_export_quotes_strings_that_a_parser_could_retype(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    _, client = pair
+    texts = ["1e3", "y", "N", "0o17", "089", "0X1F", "-.5", "+1_0e3", "-_1", "2027-1-2", "~"]
+    options = IMAGE | {"args": texts, "env": {"Y": "n"}}
+    dispatch = {"type": "kubernetes", "kubernetes": options}
+    job = {"name": "pod", "schedule": "0 2 * * *", "dispatch": dispatch}
+    assert (await client.post("/api/v1/connections", json=CONNECTION)).status_code == 201
+    assert (await client.post("/api/v1/jobs", json=job)).status_code == 201
+    export = (await client.get("/api/v1/exports/kubernetes")).text
+    expected = {*(f"- '{text}'" for text in texts), "- name: 'Y'", "value: 'n'", "image: busybox"}
+    assert expected <= {line.strip() for line in export.splitlines()}
+
+
+async def test_exported_curl_follows_redirects_if_the_job_does(
+    pair: tuple[Door, httpx.AsyncClient],
+) -> None:
+    _, client = pair
+    cases = [
+        (False, "GET", "", "-X GET"),
+        (True, "GET", "", "-L -X GET"),
+        (True, "POST", "", "-L --data-raw ''"),
+        (True, "POST", "a", "-L --data-raw a"),
+        (True, "PUT", "a", "-L --post301 --post302 -X PUT --data-raw a"),
+    ]
+    jobs = []
+    for number, (follows, method, body, _) in enumerate(cases):
+        url = f"https://example.org/{number}"
+        webhook = {"url": url, "method": method, "body": body, "follow_redirects": follows}
+        jobs.append({"name": f"j{number}", "schedule": "0 2 * * *", "webhook": webhook})
+    assert (await client.post("/api/v1/jobs/batch", json={"jobs": jobs})).status_code == 201
+    export = (await client.get("/api/v1/exports/crontab")).text
+    for number, (*_, arguments) in enumerate(cases):
+        assert f"curl -fsS -m 300 {arguments} https://example.org/{number} " in export
+
+
 async def test_an_unknown_export_format_is_not_found(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:

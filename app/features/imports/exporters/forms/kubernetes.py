@@ -14,9 +14,9 @@ from app.features.imports.exporters.exporter import (
     UnsupportedByFormat,
     exporters,
 )
+from app.features.imports.exporters.portable_yaml import write_portable_yaml
 from app.features.imports.exporters.times import cron_schedule_for
 from app.features.imports.importers.literals import map_texts
-from app.formats.document import write_yaml
 from engine.core.clock import SystemClock
 from engine.model.credentials.references import unescape
 from engine.model.jobs.job import Concurrency, Document, Job, MissedRunPolicy
@@ -68,7 +68,7 @@ def _write(jobs: Iterable[Job], servers: Servers) -> str:
                 "jobTemplate": {"spec": map_texts(spec, unescape)},
             },
         }
-        parts.append(head + write_yaml(cronjob))
+        parts.append(head + write_portable_yaml(cronjob))
     return "---\n".join(parts)
 
 
