@@ -65,6 +65,7 @@ ALARMS: Final = {
         "cannot read its source",
         "no event came to the trigger",
         "events wait for the subscription",
+        "could not be delivered to the channel",
         "did not reach all recipients of the channel",
         "Git sync of the repository",
         "get no plan",

@@ -12,7 +12,7 @@ from engine.state.view import View
 
 ALARM_WINDOW_US: Final = 2 * 86_400_000_000
 """Age up to which a failed message raises the alarm. Retries can take the first day."""
-_TITLE_START: Final = "a notification did not reach"
+_TITLE_STARTS: Final = ("a notification did not reach", "a notification could not be delivered")
 
 
 def delivery_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Iterator[str]:
@@ -23,7 +23,7 @@ def delivery_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Itera
     latest: dict[str, Message] = {}
     for incident in view.incidents():
         # The failure to report this alarm to the broken channel must not prolong the alarm.
-        is_own = incident.kind is AlertKind.ALARM and incident.title.startswith(_TITLE_START)
+        is_own = incident.kind is AlertKind.ALARM and incident.title.startswith(_TITLE_STARTS)
         for message in incident.messages:
             if message.due_us is None and not (is_own and message.error):
                 other = latest.get(message.channel, message)
@@ -34,10 +34,11 @@ def delivery_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Itera
             continue
         if _sent_us(message) >= max(channel.updated_us, now - ALARM_WINDOW_US):
             name = f"{channel.namespace}/{channel.name}"
-            yield (
-                f"a notification did not reach all recipients of the channel {name}: see the error "
-                f"with chronosctl alert channel test {name}"
-            )
+            hint = f"see the error with chronosctl alert channel test {name}"
+            if message.delivered_us:
+                yield f"a notification did not reach all recipients of the channel {name}: {hint}"
+            else:
+                yield f"a notification could not be delivered to the channel {name}: {hint}"
 
 
 def _sent_us(message: Message) -> Instant:

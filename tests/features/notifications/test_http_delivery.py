@@ -131,7 +131,7 @@ def test_a_permanent_failure_raises_an_alarm_until_the_channel_works():
     assert alarms() == []
     finish_deliveries("HTTP 410")
     (alarm,) = story.alarms = alarms()
-    assert "default/ops" in alarm
+    assert "could not be delivered to the channel default/ops" in alarm
     assert alarms(NamespaceSet(frozenset({"other"}))) == []
 
     story.round()
