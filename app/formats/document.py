@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from functools import partial
 from typing import Any, Final
 
@@ -26,6 +26,7 @@ from yaml.scanner import Scanner
 from app.formats.ambiguous_values import AmbiguousValue, ambiguous_values
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import format_size_limit, lines
+from app.formats.text_fields import keep_as_text
 from engine.core.errors import InvalidDocument, Problem
 
 try:
@@ -106,7 +107,13 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
     allows_aliases = True
     is_lenient = False
 
-    def __init__(self, text: str, field: str = "", found: list[AmbiguousValue] | None = None):
+    def __init__(
+        self,
+        text: str,
+        field: str = "",
+        found: list[AmbiguousValue] | None = None,
+        text_fields: Collection[str] = (),
+    ):
         """Create a loader that adds the text's ambiguous values to `found`, if that is given."""
         CParser.__init__(self, text)
         Composer.__init__(self)
@@ -116,9 +123,12 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         self._copies = 0
         self._field = field
         self._found = found
+        self._text_fields = text_fields
 
     def construct_document(self, node: Node) -> Any:
         """Build a document's value, and note its ambiguous values."""
+        if self._text_fields:
+            keep_as_text(node, self._text_fields)
         document = super().construct_document(node)
         if self._found is not None:  # by now, merge keys (<<) have been resolved
             self._found += ambiguous_values(node, self._field)
@@ -209,6 +219,7 @@ def parse(
     is_kept: bool = False,
     allow_ambiguous: bool = False,
     field: str = "",
+    text_fields: Collection[str] = (),
 ) -> list[Any]:
     r"""Parse a YAML or JSON text, and return its non-empty documents in order.
 
@@ -224,6 +235,7 @@ def parse(
         allow_ambiguous: whether to read `no`, `007` and the like as YAML does in every field. Use
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
+        text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
 
     Raises:
         AmbiguousValuesError: a free-form field has values that YAML would silently retype.
@@ -238,7 +250,9 @@ def parse(
     found: list[AmbiguousValue] = []
     is_checked = not (is_kept or allow_ambiguous)
     documents = _json_or_yaml(
-        text, name, partial(loader, field=field, found=found if is_checked else None)
+        text,
+        name,
+        partial(loader, field=field, found=found if is_checked else None, text_fields=text_fields),
     )
     if found:
         reported = found[:AMBIGUOUS_VALUES_REPORTED_MAX]

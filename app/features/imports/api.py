@@ -396,7 +396,9 @@ def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -
     secret_names = sorted(
         {*secret_names_in([item.document, item.reimport.document])}.intersection(secrets)
     )
-    off = ["is disabled in the source system, so the job is disabled too"] if entry.is_off else []
+    stays_enabled = item.existing_job is not None and item.existing_job.enabled
+    effect = "but the job stays enabled here" if stays_enabled else "so the job is disabled too"
+    off = [f"is disabled in the source system, {effect}"] if entry.is_off else []
     notes = (
         [f"its secrets are stored separately, as {', '.join(secret_names)}"] if secret_names else []
     )

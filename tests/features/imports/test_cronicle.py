@@ -70,6 +70,7 @@ def test_an_event_with_default_settings_is_equal(params: Any) -> None:
         (REQUEST | {"error_match": "ERROR"}, {}, "matches error_match"),
         (REQUEST | {"success_match": "OK"}, {}, "does not match success_match"),
         (REQUEST | {"ssl_cert_bypass": 1}, {}, "params.ssl_cert_bypass"),
+        (REQUEST | {"method": "POST", "data": "a=1"}, {}, "Content-Type"),
         (SCRIPT | {"json": 1}, {}, "JSON"),
         (SCRIPT, {"max_children": 3}, "allows 3"),
         (SCRIPT, {"queue": 1}, "queues 1000"),
@@ -95,7 +96,10 @@ def test_the_category_and_the_plugin_apply_to_an_event() -> None:
         ({"script": "#!/bin/sh\nJOB_ID=1\nls /tmp/$JOB_ID"}, "equal"),
         ({"script": "#!/usr/bin/perl\nprint 1"}, "equal"),
         (REQUEST | {"headers": "X-Job: [/id]"}, "refused"),
-        (REQUEST | {"method": "POST", "data": "user[name]=ann"}, "equal"),
+        (
+            REQUEST | {"method": "POST", "headers": "content-type: a/b", "data": "user[name]=ann"},
+            "equal",
+        ),
     ],
 )
 def test_only_values_that_cronicle_fills_in_cause_a_refusal(params: Any, outcome: str) -> None:

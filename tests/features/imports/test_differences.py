@@ -172,7 +172,7 @@ def workflow(condition: str = "true", inputs: Any = None, **events: Any) -> dict
         (workflow("github.event_name != 'pull_request'"), ""),
         (workflow(inputs={"target": {"required": True}}), "required input target"),
         (workflow("inputs.dry", {"dry": {"default": True}}), "default of the input dry"),
-        (workflow("inputs.dry", {"dry": {"default": False}}), ""),
+        (workflow("inputs.dry", {"dry": {"type": "boolean", "default": False}}), ""),
         (workflow(push={"branches": ["master"]}), "--branch"),
     ],
 )
@@ -242,3 +242,26 @@ def test_crontab_variables_are_carried_over_or_reported(crontab: str, phrase: st
 
 def test_a_variable_below_the_last_line_is_noted() -> None:
     assert "PATH" in only("crontab", "0 3 * * * /srv/a.sh\nPATH=/opt\n").source_job.notes[-1]
+
+
+@pytest.mark.parametrize(
+    ("cron", "is_reported"), [("* * * * *", True), ("0,58 3,4 * * *", True), ("*/5 * * * *", False)]
+)
+def test_a_schedule_that_is_too_frequent_for_github_is_reported(
+    cron: str, is_reported: bool
+) -> None:
+    events = {"schedule": [{"cron": cron}], "workflow_dispatch": None}
+    item = only("github-actions", {"on": events, "jobs": {}})
+    assert ("at most every 5 minutes" in str(item.differs)) == is_reported
+
+
+@pytest.mark.parametrize(
+    ("fields", "phrase"),
+    [({}, "was created"), ({"StartDate": "2099-01-01T00:07:00Z"}, "StartDate")],
+)
+def test_an_eventbridge_rate_is_normalized_and_its_start_named(fields: Any, phrase: str) -> None:
+    target = {"Arn": FUNCTION, "Input": "{}"}
+    export = {"Name": "hourly", "ScheduleExpression": "rate(1 hours)", "Target": target, **fields}
+    item = only("eventbridge", export)
+    assert_differs(item, phrase)
+    assert item.document["schedule"] == "rate(1 hour)"

@@ -45,6 +45,7 @@ def test_a_descriptor_ignores_the_jobs_time_zone() -> None:
         ({"command": "date", "mem_limit": "1GB"}, {}, "executor_config.mem_limit"),
         ({"command": "date"}, {"ephemeral": True}, "ephemeral"),
         (REQUEST | {"expectBody": "OK"}, {}, "expectBody"),
+        (REQUEST | {"method": "POST", "body": "a=1"}, {}, "Content-Type"),
         (REQUEST | {"expectCode": ""}, {}, "any status"),
     ],
 )

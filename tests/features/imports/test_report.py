@@ -93,3 +93,12 @@ def test_a_missing_dependency_refuses_the_whole_chain() -> None:
     ]
     outcomes = [item.outcome for item in refuse_unmet_dependencies(items)]
     assert outcomes == ["refused", "refused", "equal", "equal"]
+
+
+async def test_a_known_job_that_stays_enabled_is_not_called_disabled(tmp_path: Path) -> None:
+    async with open_door(tmp_path) as (_, client):
+        (item,) = await run_import(client, dkron_job("first", disabled=True))
+        assert "so the job is disabled too" in str(item["notes"])
+        await client.post("/api/v1/jobs/default/first/enable")
+        (item,) = await run_import(client, dkron_job("first", disabled=True))
+        assert "but the job stays enabled here" in str(item["notes"])

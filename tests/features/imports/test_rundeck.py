@@ -145,3 +145,26 @@ def test_unknown_xml_is_reported_wherever_it_is() -> None:
 def test_unsafe_or_malformed_xml_is_rejected(text: str, reason: str) -> None:
     with pytest.raises(InvalidDocument, match=reason):
         plan("rundeck", text)
+
+
+def test_a_reference_to_a_job_whose_execution_is_disabled_is_reported() -> None:
+    caller = job({"jobref": {"name": "other"}})
+    for switch, outcome in (("executionEnabled", "differs"), ("scheduleEnabled", "equal")):
+        other = job({"exec": "date"}, name="other", **{switch: False})
+        item = plan("rundeck", [caller, other])[0]
+        assert (item.outcome, item.source_job.notes) == (outcome, ())
+    assert "even if its execution is disabled" in plan("rundeck", [caller])[0].source_job.notes[0]
+
+
+def test_a_job_without_an_enabled_step_is_refused_for_that_reason() -> None:
+    assert "are disabled" in convert({"exec": "date", "enabled": False}).source_job.reason
+    assert "has no steps" in convert().source_job.reason
+
+
+def test_an_unknown_attribute_of_a_text_element_is_named() -> None:
+    steps = "<sequence><command><exec baz='3'>echo hi</exec></command></sequence>"
+    export = f"<joblist><job><name foo='1'>tidy</name>{steps}</job></joblist>"
+    (item,) = plan("rundeck", export)
+    assert item.differs[0].endswith("name.foo, sequence.commands[0].exec.baz")
+    assert (item.source_job.name, run_command(item)) == ("tidy", (0, "hi\n"))
+    assert "exec.baz" in plan("rundeck", export.replace("echo hi", ""))[0].source_job.reason

@@ -7,7 +7,6 @@ Client text is escaped because AWS has neither secret references nor expressions
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
@@ -19,6 +18,7 @@ from engine.model.credentials.references import escape, unescape
 from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec, RetryPolicy
 from engine.model.targets import options_of
 from engine.model.targets.aws import Aws, arn_of, aws_name
+from engine.timing.aws_rates import normalize_rate
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 
@@ -34,7 +34,6 @@ _RETRY_BACKOFF: Final = {"initial_interval": "1s", "max_interval": "15m", "multi
 _AGE_S: Final = 86_400
 _WORKFLOW_TIMEOUT: Final = "26h"
 """Timeout that covers attempts starting up to a day after the fire time, plus the dead letter."""
-_RATE: Final = re.compile(r"\s*rate\(\s*0*([0-9]+)\s+(minute|hour|day)s?\s*\)\s*")
 EXPRESSION_TAG: Final = "eventbridge-expression"
 """The job tag that holds the client's schedule expression, if it had to be normalized."""
 
@@ -107,7 +106,7 @@ def as_job(schedule: Schedule, connections: Mapping[str, str], tags: Mapping[str
     # AWS ignores the start and end dates of a one-time schedule.
     bounds = (None, None) if _is_once(schedule) else (schedule.start_date, schedule.end_date)
     starts, ends = (None if date is None else rfc3339(round(date * SECOND_US)) for date in bounds)
-    expression = _normalized(schedule.schedule_expression)
+    expression = normalize_rate(schedule.schedule_expression)
     job_tags = {key: value for key, value in tags.items() if key != EXPRESSION_TAG}
     if expression != schedule.schedule_expression:
         job_tags[EXPRESSION_TAG] = schedule.schedule_expression
@@ -133,23 +132,10 @@ def as_job(schedule: Schedule, connections: Mapping[str, str], tags: Mapping[str
     }
 
 
-def _normalized(expression: str) -> str:
-    """Make a rate's unit agree with its number, which is the only form that all nodes parse.
-
-    >>> _normalized("rate(1 hours)"), _normalized("rate(5 day)")
-    ('rate(1 hour)', 'rate(5 days)')
-    """
-    match = _RATE.fullmatch(expression)
-    if match is None:
-        return expression
-    number, unit = match.groups()
-    return f"rate({number} {unit}{'' if number == '1' else 's'})"
-
-
 def _client_expression(spec: JobSpec) -> str:
     """Return a job's schedule as the client wrote it, unless it has since been edited."""
     written = spec.tags.get(EXPRESSION_TAG, "")
-    return written if _normalized(written) == spec.schedule else spec.schedule
+    return written if normalize_rate(written) == spec.schedule else spec.schedule
 
 
 def _dead_letter_attributes(schedule: Schedule) -> dict[str, str]:

@@ -8,7 +8,7 @@ import posixpath
 import tarfile
 import zipfile
 import zlib
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 from app.features.imports.importers.unrendered import find_unrendered
@@ -76,7 +76,9 @@ def files_with_suffix(files: Sequence[ImportFile], *endings: str) -> list[Import
     return [file for file in files if len(files) == 1 or file.name.endswith(endings)]
 
 
-def documents_of(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
+def documents_of(
+    files: Sequence[ImportFile], encoding: str, text_fields: Collection[str]
+) -> Iterator[Any]:
     """Yield the YAML or JSON documents in the files, in order, flattening top-level lists.
 
     In an archive, files with other extensions are skipped.
@@ -87,19 +89,24 @@ def documents_of(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
     if unrendered := find_unrendered(files):
         raise InvalidDocument([unrendered.problem])
     for file in files_with_suffix(files, ".yaml", ".yml", ".json"):
-        for document in parse_file(file, encoding):
+        for document in parse_file(file, encoding, text_fields):
             yield from document if isinstance(document, list) else [document]
 
 
-def parse_file(file: ImportFile, encoding: str) -> list[Any]:
+def parse_file(file: ImportFile, encoding: str, text_fields: Collection[str]) -> list[Any]:
     """Return the YAML or JSON documents in one file.
+
+    `text_fields` are the fields that the importer uses as text, in which YAML must not turn `007`
+    into 7 or `yes` into true.
 
     Raises:
         InvalidDocument: the file is only a link, is neither YAML nor JSON, or is nested too deeply.
     """
     if file.link:
         raise InvalidDocument([Problem(file.name, describe_link(file.link), LINK_HINT)])
-    documents = level = parse(file.text(encoding), file.name, allow_ambiguous=True)
+    documents = level = parse(
+        file.text(encoding), file.name, allow_ambiguous=True, text_fields=text_fields
+    )
     for _ in range(DEPTH_MAX + 1):
         level = [
             child

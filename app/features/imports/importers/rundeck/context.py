@@ -7,9 +7,10 @@ import shlex
 from collections.abc import Iterator
 from typing import Any, Final
 
+from app.features.imports.importers.rundeck.xml_export import element_text
 from app.features.imports.importers.scripts import environment_of
 from app.features.imports.importers.secrets import ExtractedSecrets, reference
-from app.features.imports.importers.source_fields import SourceFields
+from app.features.imports.importers.source_fields import SourceFields, describe_unused
 from app.features.imports.importers.unsupported import UnsupportedItem
 from engine.model.credentials.redaction import is_secret_reference
 from engine.model.targets.shell_command import NAMES_MAX, TEXT_MAX
@@ -34,15 +35,19 @@ FALSE: Final = (False, "false")
 
 def is_true(value: Any) -> bool:
     """Return whether a setting is on in a YAML or XML export."""
-    return str(value).lower() == "true"
+    return str(element_text(value)).lower() == "true"
 
 
 def text_of(value: Any) -> str:
     """Return a scalar as Rundeck reads it.
 
     Raises:
-        TypeError: the value is a list or a mapping.
+        TypeError: the value is a list or an empty mapping.
+        UnsupportedItem: the value has settings instead of text.
     """
+    value = element_text(value)
+    if isinstance(value, SourceFields) and (reason := describe_unused((value,))):
+        raise UnsupportedItem(reason, "replace them with the text that Rundeck expects there")
     if isinstance(value, list | SourceFields):
         raise TypeError("expected text, but found a list or a mapping")
     return "" if value is None else str(value).lower() if isinstance(value, bool) else str(value)

@@ -8,6 +8,7 @@ from typing import Any, Final, NamedTuple
 
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.rundeck.context import FALSE, JobContext, is_true, text_of
+from app.features.imports.importers.rundeck.xml_export import element_text
 from app.features.imports.importers.scripts import (
     SCRIPT_PATH,
     script_of,
@@ -30,15 +31,22 @@ class Step(NamedTuple):
     config: Document
 
 
+class ExportedJobs(NamedTuple):
+    """The jobs that a step can refer to: their names by UUID, and which names may run."""
+
+    names_by_id: Mapping[str, str]
+    execution_enabled: Mapping[str, bool]
+
+
 class StepConverter:
     """Converts the steps of one job, and collects the differences and notes for its report."""
 
-    def __init__(self, context: JobContext, place: JobPlacement, names_by_id: Mapping[str, str]):
+    def __init__(self, context: JobContext, place: JobPlacement, jobs: ExportedJobs):
         self.differs: list[str] = []
         self.notes: list[str] = []
         self._context = context
         self._place = place
-        self._names_by_id = names_by_id
+        self._jobs = jobs
 
     def convert(self, step: Any, number: int, *, keeps_going: bool) -> Step | None:
         """Return the equivalent of a step, or None if the step is disabled.
@@ -115,7 +123,7 @@ class StepConverter:
         name = full_name(reference)
         identity = text_of(reference.get("uuid"))
         if not is_true(reference.get("useName")):
-            name = self._names_by_id.get(identity, name)
+            name = self._jobs.names_by_id.get(identity, name)
         imports_options = is_true(reference.get("importOptions")) and self._context.options
         if reference.get("args") or imports_options:
             raise UnsupportedItem(
@@ -125,9 +133,20 @@ class StepConverter:
         reference.ignore("nodeStep", because="the report states that the job runs in one location")
         for setting in ("failOnDisable", "childNodes", "ignoreNotifications"):
             reference.accept(setting, *FALSE)
-        return name or identity
+        name = name or identity
+        if name not in self._jobs.execution_enabled:
+            self.notes.append(
+                f"runs the job {name}, which is not in this file, even if its execution is "
+                "disabled in Rundeck"
+            )
+        elif not self._jobs.execution_enabled[name]:
+            self.differs.append(
+                f"runs the job {name}, whereas Rundeck does not, because its execution is disabled"
+            )
+        return name
 
 
 def full_name(job: Mapping[str, Any]) -> str:
     """Return the `group/name` of a job or a job reference."""
-    return "/".join(str(part) for part in (job.get("group"), job.get("name")) if part)
+    parts = (element_text(job.get("group")), element_text(job.get("name")))
+    return "/".join(str(part) for part in parts if part)

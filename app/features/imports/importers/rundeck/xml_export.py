@@ -5,6 +5,7 @@ Elements and attributes that are not known here keep their names, so the report 
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, Final, NamedTuple, NoReturn
 from xml.parsers import expat
 
@@ -24,6 +25,11 @@ class _OpenElement(NamedTuple):
 def is_job_list(text: str) -> bool:
     """Return whether a file's text is an XML export of Rundeck jobs."""
     return text.lstrip().startswith("<") and "<joblist" in text
+
+
+def element_text(value: Any) -> Any:
+    """Return the text of an element that also has attributes, and any other value unchanged."""
+    return value[_TEXT] if isinstance(value, Mapping) and _TEXT in value else value
 
 
 def read_job_list(text: str, name: str) -> list[Document]:

@@ -28,6 +28,10 @@ from engine.model.jobs.job import Document
 from engine.model.workflows.workflow_document import as_job
 from engine.timing.parse import MANUALLY
 
+_TEXT_FIELDS: Final = (
+    *("dag_id", "task_id", "downstream_task_ids"),
+    *("description", "bash_command", "env.*"),
+)
 _EXPORT: Final = (
     'psql airflow -Atc "SELECT DISTINCT ON (dag_id) data::jsonb || '
     "jsonb_build_object('is_paused', is_paused) FROM serialized_dag JOIN dag USING (dag_id) "
@@ -45,7 +49,7 @@ _DESCRIPTIVE: Final = (
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     seen_names: set[str] = set()
-    for document in documents_of(files, options.encoding):
+    for document in documents_of(files, options.encoding, _TEXT_FIELDS):
         if not isinstance(document, dict):
             continue
         rows = document["dags"] if isinstance(document.get("dags"), list) else [document]

@@ -25,6 +25,7 @@ from app.features.imports.importers.literals import literal
 from app.features.imports.importers.source_fields import SourceFields
 from engine.model.jobs.job import Document
 
+_TEXT_FIELDS: Final = ("name", "description", "body", "data", "headers.*", "attributes.*")
 _EVERY: Final = re.compile(r"every (\d+) (minute|min|hour)s?", re.IGNORECASE)
 _TOPICS: Final = "https://pubsub.googleapis.com"
 _DEFAULT_SCOPE: Final = "https://www.googleapis.com/auth/cloud-platform"
@@ -44,7 +45,7 @@ class _Call(NamedTuple):
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    for job in documents_of(files, options.encoding):
+    for job in documents_of(files, options.encoding, _TEXT_FIELDS):
         if isinstance(job, dict) and "name" in job and job.keys() & {"schedule", *_TARGETS}:
             yield from convert_or_refuse(str(job["name"]), partial(_convert_job, job))
 

@@ -10,6 +10,7 @@ from functools import partial
 from typing import Final
 
 from app.features.imports.importers.attempts import TIMEOUT_REMARK, retry_policy_of, timeout_of
+from app.features.imports.importers.content_type import content_type_differences
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.oncalendar import (
@@ -27,6 +28,7 @@ from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
 from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, QUEUED_RUNS_MAX, Document
 from engine.timing.parse import MANUALLY
 
+_TEXT_FIELDS: Final = ("id", "title", "notes", "category", "script", "data", "env.*")
 _PAGE: Final = re.compile(r"global/(schedule|categories|plugins)/-?\d+ - (\{.*\})\s*")
 """Matches one page of a list in the output of `control.sh export`."""
 _JOB_PROPERTY: Final = (
@@ -72,7 +74,7 @@ def _rows(files: Sequence[ImportFile], encoding: str) -> Iterator[tuple[str, Doc
         lines = map(_PAGE.fullmatch, text.split("\n"))
         pages = [(match[1], parse_json(match[2], file.name)) for match in lines if match]
         if not pages and not text.startswith("#"):
-            pages = [("schedule", page) for page in documents_of([file], encoding)]
+            pages = [("schedule", page) for page in documents_of([file], encoding, _TEXT_FIELDS)]
         for kind, page in pages:
             if isinstance(page, dict):
                 rows = page.get("items") or page.get("rows")
@@ -263,15 +265,17 @@ def _request(title: str, params: SourceFields, timeout_s: int, differs: list[str
     params.accept("connect_timeout", 10, "10")
     params.accept("ssl_cert_bypass", *_OFF)
     pairs = (line.partition(":") for line in headers.splitlines())
+    webhook: Document = {
+        "url": escape(url),
+        "method": method,
+        "headers": {name.strip(): escape(text.strip()) for name, _, text in pairs if text},
+        "body": escape(body),
+        "success_codes": ["200-399"],
+        "follow_redirects": bool(params.get("follow")),
+    }
+    differs += content_type_differences(webhook, "Cronicle")
     return {
-        "webhook": {
-            "url": escape(url),
-            "method": method,
-            "headers": {name.strip(): escape(text.strip()) for name, _, text in pairs if text},
-            "body": escape(body),
-            "success_codes": ["200-399"],
-            "follow_redirects": bool(params.get("follow")),
-        },
+        "webhook": webhook,
         "timeout": timeout_of(
             min(filter(None, (timeout_s, response_s)), default=0), CALL_TIMEOUT_US_MAX, differs
         ),

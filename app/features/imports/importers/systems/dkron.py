@@ -16,6 +16,7 @@ from app.features.imports.importers.attempts import (
     retry_policy_of,
     timeout_of,
 )
+from app.features.imports.importers.content_type import content_type_differences
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.scripts import ENVIRONMENT_REMARK, environment_of
@@ -25,6 +26,10 @@ from engine.model.credentials.references import escape
 from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, COMMAND_TIMEOUT, Document
 from engine.timing.parse import MANUALLY
 
+_TEXT_FIELDS: Final = (
+    *("name", "displayname", "parent_job", "dependent_jobs", "command"),
+    *("body", "cwd", "su", "tags.*"),
+)
 _MINUTELY: Final = "@minutely"
 _GENERATIONS_MAX: Final = 100
 _HTTP_TIMEOUT_S: Final = 30
@@ -42,7 +47,9 @@ _JOB_NAME_VARIABLE: Final = "ENV_JOB_NAME"
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     rows = [
-        document for document in documents_of(files, options.encoding) if isinstance(document, dict)
+        document
+        for document in documents_of(files, options.encoding, _TEXT_FIELDS)
+        if isinstance(document, dict)
     ]
     jobs = {str(row["name"]): row for row in rows if row.get("name") and "executor" in row}
     for name, job in jobs.items():
@@ -244,6 +251,7 @@ def _request(config: SourceFields, differs: list[str]) -> Document:
         "body": escape(str(config.get("body") or "")),
         "follow_redirects": True,
     }
+    differs += content_type_differences(webhook, "Dkron")
     if codes := str(config.get("expectCode") or "").replace(",", " ").split():
         webhook["success_codes"] = [int(code) for code in codes]
     else:

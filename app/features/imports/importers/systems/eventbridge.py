@@ -21,10 +21,15 @@ from app.features.imports.importers.importer import (
 from app.features.imports.importers.source_fields import SourceFields
 from engine.core.clock import MINUTE_US, from_datetime, rfc3339
 from engine.model.jobs.job import Document
+from engine.timing.aws_rates import normalize_rate
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
 
+_TEXT_FIELDS: Final = (
+    *("Name", "GroupName", "Id", "Description", "Input"),
+    *("MessageGroupId", "PartitionKey", "DetailType", "Source"),
+)
 _DEFAULT_RETRIES: Final = 185
 """EventBridge's default number of retries."""
 _ATTEMPTS_MAX: Final = 100
@@ -44,7 +49,7 @@ _EXPORTS: Final = (
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    for document in documents_of(files, options.encoding):
+    for document in documents_of(files, options.encoding, _TEXT_FIELDS):
         if not isinstance(document, dict):
             continue
         if isinstance(document.get("Rule"), dict):
@@ -108,7 +113,7 @@ def _convert(
     except UnsupportedTarget as error:
         return refused_job(name, str(error), error.hint, expression)
     timing = Timing(
-        text=expression,
+        text=normalize_rate(expression),
         timezone=schedule.get("ScheduleExpressionTimezone") or "UTC",
         dialect=Dialect.AWS,
         dst=DstPolicy.SKIP,
@@ -133,10 +138,10 @@ def _convert(
     for field, key in (("starts_at", "StartDate"), ("ends_at", "EndDate")):
         if schedule.get(key):
             document[field] = _to_rfc3339(schedule[key])
-    if expression.startswith("rate("):
+    if timing.text.startswith("rate("):
+        start = "its StartDate" if schedule.get("StartDate") else "when the schedule was created"
         differs.append(
-            f"runs {expression} at fixed times, whereas EventBridge counts from when the "
-            "schedule was created"
+            f"runs {timing.text} at fixed times, whereas EventBridge counts from {start}"
         )
     flexible = schedule.section("FlexibleTimeWindow")
     flexible.accept("Mode", "OFF", "FLEXIBLE")

@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import pairwise
 from pathlib import PurePosixPath
 from typing import Any, Final
 
@@ -18,11 +19,19 @@ from app.features.imports.importers.importer import (
     importers,
     refused_job,
 )
+from app.features.imports.importers.schedule_comparison import fires_of
 from app.features.imports.importers.source_fields import SourceFields
+from engine.core.clock import MINUTE_US
+from engine.core.errors import InvalidDocument
+from engine.timing.parse import parse_schedule
 
+_TEXT_FIELDS: Final = ("name", "default")
 _BRANCH: Final = "main"
 _SUFFIXES: Final = (".yml", ".yaml")
 _PLACES_NAMED: Final = 5
+_INTERVAL_MINUTES_MIN: Final = 5
+_FIRE_TIMES_CHECKED: Final = 300
+"""More than the fire times of one day at the shortest interval."""
 _EVENT: Final = re.compile(
     r"github\.event\.schedule|github\.event_name|GITHUB_EVENT_NAME", re.IGNORECASE
 )
@@ -37,7 +46,7 @@ _INPUT: Final = re.compile(r"(event\.)?inputs(?:\.|\[')([\w-]+)")
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     for file in files_with_suffix(files, *_SUFFIXES):
-        for document in parse_file(file, options.encoding):
+        for document in parse_file(file, options.encoding, _TEXT_FIELDS):
             if isinstance(document, dict) and "jobs" in document:
                 name = PurePosixPath(file.name).name
                 yield from convert_or_refuse(
@@ -85,7 +94,7 @@ def _convert_workflow(
                 "concurrency": "allow",
                 "missed_run_policy": "ignore",
             },
-            differs=differs,
+            differs=(*differs, *_frequency_differences(cron)),
             sources=(workflow, entry),
         )
 
@@ -108,9 +117,29 @@ def _event_differences(workflow: dict[str, Any]) -> Iterator[str]:
             yield f"lacks the required input {name}: add it to the job's request body"
         # In the event's payload, even a default of false is a non-empty string.
         elif default not in (None, "") and (
-            ("event.", name) in uses or (default and (None, name) in uses)
+            ("event.", name) in uses or ((None, name) in uses and not _is_false(declared))
         ):
             yield f"runs with the default of the input {name}, which is empty in a scheduled run"
+
+
+def _is_false(declared: dict[str, Any]) -> bool:
+    """Return whether an input's default counts as false in a condition, as an empty input does."""
+    is_typed = declared.get("type") in ("boolean", "number")
+    return is_typed and str(declared["default"]).lower() in ("false", "no", "off", "0")
+
+
+def _frequency_differences(cron: str) -> Iterator[str]:
+    """Yield a difference if a schedule fires more often than GitHub starts scheduled runs."""
+    try:
+        schedule = parse_schedule(cron)
+    except InvalidDocument:
+        return  # the report refuses the job
+    times = fires_of(schedule)(0, _FIRE_TIMES_CHECKED)
+    if any(second - first < _INTERVAL_MINUTES_MIN * MINUTE_US for first, second in pairwise(times)):
+        yield (
+            "starts at every scheduled time, whereas GitHub starts a scheduled workflow at most "
+            f"every {_INTERVAL_MINUTES_MIN} minutes"
+        )
 
 
 def _address_differences(file: str, events: dict[str, Any], branch: str) -> Iterator[str]:

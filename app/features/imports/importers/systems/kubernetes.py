@@ -29,6 +29,18 @@ from engine.model.jobs.job import Document
 from engine.model.targets.kubernetes import containers_of
 from engine.model.targets.shell_command import holds_secret
 
+_TEXT_FIELDS: Final = (
+    *("name", "namespace", "image", "command", "args", "value"),
+    *("key", "path", "subPath", "workingDir", "secretName", "claimName"),
+    *(
+        "serviceAccountName",
+        "labels.*",
+        "annotations.*",
+        "nodeSelector.*",
+        "matchLabels.*",
+        "volumeAttributes.*",
+    ),
+)
 _ZONE: Final = re.compile(r"(?:CRON_)?TZ=(\S+)\s+(.*)")
 _DEFAULT_BACKOFF_LIMIT: Final = 6
 """Kubernetes' default `backoffLimit`: how many times a failed pod is retried."""
@@ -45,7 +57,7 @@ _BOOKKEEPING: Final = (
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    for document in documents_of(files, options.encoding):
+    for document in documents_of(files, options.encoding, _TEXT_FIELDS):
         for item in _list_items(document):
             if isinstance(item, dict) and item.get("kind") == "CronJob":
                 yield from convert_or_refuse(_name(item), partial(_convert_cronjob, item, options))
@@ -83,6 +95,9 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
     except (AttributeError, KeyError, IndexError, TypeError):
         hint = "export the complete CronJob with kubectl get cronjobs -A -o yaml"
         return refused_job(name, "has no containers in its job template", hint, schedule)
+    if fields := [*dict.fromkeys(_fields_without_text(manifest))]:
+        reason = f"has values that are not text in {', '.join(fields)}, which Kubernetes rejects"
+        return refused_job(name, reason, 'put each value in quotes, such as "8080"', schedule)
     policy = spec.get("concurrencyPolicy") or "Allow"
     if policy not in _CONCURRENCY:
         reason = f"has the unknown concurrencyPolicy {str(policy)[:60]!r}"
@@ -121,6 +136,16 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
         notes=notes,
         is_off=bool(item["spec"].get("suspend")),
     )
+
+
+def _fields_without_text(manifest: Document) -> Iterator[str]:
+    """Yield the container fields that must be text and are not, as can happen in a JSON file."""
+    for container in containers_of(manifest):
+        env = [variable.get("value") for variable in container.get("env") or ()]
+        lists = {"command": container.get("command"), "args": container.get("args"), "env": env}
+        for field, values in lists.items():
+            if not all(isinstance(value, str | None) for value in values or ()):
+                yield field
 
 
 def _account_for_bookkeeping(cronjob: SourceFields) -> None:

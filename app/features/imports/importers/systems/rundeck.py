@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
 from itertools import pairwise
 from typing import Any, Final
@@ -17,7 +17,13 @@ from app.features.imports.importers.attempts import (
 from app.features.imports.importers.files import ImportFile, documents_of, files_with_suffix
 from app.features.imports.importers.importer import Importer, ImportOptions, SourceJob, importers
 from app.features.imports.importers.rundeck.context import FALSE, JobContext, is_true, text_of
-from app.features.imports.importers.rundeck.steps import JOB_STEP, Step, StepConverter, full_name
+from app.features.imports.importers.rundeck.steps import (
+    JOB_STEP,
+    ExportedJobs,
+    Step,
+    StepConverter,
+    full_name,
+)
 from app.features.imports.importers.rundeck.xml_export import is_job_list, read_job_list
 from app.features.imports.importers.scripts import ENVIRONMENT_REMARK
 from app.features.imports.importers.source_fields import SourceFields
@@ -27,6 +33,11 @@ from engine.model.jobs.job import Document
 from engine.model.workflows.workflow_document import as_job
 from engine.timing.parse import MANUALLY
 
+_TEXT_FIELDS: Final = (
+    *("name", "group", "project", "id", "uuid"),
+    *("description", "value", "storagePath", "exec", "script"),
+    *("scriptfile", "args", "scriptInterpreter", "fileExtension", "filter"),
+)
 _DURATION_PART: Final = re.compile(r"(\d{1,12})([smhdwy]?)")
 _UNIT_SECONDS: Final = {
     "": 1,
@@ -46,9 +57,12 @@ def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[Sourc
         for entry in _documents(files, options.encoding)
         if isinstance(entry, dict) and entry.get("name") and "sequence" in entry
     ]
-    names_by_id = {str(job["uuid"]): full_name(job) for job in jobs if job.get("uuid")}
+    exported = ExportedJobs(
+        {str(job["uuid"]): full_name(job) for job in jobs if job.get("uuid")},
+        {full_name(job): job.get("executionEnabled") not in FALSE for job in jobs},
+    )
     for job in jobs:
-        convert = partial(_convert_job, SourceFields(job), names_by_id, options)
+        convert = partial(_convert_job, SourceFields(job), exported, options)
         yield from convert_supported(full_name(job), convert)
 
 
@@ -57,15 +71,13 @@ def _documents(files: Sequence[ImportFile], encoding: str) -> Iterator[Any]:
         if is_job_list(text := file.text(encoding)):
             yield from read_job_list(text, file.name)
         elif not file.name.endswith(".xml"):
-            yield from documents_of([file], encoding)
+            yield from documents_of([file], encoding, _TEXT_FIELDS)
 
 
-def _convert_job(
-    job: SourceFields, names_by_id: Mapping[str, str], options: ImportOptions
-) -> SourceJob:
+def _convert_job(job: SourceFields, exported: ExportedJobs, options: ImportOptions) -> SourceJob:
     name, schedule = full_name(job), _schedule(job.section("schedule"))
     context = JobContext(job, options.secrets)
-    converter = StepConverter(context, options.place, names_by_id)
+    converter = StepConverter(context, options.place, exported)
     sequence = job.section("sequence")
     keeps_going = is_true(sequence.get("keepgoing"))
     steps = [
@@ -74,6 +86,9 @@ def _convert_job(
         if (step := converter.convert(command, number, keeps_going=keeps_going))
     ]
     if not steps:
+        if sequence.get("commands"):
+            hint = "enable a step in Rundeck if the job is still needed"
+            raise UnsupportedItem("all steps of the Rundeck job are disabled", hint)
         raise UnsupportedItem("the Rundeck job has no steps", "no action is needed")
     differs = [*converter.differs, *_strategy_differences(sequence, steps), *_lost_settings(job)]
     document: Document = {
