@@ -168,7 +168,8 @@ def _cancel(console: Console, identity: str) -> None:
 
 def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
     """Show a run's status and the reason for it, and the error line of a failed run."""
-    error, reason = execution["error"], execution["reason"] or ""
+    error = execution["error"]
+    reason = (execution["reason"] or "").removeprefix("its attempt failed, the last with: ")
     if error and error in reason:
         error, reason = reason, ""
     zone, has_failed = console.zone_of(execution), execution["status"] in FAILED

@@ -48,7 +48,7 @@ PAYOUTS: Final = "demo-finance/supplier-payouts"
 
 NIGHTS: Final = 30
 PARALLEL_NIGHTS: Final = 10
-RUNS_TIMEOUT_US: Final = 30 * SECOND_US
+RUNS_TIMEOUT_US: Final = 90 * SECOND_US
 INCIDENT_TIMEOUT_US: Final = 10 * SECOND_US
 POLL_S: Final = 0.05
 
