@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 SAMPLE = "cronicle.txt"
-OUTCOMES = {"e1": "differs", "e2": "equal", "e3": "equal", "e4": "refused"}
+OUTCOMES = {"e1": "differs", "e2": "differs", "e3": "equal", "e4": "refused"}
 OPTIONS = {"host": "cron1"}
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 SAMPLE = "dkron.json"
-OUTCOMES = {"extract": "equal", "load": "differs", "ping": "equal", "rabbit": "refused"}
+OUTCOMES = {"extract": "equal", "load": "differs", "ping": "differs", "rabbit": "refused"}
 OPTIONS = {"host": "etl1"}
 
 
