@@ -7,9 +7,7 @@ start does not fail.
 
 from __future__ import annotations
 
-import ctypes
 import os
-import signal
 import subprocess
 import sys
 import threading
@@ -27,6 +25,7 @@ from app.node.ports import free_ports
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra
 from engine.core.program import program
+from engine.core.system.processes import exit_with_parent
 
 STARTUP_TIMEOUT_S: Final = 30.0
 STOP_TIMEOUT_S: Final = 20.0
@@ -34,7 +33,6 @@ POLL_INTERVAL_S: Final = 1.0
 """Interval between checks of the node, and delay before restarting it after it exits."""
 RESTART_DELAY_MAX_S: Final = 60.0
 """Longest delay before restarting a node that never became healthy."""
-_PR_SET_PDEATHSIG: Final = 1
 
 
 class EmbeddedNode:
@@ -120,7 +118,7 @@ class EmbeddedNode:
                 env=node_environment(self._console_url, self._backup_folders),
                 stdout=log,
                 stderr=log,
-                preexec_fn=lambda: _exit_with_parent(parent),  # noqa: PLW1509  # one prctl call, no locks
+                preexec_fn=lambda: exit_with_parent(parent),  # noqa: PLW1509  # one prctl call, no locks
             )
         self._address = ""
         while process.poll() is None and not self._stopping.wait(
@@ -184,11 +182,3 @@ def is_healthy_node(address: str) -> bool:
         return False
     data = body.get("data") if isinstance(body, dict) else None
     return isinstance(data, dict) and data.get("status") == "healthy" and "node_id" in data
-
-
-def _exit_with_parent(parent: int) -> None:
-    """Make Linux terminate this process when the parent thread that started it exits."""
-    if sys.platform == "linux":
-        ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGTERM)
-    if os.getppid() != parent:  # the parent exited before the prctl call
-        os.kill(os.getpid(), signal.SIGTERM)

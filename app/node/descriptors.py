@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import resource
 from typing import Final, NamedTuple
+
+from engine.core.system.limits import raise_open_file_limit
 
 OPEN_FILES_MAX: Final = 1 << 20
 """Open file limit to request: more than any node needs. Also used if there is no limit."""
@@ -20,12 +21,7 @@ class ConnectionLimits(NamedTuple):
 
 def raise_limit() -> int:
     """Raise this process's open file limit as far as permitted, and return the new limit."""
-    soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
-    most = OPEN_FILES_MAX if hard == resource.RLIM_INFINITY else min(hard, OPEN_FILES_MAX)
-    if soft != resource.RLIM_INFINITY and soft < most:
-        resource.setrlimit(resource.RLIMIT_NOFILE, (most, hard))
-        return most
-    return OPEN_FILES_MAX if soft == resource.RLIM_INFINITY else soft
+    return raise_open_file_limit(OPEN_FILES_MAX)
 
 
 def divide_descriptors(limit: int, targets_max: int) -> ConnectionLimits:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -13,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.ids import Instant
+from engine.core.system.files import flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
 from engine.model.ownership import SUSPENSION_ALARM
@@ -237,7 +237,7 @@ def _can_write_file(probe: Path) -> bool:
         with probe.open("wb") as file:
             file.write(bytes(PROBE_BYTES))
             file.flush()
-            os.fsync(file.fileno())
+            flush_file(file.fileno())
     except OSError:
         return False
     finally:

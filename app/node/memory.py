@@ -6,10 +6,11 @@ single small live allocation pins them. A node with many jobs would then stay at
 
 from __future__ import annotations
 
-import ctypes
 import os
 import sys
 from typing import Final
+
+from engine.core.system.libc import libc_function
 
 _ARENA_MAX: Final = -8
 _MMAP_THRESHOLD: Final = -3
@@ -22,7 +23,7 @@ def configure_allocator() -> None:
     os.environ["ARROW_DEFAULT_MEMORY_POOL"] = "system"  # read when pyarrow is imported
     if pyarrow := sys.modules.get("pyarrow"):
         pyarrow.set_memory_pool(pyarrow.system_memory_pool())
-    mallopt = getattr(ctypes.CDLL(None), "mallopt", None)
+    mallopt = libc_function("mallopt")
     if mallopt is not None:
         mallopt(_ARENA_MAX, ARENAS)
         mallopt(_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES)

@@ -6,9 +6,9 @@ import contextlib
 import os
 import signal
 import sys
-from collections.abc import Iterator
-from pathlib import Path
 from typing import Final, NoReturn
+
+from engine.core.system.processes import processes
 
 LAST_STANDARD_FD: Final = 2
 """The highest of the three standard file descriptors, which survive the restart."""
@@ -19,7 +19,8 @@ def restart_process() -> NoReturn:
 
     The process keeps its ID, so a supervisor does not see it exit.
     """
-    for child in [*_children()]:  # the new program would not know about them
+    children = [pid for pid, stat in processes().items() if stat.parent == os.getpid()]
+    for child in children:  # the new program would not know about them
         with contextlib.suppress(ProcessLookupError, ChildProcessError):
             os.kill(child, signal.SIGKILL)
             os.waitpid(child, 0)
@@ -29,11 +30,3 @@ def restart_process() -> NoReturn:
                 os.set_inheritable(int(name), False)
     # this same program
     os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606
-
-
-def _children() -> Iterator[int]:
-    """Yield the IDs of this process's children, if `/proc` lists them."""
-    for stat in Path("/proc").glob("[0-9]*/stat"):
-        with contextlib.suppress(OSError):
-            if int(stat.read_text().rpartition(")")[2].split()[1]) == os.getpid():
-                yield int(stat.parent.name)

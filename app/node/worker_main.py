@@ -55,8 +55,9 @@ def write_message(message: object) -> None:
 def exit_when_node_ends() -> None:
     """Exit this subprocess immediately, even mid-task, when the node closes its pipe."""
     pipe = select.poll()
-    pipe.register(sys.stdin.fileno(), 0)  # only wake up when the other end is closed
-    pipe.poll()
+    pipe.register(sys.stdin.fileno(), select.POLLHUP)  # only wake up when the other end is closed
+    while not pipe.poll(1000):
+        pass
     os._exit(0)
 
 

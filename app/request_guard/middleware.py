@@ -19,7 +19,7 @@ from app.request_guard.rules import (
     check_request,
     check_user,
 )
-from app.request_guard.socket_owner import peer_uid
+from engine.core.system.socket_owner import peer_uid
 
 POLICY_VIOLATION: Final = 1008
 """The WebSocket close code for a policy violation."""

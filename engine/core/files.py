@@ -13,6 +13,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import BinaryIO, Final
 
+from engine.core.system.files import flush_file
+
 _PRIVATE_MODE: Final = 0o600
 
 
@@ -56,7 +58,7 @@ def open_atomically(
         yield file
         if fsync:
             file.flush()
-            os.fsync(file.fileno())
+            flush_file(file.fileno())
 
 
 def write_atomically(
@@ -76,7 +78,7 @@ def fsync_file(path: Path) -> None:
     """Block until the content of a closed file is on the disk."""
     descriptor = os.open(path, os.O_RDONLY)
     try:
-        os.fsync(descriptor)
+        flush_file(descriptor)
     finally:
         os.close(descriptor)
 

@@ -117,6 +117,13 @@ class Registry(Generic[T]):
         self._scan()
         return tuple(sorted(self._by_name))
 
+    def needs_import(self, name: str) -> bool:
+        """Return whether `get` would first have to import a built-in component."""
+        module = self._modules.get(name, name)
+        if name in self._by_name or not module.isidentifier():
+            return False
+        return find_spec(f"{self._package}.{module}") is not None
+
     def is_added(self, name: str) -> bool:
         """Return whether a component comes from an extension package."""
         return name in self._added

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import socket
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final, TypeVar
@@ -10,6 +9,7 @@ from typing import Final, TypeVar
 import httpx
 
 from engine.core.clock import Clock
+from engine.core.system.sockets import keepalive_options
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
@@ -27,11 +27,7 @@ NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
 """Errors that guarantee that the request was never sent."""
 IDLE_MAX: Final = 10
 """Maximum idle connections. It is low because httpx checks each one before every call."""
-_KEEPALIVE_OPTIONS: Final = (
-    (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 60),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 60),
-)
+_KEEPALIVE_OPTIONS: Final = keepalive_options(idle_s=60, interval_s=60)
 """TCP keepalive options. A response may take 15 minutes; gateways drop idle links at 6."""
 
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)

@@ -7,8 +7,6 @@ other code that needs the thread wakes it.
 from __future__ import annotations
 
 import contextlib
-import os
-import select
 import threading
 from collections import deque
 from collections.abc import Callable
@@ -16,8 +14,9 @@ from collections.abc import Callable
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant
+from engine.core.system import sockets
 
-READ, WRITE, FAULT = select.EPOLLIN, select.EPOLLOUT, select.EPOLLERR | select.EPOLLHUP
+READ, WRITE, FAULT = sockets.READ, sockets.WRITE, sockets.ERROR
 
 ReadyCallback = Callable[[int, int], None]
 """Callback that receives a file descriptor and its event mask of READ, WRITE and FAULT."""
@@ -43,11 +42,9 @@ class Reactor:
 
         All events that it returned arrived before then.
         """
-        self._wake_read, self._wake_write = os.pipe()
-        os.set_blocking(self._wake_read, False)
-        os.set_blocking(self._wake_write, False)
-        self._epoll = select.epoll()
-        self._epoll.register(self._wake_read, READ)
+        self._wakeup = sockets.Wakeup()
+        self._poller = sockets.new_poller()
+        self._poller.register(self._wakeup.descriptor, READ)
 
     @property
     def has_pending_calls(self) -> bool:
@@ -71,33 +68,31 @@ class Reactor:
         # Hold the lock because a closed descriptor's number may have been reused for another file.
         with self._wake_lock:
             if not self._closed:
-                with contextlib.suppress(BlockingIOError):  # a full pipe already wakes it
-                    os.write(self._wake_write, b"x")
+                self._wakeup.set()
 
     def close(self) -> None:
         """Close the reactor's descriptors. Later calls to `order` and `wake` have no effect."""
         with self._wake_lock:
             if not self._closed:
                 self._closed = True
-                os.close(self._wake_read)
-                os.close(self._wake_write)
-                self._epoll.close()
+                self._wakeup.close()
+                self._poller.close()
 
     # ---- only in the reactor's thread ------------------------------------------------------------
 
     def watch(self, descriptor: int, mask: int, ready: ReadyCallback) -> None:
         """Call `ready` when the descriptor is ready, replacing any earlier mask and callback."""
         try:
-            self._epoll.modify(descriptor, mask)
+            self._poller.modify(descriptor, mask)
         except OSError:  # a new descriptor, or a number that was closed and reused
-            self._epoll.register(descriptor, mask)
+            self._poller.register(descriptor, mask)
         self._ready[descriptor] = ready
 
     def unwatch(self, descriptor: int) -> None:
         """Stop watching a file descriptor."""
         self._ready.pop(descriptor, None)
         with contextlib.suppress(OSError):  # epoll has already dropped a closed descriptor
-            self._epoll.unregister(descriptor)
+            self._poller.unregister(descriptor)
 
     def call_after(self, wait_us: int | None, action: Callable[[], None]) -> None:
         """Schedule `action` to run once in `wait_us` microseconds, replacing its earlier timer."""
@@ -126,11 +121,11 @@ class Reactor:
             most_s = 0.0  # these calls may produce results, which no socket event would announce
             while self._before_wait:
                 self._before_wait.pop()()
-        events = self._epoll.poll(self._until_due(most_s))
+        events = self._poller.poll(self._until_due(most_s))
         self.woke_us = self._clock.monotonic_us()
         for descriptor, mask in events:
-            if descriptor == self._wake_read:
-                os.read(self._wake_read, 65536)
+            if descriptor == self._wakeup.descriptor:
+                self._wakeup.clear()
             elif (ready := self._ready.get(descriptor)) is not None:
                 try:
                     ready(descriptor, mask)

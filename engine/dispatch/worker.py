@@ -10,6 +10,7 @@ from __future__ import annotations
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import partial
 from types import MappingProxyType
 
 import structlog
@@ -34,6 +35,7 @@ from engine.dispatch.fair_queue import FairQueue, QueuedAttempt
 from engine.dispatch.fault_injection import Fault, FaultInjector
 from engine.dispatch.guards.guard import Guards
 from engine.dispatch.hooks import DispatchHooks, NoHooks
+from engine.dispatch.protocol_loader import ProtocolLoader
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
 from engine.dispatch.secrets.redactor import log_protocol_failure, redact_result
@@ -122,7 +124,7 @@ class Worker:
         )
         self._hooks = between or NoHooks()
         self._awaiting: dict[ExecutionId, Request] = {}
-        """Attempts that are being prepared or are waiting for secrets. They hold no slot."""
+        """Attempts that wait for a hook, a secret or their protocol's import. They hold no slot."""
         self._running: dict[AttemptKey, QueuedAttempt] = {}
         self._cancelled: set[ExecutionId] = set()
         self._being_checked: set[AttemptKey] = set()
@@ -136,6 +138,7 @@ class Worker:
         self._reports = ResultBuffer(clock, self._resolver, self.guards, on_results)
         self._fault_injector = FaultInjector(self._reactor, clock, on_held)
         self._dispatchers = _Dispatchers(self._create_dispatcher)
+        self._loader = ProtocolLoader(self._reactor)
         self._stopping = threading.Event()
         self._aborting = threading.Event()
         self._thread = supervised_thread("dispatch", self._run, is_stopped=self._stopping.is_set)
@@ -261,7 +264,7 @@ class Worker:
             self._abort_cancelled()
         refused = self._abort_overdue()
         awaits_lease = self._begin(refused)
-        # Preparing may import a protocol, which must not come between a lease check and its send.
+        # Preparing can be slow, so it must not come between a lease check and its send.
         if self._expected and not (self._waiting.ready or self._reactor.has_calls_before_wait):
             self._prepare_expected_jobs()
         self._reactor.wait(0.0 if refused else self._wait_s(awaits_lease))
@@ -318,8 +321,13 @@ class Worker:
 
     def _enqueue(self, requests: Sequence[Request]) -> None:
         for request in requests:
+            protocol = request.job.spec.protocol
             try:
-                target = self._dispatchers[request.job.spec.protocol].target(request)
+                if protocol not in self._dispatchers and not self._loader.load(protocol):
+                    self._awaiting[request.execution.id] = request
+                    self._resume_attempt(request, request)
+                    continue
+                target = self._dispatchers[protocol].target(request)
                 if not request.execution.failures or not self.guards.defers_retry(target, request):
                     self._waiting.add(request, target)
             except UnknownName as error:
@@ -333,7 +341,8 @@ class Worker:
             if job.spec.secrets or job.spec.webhook.connection:  # only resolved at send time
                 continue
             try:
-                self._dispatchers[job.spec.protocol].expect(job)
+                if self._loader.load(job.spec.protocol):
+                    self._dispatchers[job.spec.protocol].expect(job)
             except Exception as error:  # harmless; the attempt will report the error
                 log.warning("preparing a job in advance failed", job=job.id, error=str(error))
 
@@ -398,8 +407,11 @@ class Worker:
             return  # cancelled, or leadership was lost
         if isinstance(ready, Unsendable):
             self._on_results([self._reports.unsendable(request, ready)])
-        else:
+        elif self._loader.load(protocol := ready.job.spec.protocol):
             self._enqueue([ready])
+        else:
+            self._loader.call_when_loaded(protocol, partial(self._resume_attempt, request, ready))
+            return
         del self._awaiting[request.execution.id]
 
     def _collect(self) -> None:

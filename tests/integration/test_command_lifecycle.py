@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from engine.dispatch.commands.shim import descendants, send
+from engine.core.system.processes import descendants, send
 from tests.docs.test_systemd import directives, postrotate_commands
 from tests.kit.cluster import cluster, wait_for
 from tests.kit.command_jobs import RecordedCommand, ended

@@ -69,7 +69,8 @@ EXCEPTIONS = {
     ),
     "does not connect to any host": (
         "app/node/ports.py",
-        "app/request_guard/socket_owner.py",
+        "engine/core/system/socket_owner.py",
+        "engine/core/system/sockets.py",
         "app/features/autoscaling/keda.py",
         "app/features/webhook_studio/conversion.py",
     ),

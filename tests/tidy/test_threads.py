@@ -18,6 +18,8 @@ UNSUPERVISED = {
     "engine/raft/pysync/resolver.py": "resolves one host name",
     "app/features/chaos/resource_load.py": "waits for one child process",
     "app/features/plugins/hooks.py": "runs a list of callbacks once",
+    "engine/core/system/limits.py": "runs in a child process",
+    "engine/dispatch/protocol_loader.py": "imports one protocol",
     "app/node/worker_main.py": "runs in a child process",
     "app/features/plugins/runtime.py": "runs in a child process",
     "app/features/plugins/sandbox.py": "runs in a child process",

@@ -15,6 +15,7 @@ from app.auth.accounts import Accounts
 from app.writes.resources import Resources
 from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
+from engine.core.system.files import flush_file
 from engine.guard.directory import PASSWORD
 from engine.model.kinds import KINDS
 from engine.state.view import View
@@ -111,5 +112,5 @@ class FirstAdministrator:
         with os.fdopen(descriptor, "w", encoding="utf-8") as file:
             file.write(password + "\n")
             file.flush()
-            os.fsync(file.fileno())
+            flush_file(file.fileno())
         return password

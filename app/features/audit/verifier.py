@@ -7,7 +7,6 @@ and any edit of a node's history file.
 from __future__ import annotations
 
 import asyncio
-import os
 import threading
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Final
@@ -21,6 +20,7 @@ from app.node.datadir import AUDIT_ALARM
 from app.node.keyring import Keyring
 from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError, NotReady
+from engine.core.system.files import flush_file
 from engine.history.audit.tree import AuditTree, AuditTreeSnapshot
 from engine.history.store import History
 from engine.proof.head import AuditHead
@@ -255,7 +255,7 @@ class AuditVerifier:
             with self._file.open("w") as file:
                 file.write(check.problem)
                 file.flush()
-                os.fsync(file.fileno())
+                flush_file(file.fileno())
         except OSError as error:
             log.warning("the audit alarm could not be saved locally", error=str(error))
 

@@ -14,7 +14,7 @@ from contextlib import contextmanager
 from typing import Any
 from urllib.parse import urlsplit
 
-from engine.dispatch.credentials.tls import memory_file, memory_file_path
+from engine.core.system.files import PrivateFile
 from engine.dispatch.egress import Route
 from engine.dispatch.http.outbound import HostRefused
 from engine.model.connection import Connection
@@ -45,10 +45,8 @@ class Confinement:
         if self._route.reach is not None:
             self._record_lookups()
             sys.addaudithook(self._check_socket)
-        with memory_file(self._route.authorities(Connection(""))) as bundle:
-            os.environ["SSL_CERT_FILE"] = os.environ["REQUESTS_CA_BUNDLE"] = memory_file_path(
-                bundle
-            )
+        with PrivateFile(self._route.authorities(Connection(""))) as bundle:
+            os.environ["SSL_CERT_FILE"] = os.environ["REQUESTS_CA_BUNDLE"] = bundle.path
             yield
 
     def _route_requests(self) -> None:

@@ -13,6 +13,7 @@ import msgspec
 from app.features.plugins.engine import compile_and_inspect, new_engine
 from app.features.plugins.files import ModuleFiles, write_module_file
 from app.features.plugins.protocol import ModuleDescription
+from engine.core.system.limits import limit_memory
 
 MEMORY_MAX: Final = 2 << 30
 SECONDS_MAX: Final = 120
@@ -20,7 +21,7 @@ SECONDS_MAX: Final = 120
 
 def compile_module(folder: Path, digest: str) -> Iterator[ModuleDescription]:
     """Compile a stored plugin module under CPU and memory limits, and yield its description."""
-    resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_MAX, MEMORY_MAX))
+    limit_memory(resource.RLIMIT_DATA, MEMORY_MAX)
     used_s = int(process_time())  # CPU time used by earlier modules
     resource.setrlimit(resource.RLIMIT_CPU, (used_s + SECONDS_MAX, resource.RLIM_INFINITY))
     files = ModuleFiles(folder)

@@ -23,6 +23,7 @@ from app.features.plugins.instance import StaleModuleError
 from app.features.plugins.protocol import PluginCall
 from app.features.plugins.sandbox import ModuleLoader, Sandbox
 from app.node.worker_main import exit_when_node_ends
+from engine.core.system.limits import limit_memory
 
 MEMORY_MAX: Final = 1 << 30
 
@@ -32,14 +33,9 @@ def main() -> None:
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # ignore Ctrl-C; the node stops this process
     sandbox = Sandbox(load_from(ModuleFiles(Path(sys.argv[1]))))
     Thread(target=exit_when_node_ends, daemon=True).start()
-    bounds = (
-        (resource.RLIMIT_DATA, MEMORY_MAX),
-        (resource.RLIMIT_FSIZE, 0),
-        (resource.RLIMIT_CORE, 0),
-        (resource.RLIMIT_NPROC, 0),
-    )
-    for limit, bound in bounds:
-        resource.setrlimit(limit, (bound, bound))
+    limit_memory(resource.RLIMIT_DATA, MEMORY_MAX)
+    for limit in (resource.RLIMIT_FSIZE, resource.RLIMIT_CORE, resource.RLIMIT_NPROC):
+        resource.setrlimit(limit, (0, 0))
     source, sink = sys.stdin.buffer, sys.stdout.buffer
     decoder, encoder = msgspec.msgpack.Decoder(PluginCall), msgspec.msgpack.Encoder()
     write_frame(sink, b"")  # signal readiness: the imports take most of a second

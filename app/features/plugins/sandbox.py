@@ -18,6 +18,7 @@ import wasmtime
 from app.features.plugins.engine import new_engine
 from app.features.plugins.instance import TICK_MS, Instance, PluginCallError, StaleModuleError
 from app.features.plugins.protocol import CallLimits, PluginCall, PluginCallResult
+from engine.core.system.limits import thread_cpu_clock
 
 CACHE_BYTES_MAX: Final = 256 << 20
 CACHED_INSTANCES_MAX: Final = 200
@@ -41,7 +42,7 @@ class Sandbox:
         self._instances: OrderedDict[tuple[str, CallLimits], Instance] = OrderedDict()
         self._bytes = 0
         self._called = threading.Event()
-        self._clock = time.pthread_getcpuclockid(threading.get_ident())
+        self._cpu_s = thread_cpu_clock()
         self._ended_at = 0.0
         threading.Thread(target=self._tick, name="time of plugins", daemon=True).start()
 
@@ -114,12 +115,12 @@ class Sandbox:
 
         It counts CPU time, because a module cannot sleep and a busy machine gives it little time.
         """
-        counted_s = time.clock_gettime(self._clock)
+        counted_s = self._cpu_s()
         while True:
             self._called.wait()
             self._called.clear()
             while time.perf_counter() - self._ended_at < IDLE_S:
                 time.sleep(TICK_MS / 1e3)
-                while time.clock_gettime(self._clock) - counted_s >= TICK_MS / 1e3:
+                while self._cpu_s() - counted_s >= TICK_MS / 1e3:
                     counted_s += TICK_MS / 1e3
                     self._engine.increment_epoch()

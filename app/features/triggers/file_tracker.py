@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import ctypes
 import os
-import struct
 from collections.abc import Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
@@ -14,13 +12,10 @@ from typing import Final, NamedTuple
 import msgspec
 
 from engine.core.files import write_atomically
+from engine.core.system.files import birth_ns
 
 REMOVED_MAX: Final = 10_000
 """Number of reported files remembered after their removal, to recognize a redelivery."""
-_AT_FDCWD: Final = -100
-_STATX_BTIME: Final = 0x800
-_STATX: Final = struct.Struct("=I76xqI164x")
-"""`stx_mask` and `stx_btime` in the `struct statx` of Linux."""
 _SavedFile = tuple[bytes, int, int, int, int]
 
 
@@ -164,14 +159,4 @@ def _is_same(before: ScannedFile, after: ScannedFile) -> bool:
     if before.changed_ns == after.changed_ns or before.version != after.version:
         return before.version == after.version
     # A file that is removed and written again often gets the same inode number.
-    return before.inode == after.inode and _birth_ns(after.path) <= before.changed_ns
-
-
-def _birth_ns(path: str) -> int:
-    """Return a file's creation time in nanoseconds, or 0 if the system does not record it."""
-    statx = getattr(ctypes.CDLL(None), "statx", None)
-    result = ctypes.create_string_buffer(_STATX.size)
-    if statx is None or statx(_AT_FDCWD, os.fsencode(path), 0, _STATX_BTIME, result) != 0:
-        return 0
-    mask, seconds, nanoseconds = _STATX.unpack(result.raw)
-    return int(seconds * 1_000_000_000 + nanoseconds) if mask & _STATX_BTIME else 0
+    return before.inode == after.inode and birth_ns(after.path) <= before.changed_ns

@@ -5,11 +5,11 @@ from __future__ import annotations
 import os
 import pwd
 import re
-import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
@@ -155,15 +155,3 @@ def _read_env_file(path: Path) -> Iterator[tuple[str, str]]:
     for line in lines:
         if match := _SETTING.fullmatch(line):
             yield match[1], match[2].strip("\"'")
-
-
-def anonymous_file(data: bytes) -> int:
-    """Return the descriptor of an anonymous file that contains `data`."""
-    if hasattr(os, "memfd_create"):
-        file = os.memfd_create("chronos")
-    else:
-        file, path = tempfile.mkstemp()
-        os.unlink(path)
-    os.write(file, data)
-    os.lseek(file, 0, os.SEEK_SET)
-    return file

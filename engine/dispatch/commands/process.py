@@ -14,17 +14,22 @@ import sys
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple, TypeAlias
 
+import engine
+from engine.core.system.files import anonymous_file
+from engine.core.system.processes import descendants, send
 from engine.dispatch.commands import shim
-from engine.dispatch.commands.launch import Launch, anonymous_file
+from engine.dispatch.commands.launch import Launch
 from engine.dispatch.commands.order import LeaseEnd
 
 RENEW_S: Final = 0.25
 """How often the shim is sent the current expiry time of the command's lease."""
 _IMPORT_SHIM: Final = (
-    "import sys; sys.path.append(sys.argv[1]); import shim; shim.main(*map(int, sys.argv[2:]))"
+    "import sys; sys.path += sys.argv[1:3]; import shim; shim.main(*map(int, sys.argv[3:]))"
 )
 """Unlike a script, an imported module is not compiled again for every command."""
-_SHIM_ARGUMENTS: Final = ("-I", "-S", "-B", "-c", _IMPORT_SHIM, os.path.dirname(shim.__file__))
+_SHIM_PATH: Final = (os.path.dirname(shim.__file__), os.path.dirname(engine.__path__[0]))
+"""The shim is imported without its package, which takes long to load."""
+_SHIM_ARGUMENTS: Final = ("-I", "-S", "-B", "-c", _IMPORT_SHIM, *_SHIM_PATH)
 
 
 def no_lease() -> float:
@@ -154,7 +159,7 @@ class Process:
     def kill(self) -> None:
         """Send SIGKILL to all of the command's processes."""
         if not self._ended.is_set():
-            shim.send(shim.descendants(self.id), signal.SIGKILL)
+            send(descendants(self.id), signal.SIGKILL)
 
     def close(self) -> None:
         """Kill the command if it is still running, when the caller can no longer wait for it."""
@@ -200,8 +205,7 @@ class Process:
         The session's id cannot be reused, as the shim is not reaped yet.
         """
         os.kill(self.id, signal.SIGKILL)
-        members = {pid: stat for pid, stat in shim.processes().items() if stat.session == self.id}
-        shim.send(members, signal.SIGKILL)
+        send(descendants(self.id), signal.SIGKILL)
 
 
 StartProcess: TypeAlias = Callable[[Launch], Process]

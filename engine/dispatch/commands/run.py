@@ -9,7 +9,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from engine.dispatch.commands.launch import Launch, Refused, anonymous_file, host_launch
+from engine.core.system.files import anonymous_file
+from engine.dispatch.commands.launch import Launch, Refused, host_launch
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import Process, no_lease

@@ -12,12 +12,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
+from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.launch import (
     Account,
     Launch,
     Refused,
     account_of,
-    anonymous_file,
     command_environment,
     own_account,
     program_of,

@@ -2,7 +2,7 @@
 
 On Linux the shim is a child subreaper, so every descendant of the command stays its descendant,
 even after `setsid` or a double fork. That needs neither root nor control groups. Elsewhere it
-reaches only the command's process group.
+cannot find a process that did both, but reports it if it holds the command's output open.
 
 The shim outlives the node or worker that started it, and terminates the command when that parent
 dies, asks for it, or lets the command's lease expire. `process.py` is the parent's side.
@@ -16,8 +16,9 @@ import fcntl
 import marshal
 import os
 import select
-import sys
 import time
+
+from engine.core.system.processes import Stat, become_subreaper, descendants, processes, send
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
@@ -35,7 +36,6 @@ PARENT_POLL_S = 1.0
 TERMINATE = b"-1\n"
 """Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
-_PR_SET_CHILD_SUBREAPER = 36
 
 
 class Shim:
@@ -54,6 +54,7 @@ class Shim:
         self._pid = 0
         self._status: int | None = None
         self._cpu_s = 0.0
+        self._is_subreaper = become_subreaper()
         self._wakeup, wakeup = os.pipe()
         os.set_blocking(wakeup, False)
         signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
@@ -88,7 +89,8 @@ class Shim:
 
     def _start(self) -> None:
         """Start the command, or raise `OSError`."""
-        _become_subreaper()
+        if not self._is_subreaper:
+            processes()  # fails if the command's processes could not be found to terminate them
         errors, error_sink = os.pipe()
         self._pid = os.fork()
         if not self._pid:
@@ -141,18 +143,6 @@ class Shim:
     def _terminate(self) -> bool:
         """Send SIGTERM and then SIGKILL, and return whether every process has ended."""
         kill_at = time.monotonic() + GRACE_S
-        if sys.platform == "linux":
-            return self._terminate_tree(kill_at)
-        if self._status is not None:
-            return True
-        # The leader is not reaped in between, so the id of its group cannot be reused.
-        self._signal_group(signal.SIGTERM)
-        time.sleep(GRACE_S)
-        self._signal_group(signal.SIGKILL)
-        time.sleep(GIVE_UP_S)
-        return not self._reap()
-
-    def _terminate_tree(self, kill_at: float) -> bool:
         tree = descendants(os.getpid())
         if self._spec["is_sandbox"]:  # SIGTERM to bubblewrap would kill all inside it at once
             tree.pop(self._pid, None)
@@ -162,6 +152,8 @@ class Shim:
             self._signal_group(signal.SIGCONT)
         send(tree, signal.SIGTERM)
         send(tree, signal.SIGCONT)
+        if not self._is_subreaper:
+            return self._wait_for_orphans(tree, kill_at)
         while self._reap():
             if (overdue_s := time.monotonic() - kill_at) >= 0:
                 tree = descendants(os.getpid())
@@ -172,19 +164,31 @@ class Shim:
                 os.read(self._wakeup, 1 << 16)
         return True
 
+    def _wait_for_orphans(self, tree: dict[int, Stat], kill_at: float) -> bool:
+        """Finish `_terminate` by polling the process table, as orphans are not our children."""
+        while True:
+            tree = descendants(os.getpid(), known=tree)
+            if not self._reap() and all(stat.is_zombie for stat in tree.values()):
+                return not self._is_output_open()
+            if (overdue_s := time.monotonic() - kill_at) >= 0:
+                is_killable = send(tree, signal.SIGKILL) and tree
+                if not is_killable and overdue_s > GIVE_UP_S:
+                    return False
+            time.sleep(POLL_S)
+
+    def _is_output_open(self) -> bool:
+        """Return whether a process that could not be found still holds the command's output."""
+        os.closerange(1, 3)
+        poller = select.poll()
+        poller.register(self._spec["readers"][0], select.POLLHUP)
+        return not poller.poll(GIVE_UP_S * 1000)
+
     def _signal_group(self, number: int) -> None:
         assert self._status is None, "the id of the group may have been reused"
         try:
             os.killpg(self._pid, number)
         except OSError:  # the group is empty, or belongs to another user
             return
-
-
-def _become_subreaper() -> None:
-    if sys.platform == "linux":
-        import ctypes  # the parent imports this module, and does not need it
-
-        ctypes.CDLL(None).prctl(_PR_SET_CHILD_SUBREAPER, *map(ctypes.c_ulong, (1, 0, 0, 0)))
 
 
 def _execute(spec: dict[str, Any]) -> None:
@@ -203,59 +207,6 @@ def _execute(spec: dict[str, Any]) -> None:
         os.setuid(uid)
     # runs the job's command
     os.execve(spec["arguments"][0], spec["arguments"], spec["environment"])  # noqa: S606
-
-
-class Stat:
-    """A process's entry in `/proc`. Its ID and `started` together identify it uniquely."""
-
-    def __init__(self, pid: int):
-        with open(f"/proc/{pid}/stat", "rb") as file:
-            fields = file.read().rpartition(b")")[2].split()
-        self.parent, self.group, self.session = map(int, fields[1:4])
-        self.started = int(fields[19])
-
-
-def processes() -> dict[int, Stat]:
-    """Return all visible processes by ID, or none on systems without `/proc`."""
-    stats = {}
-    for name in os.listdir("/proc") if sys.platform == "linux" else ():
-        if name.isdecimal():
-            try:
-                stats[int(name)] = Stat(int(name))
-            except (OSError, ValueError):  # it has exited
-                continue
-    return stats
-
-
-def descendants(ancestor: int) -> dict[int, Stat]:
-    """Return the descendants of a process by ID, parents first."""
-    stats = processes()
-    children: dict[int, list[int]] = {}
-    for pid, stat in stats.items():
-        children.setdefault(stat.parent, []).append(pid)
-    tree = children.pop(ancestor, [])
-    for pid in tree:
-        tree.extend(children.pop(pid, ()))
-    return {pid: stats[pid] for pid in tree}
-
-
-def send(targets: dict[int, Stat], number: int) -> bool:
-    """Signal the processes that still exist. Return False if permission is denied for any."""
-    is_permitted = True
-    for pid, stat in targets.items():
-        try:
-            # Unlike the id, this handle cannot come to mean another process after the check.
-            handle = os.open(f"/proc/{pid}", os.O_RDONLY)
-            try:
-                if Stat(pid).started == stat.started:
-                    signal.pidfd_send_signal(handle, number)
-            finally:
-                os.close(handle)
-        except (FileNotFoundError, ProcessLookupError, ValueError):
-            continue
-        except OSError:
-            is_permitted = False
-    return is_permitted
 
 
 def main(control: int, spec_file: int) -> None:

@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import os
 import ssl
 import threading
 from functools import lru_cache
 from pathlib import Path
-from typing import IO
 
 import structlog
 
 from engine.core.authorities import trusted_certificates
+from engine.core.system.files import PrivateFile
 from engine.model.connection import Connection
 
 log = structlog.get_logger(__name__)
@@ -27,9 +26,9 @@ def tls_context(server: Connection, ca_file: Path | None) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.load_verify_locations(cadata=trusted_ca_pem(server, ca_file))
     if server.certificate:
-        with memory_file(server.certificate + "\n" + server.private_key) as file:
+        with PrivateFile(server.certificate + "\n" + server.private_key) as file:
             try:
-                context.load_cert_chain(memory_file_path(file), password="")
+                context.load_cert_chain(file.path, password="")
             except ssl.SSLError as error:
                 raise ValueError(
                     f"the connection's client certificate cannot be used: {error}"
@@ -75,20 +74,6 @@ def context_by_scheme(
 def trusted_ca_pem(server: Connection, ca_file: Path | None) -> str:
     """Return the certificates of all authorities trusted for a connection, as PEM."""
     return _trust_store(ca_file).text() + server.ca
-
-
-def memory_file_path(file: IO[str]) -> str:
-    """Return the path of a file created by `memory_file`, valid while the file is open."""
-    return f"/proc/self/fd/{file.fileno()}"
-
-
-def memory_file(text: str) -> IO[str]:
-    """Return a private in-memory file with this text, for libraries that need a path."""
-    file = os.fdopen(os.memfd_create("chronos-tls"), "w")
-    os.fchmod(file.fileno(), 0o600)  # libpq rejects keys that others can read
-    file.write(text)
-    file.flush()
-    return file
 
 
 class TrustStore:

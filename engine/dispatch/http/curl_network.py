@@ -6,15 +6,16 @@ import socket
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import IO, Any, Final
+from typing import Any, Final
 from urllib.parse import urlencode
 
 import pycurl
 
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
+from engine.core.system.files import PrivateFile
 from engine.dispatch.credentials.grants import MetadataEndpoints, Token, TokenRequest, fetch_token
-from engine.dispatch.credentials.tls import TrustStore, memory_file, memory_file_path
+from engine.dispatch.credentials.tls import TrustStore
 from engine.dispatch.http.outbound import HostRefused, HttpSettings, is_direct, proxies_of
 from engine.model.connection import Connection
 from engine.model.credentials.hosts import host_port_of
@@ -36,20 +37,20 @@ class CaBundleFile:
         self._trusted = trusted
         self._lock = threading.Lock()
         self._text = ""
-        self._files: list[IO[str]] = []
+        self._files: list[PrivateFile] = []
 
     def path(self) -> str:
         """Return the path of a file that contains the current CA certificates."""
         text = self._trusted.text()
-        if text is not self._text:
+        if text is not self._text or self._files[-1].was_deleted:
             with self._lock:
-                if text is not self._text:
+                if text is not self._text or self._files[-1].was_deleted:
                     # Keep the previous file, which a connecting transfer may still read.
                     for old in self._files[:-1]:
                         old.close()
-                    self._files = [*self._files[-1:], memory_file(text)]
+                    self._files = [*self._files[-1:], PrivateFile(text)]
                     self._text = text
-        return memory_file_path(self._files[-1])
+        return self._files[-1].path
 
     def close(self) -> None:
         """Close the CA certificate files."""

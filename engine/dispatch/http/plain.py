@@ -20,6 +20,7 @@ import msgspec
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import ExecutionId, Instant
+from engine.core.system.sockets import nonblocking_socket
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
 from engine.dispatch.http.headers import identity_header_lines
@@ -434,7 +435,7 @@ class PlainHttp:
         """Create a socket, closing idle connections if no file descriptor is available."""
         while True:
             try:
-                return socket.socket(family, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+                return nonblocking_socket(family)
             except OSError as error:
                 if error.errno not in OUT_OF_DESCRIPTORS or not self._idle_count:
                     raise

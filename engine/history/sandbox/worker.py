@@ -25,6 +25,7 @@ import pyarrow as pa
 import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are set
 
 from engine.core.errors import InvalidDocument
+from engine.core.system.limits import limit_memory
 from engine.history.retention.cold_cache import FOLDER, NONE, days_in_cold_storage
 from engine.history.retention.query_days import days_read, placeholder_files, publish_placeholders
 from engine.history.sandbox.parameters import bind_parameters as bound_values
@@ -69,10 +70,9 @@ def main() -> None:
 
 def limit_process(memory_mb: int) -> None:
     """Permanently limit this process's memory and open files, and forbid writing files."""
-    size = (memory_mb + ADDRESS_EXTRA_MB) * 1024 * 1024
+    limit_memory(resource.RLIMIT_AS, (memory_mb + ADDRESS_EXTRA_MB) * 1024 * 1024)
     signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
     for limit_kind, bound in (
-        (resource.RLIMIT_AS, size),
         (resource.RLIMIT_FSIZE, 0),
         (resource.RLIMIT_CORE, 0),
         (resource.RLIMIT_NOFILE, FILES_MAX),

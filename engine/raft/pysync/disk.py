@@ -8,6 +8,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from engine.core.system.files import flush_data, flush_file
 from engine.raft.pysync.library import DiskFault, now
 
 DESCRIPTOR_LIMIT_ERRNOS = (errno.EMFILE, errno.ENFILE)
@@ -19,14 +20,14 @@ SLOW_FLUSHES_MIN = 3
 
 def flush(fd: int) -> None:
     """Block until a file's data is on the disk."""
-    os.fdatasync(fd)
+    flush_data(fd)
 
 
 def flush_folder(folder: Path) -> None:
     """Block until a directory's entries are on the disk, which makes a rename durable."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        os.fsync(fd)
+        flush_file(fd)
     finally:
         os.close(fd)
 

@@ -76,7 +76,7 @@ def _loads(data: bytes) -> Any:
 # code still unpickles, it gets plain values or an error, never a global.
 pysyncobj.pickle.loads = _loads
 pysyncobj.pickle.load = lambda file: _NoGlobals(file).load()
-# The library's notifier pipe is never closed and raises when full, so we use an eventfd instead.
+# The library's notifier pipe is never closed and raises when full, so `poller.py` replaces it.
 pysyncobj.syncobj.PIPE_NOTIFIER_ENABLED = False
 # The library replaces `inet_ntop` with a Windows function that fails on other systems; undo that.
 socket.inet_ntop = _socket.inet_ntop

@@ -7,37 +7,38 @@ data.
 
 from __future__ import annotations
 
-import os
 from collections.abc import Callable
 
 import pysyncobj.syncobj
 from pysyncobj.poller import POLL_EVENT_TYPE, PollPoller
 
+from engine.core.system.sockets import Wakeup
+
 
 class WakeablePoller(PollPoller):  # type: ignore[misc]  # the library has no type hints
-    """A `poll`-based poller with an eventfd to wake it, and an `urgent` check before waiting."""
+    """A `poll`-based poller that can be woken, with an `urgent` check before waiting."""
 
     def __init__(self) -> None:
         super().__init__()
         self.urgent: Callable[[], bool] = lambda: False
-        self._wake_fd = os.eventfd(0, os.EFD_NONBLOCK | os.EFD_CLOEXEC)
-        self.subscribe(self._wake_fd, self._on_wake, POLL_EVENT_TYPE.READ)
+        self._wakeup = Wakeup()
+        self.subscribe(self._wakeup.descriptor, self._on_wake, POLL_EVENT_TYPE.READ)
 
     def _on_wake(self, _descr: int, _event: int) -> None:
-        os.eventfd_read(self._wake_fd)
+        self._wakeup.clear()
 
     def wake(self) -> None:
         """Interrupt the poller's current wait, or else its next one."""
-        os.eventfd_write(self._wake_fd, 1)
+        self._wakeup.set()
 
     def poll(self, timeout: float) -> None:
         """Handle ready events, waiting at most `timeout` seconds for them."""
         super().poll(0.0 if self.urgent() else timeout)
 
     def close(self) -> None:
-        """Close the poller's eventfd."""
-        self.unsubscribe(self._wake_fd)
-        os.close(self._wake_fd)
+        """Close the descriptor that wakes the poller."""
+        self.unsubscribe(self._wakeup.descriptor)
+        self._wakeup.close()
 
 
 # The library creates its poller in its constructor and passes it to its sockets there.

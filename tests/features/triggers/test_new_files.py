@@ -353,6 +353,6 @@ def test_a_file_that_is_replaced_between_two_scans_is_a_redelivery(tmp_path):
     for files in ([], [first], [first]):  # an unmounted disk comes back
         assert not tracker.update(files, 0, 0)
     # The inode number may be reused wherever birth times are available to tell the files apart.
-    second = first._replace(changed_ns=2, inode=1 if file_tracker._birth_ns(str(path)) else 2)
+    second = first._replace(changed_ns=2, inode=1 if file_tracker.birth_ns(str(path)) else 2)
     tracker.update([second], 0, 0)
     assert [tracked.is_redelivery for tracked in tracker.update([second], 0, 0)] == [True]

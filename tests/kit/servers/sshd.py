@@ -7,7 +7,7 @@ import signal
 import subprocess
 from pathlib import Path
 
-from engine.dispatch.commands.shim import descendants, send
+from engine.core.system.processes import descendants, send
 from tests.kit.cluster import free_ports
 from tests.kit.programs import require_program
 from tests.kit.servers import Server

@@ -74,7 +74,7 @@ class VirtualReactor(Reactor):
         self._clock, self.wake = clock, wake
         self._pending_calls, self._due, self._before_wait = deque(), {}, []
         self._wall_offset_us = self.woke_us = 0
-        self._epoll = self
+        self._poller = self
 
     def poll(self, _timeout_s: float) -> list[Any]:
         return []
@@ -132,6 +132,7 @@ class VirtualWorker(worker.Worker):
     def __init__(self, loop: VirtualLoop, send: Callable[[Request], Response], **options: Any):
         self._loop, self._is_closed = loop, False
         self._timer: asyncio.TimerHandle | None = None
+        worker.dispatchers.get("http")  # or the worker would import it in a real thread
         dispatchers = {
             "http": lambda reactor, _limits, clock, _may_send: VirtualHttp(reactor, clock, send)
         }

@@ -16,6 +16,7 @@ from typing import Any, Final
 import httpx
 import msgspec
 
+from engine.core.system.sockets import keepalive_options
 from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.replies import Refusal, describe_error
 from engine.model.connection import Connection
@@ -33,12 +34,7 @@ RUNNING: Final = ("running", "paused", "restarting", "stopping")
 _ZERO_TIME_PREFIX: Final = "0001-"
 _FRAME_HEADER_BYTES: Final = 8
 """Size of the header of each log frame: the stream, three zero bytes and the length."""
-_KEEPALIVE_OPTIONS: Final = [
-    (socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 30),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 10),
-    (socket.IPPROTO_TCP, socket.TCP_KEEPCNT, 3),
-]
+_KEEPALIVE_OPTIONS: Final = keepalive_options(idle_s=30, interval_s=10, probes=3)
 """TCP keepalive options, to detect a dead peer while waiting hours for a container."""
 
 

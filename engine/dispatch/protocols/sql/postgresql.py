@@ -14,8 +14,9 @@ from psycopg.pq.abc import PGconn, PGresult
 from psycopg.waiting import wait_async
 
 from engine.core.clock import rfc3339
+from engine.core.system.files import PrivateFile
 from engine.dispatch.carrier import CLOSE_TIMEOUT_S
-from engine.dispatch.credentials.tls import memory_file, memory_file_path, trusted_ca_pem
+from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, count_output, json_value
@@ -52,15 +53,11 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
     }
     with ExitStack() as files:
         if mode.startswith("verify"):
-            trusted = files.enter_context(memory_file(trusted_ca_pem(server, limits.ca_file)))
-            arguments["sslrootcert"] = memory_file_path(trusted)
+            trusted = files.enter_context(PrivateFile(trusted_ca_pem(server, limits.ca_file)))
+            arguments["sslrootcert"] = trusted.path
         if server.certificate:
-            arguments["sslcert"] = memory_file_path(
-                files.enter_context(memory_file(server.certificate))
-            )
-            arguments["sslkey"] = memory_file_path(
-                files.enter_context(memory_file(server.private_key))
-            )
+            arguments["sslcert"] = files.enter_context(PrivateFile(server.certificate)).path
+            arguments["sslkey"] = files.enter_context(PrivateFile(server.private_key)).path
         connection = await AsyncConnection.connect(
             **{name: value for name, value in arguments.items() if value or name == "password"},
             autocommit=True,

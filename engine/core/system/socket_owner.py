@@ -38,7 +38,7 @@ def peer_uid(connection: socket.socket) -> int | None:
     """Return the uid that owns the other end of a connection, or None if it is unknown.
 
     It is unknown when the peer is on another machine, is in another network namespace, or has
-    already closed its socket.
+    already closed its socket, and on systems other than Linux.
     """
     if connection.family not in (socket.AF_INET, socket.AF_INET6):
         return None
@@ -66,6 +66,8 @@ def _endpoint(host: str, port: int) -> _Endpoint:
 
 def _query_netlink(source: _Endpoint, destination: _Endpoint) -> _Entry | None:
     """Look up one socket with sock_diag(7)."""
+    if not hasattr(socket, "AF_NETLINK"):
+        return None
     family = socket.AF_INET if len(source.address) == 4 else socket.AF_INET6
     request = (
         struct.pack("=BBxxI", family, socket.IPPROTO_TCP, _ANY)

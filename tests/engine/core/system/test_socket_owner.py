@@ -8,8 +8,8 @@ from contextlib import contextmanager
 
 import pytest
 
-from app.request_guard import socket_owner
-from app.request_guard.socket_owner import peer_uid
+from engine.core.system import socket_owner
+from engine.core.system.socket_owner import peer_uid
 
 
 @pytest.fixture(autouse=True, params=["sock_diag", "proc"])
