@@ -19,7 +19,7 @@ from tests.kit.releases import FOLDER, recorded
 RECORDINGS = sorted((path.parent.name, path.stem) for path in FOLDER.glob("*/*.json"))
 
 INTENDED = {
-    "2aa6b26": {
+    "0.1.0-chronos": {
         # JSON still has 1,000 rows by default. Files now have all rows instead of losing some.
         "POST /api/v1/sql > body.limit has another default",
         "POST /api/v1/queries/{name}/run > body.limit has another default",
@@ -37,7 +37,7 @@ INTENDED = {
         "POST /api/v1/jobs/batch > body.jobs[].dispatch.type is now required",
         "PUT /api/v1/jobs/{ref} > body.dispatch.type is now required",
     },
-    "300809ae": {
+    "0.1.0-chronos-cron": {
         # JSON still has 1,000 rows by default. Files now have all rows instead of losing some.
         "POST /api/v1/sql > body.limit has another default",
         "POST /api/v1/queries/{name}/run > body.limit has another default",
@@ -140,7 +140,7 @@ EDITS = [
 
 @pytest.mark.parametrize(("part", "path", "value", "message"), EDITS, ids=[e[3] for e in EDITS])
 def test_breaking_edit_is_detected(part, path, value, message):
-    old, new = recorded("300809ae", part), recorded("300809ae", part)
+    old, new = recorded("0.1.0-chronos-cron", part), recorded("300809ae", part)
     parent = new
     for key in path[:-1]:
         parent = parent[key]
@@ -181,7 +181,7 @@ def test_wire_format_change_is_detected(fields, expected):
 
 def test_each_released_variable_sets_its_setting(monkeypatch):
     by_default = load_config().model_dump()
-    for setting in recorded("2aa6b26", "settings").values():
+    for setting in recorded("0.1.0-chronos", "settings").values():
         default = setting["default"]
         if isinstance(default, list):
             default = json.dumps(default) if setting["environment"].endswith("KEYS") else ""

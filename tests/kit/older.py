@@ -1,4 +1,4 @@
-"""Makes a current node look like one of the first release (2aa6b26) to its callers."""
+"""Makes a current node look like one of the first release to its callers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ class FirstReleaseMiddleware:
 
     def __init__(self, app: ASGIApp):
         self.app = app
-        document = recorded("2aa6b26", "openapi")
+        document = recorded("0.1.0-chronos", "openapi")
         self.schemas = document["components"]["schemas"]
         paths = sorted(document["paths"].items(), key=lambda item: -len(item[0]))
         self.paths = [

@@ -1,7 +1,8 @@
-"""Records a release: `python -m tests.recorders.release CHECKOUT`.
+"""Records a release: `python -m tests.recorders.release CHECKOUT [NAME]`.
 
-CHECKOUT is a Git checkout of the release on which `make setup` has run. Its code runs in its own
-environment, and the results go to `tests/data/released/COMMIT` of this checkout.
+CHECKOUT is a checkout of the release on which `make setup` has run. Its code runs in its own
+environment, and the results go to `tests/data/released/NAME` of this checkout. NAME defaults to the
+release's version.
 """
 
 import os
@@ -12,9 +13,14 @@ from pathlib import Path
 from tests.kit.cluster import ROOT
 
 
-def record(checkout):
-    commit = subprocess.check_output(["git", "rev-parse", "--short=8", "HEAD"], cwd=checkout)
-    folder = ROOT / "tests" / "data" / "released" / commit.decode().strip()
+def version_of(checkout):
+    script = "from engine.core.version import VERSION; print(VERSION)"
+    command = [checkout / ".venv/bin/python", "-c", script]
+    return subprocess.check_output(command, cwd=checkout, text=True).strip()
+
+
+def record(checkout, name=None):
+    folder = ROOT / "tests" / "data" / "released" / (name or version_of(checkout))
     (folder / "data").mkdir(parents=True, exist_ok=True)
     # `tests` is a namespace package: test modules that the release lacks come from this checkout.
     paths = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk", ROOT)))
@@ -25,4 +31,4 @@ def record(checkout):
 
 
 if __name__ == "__main__":
-    record(Path(sys.argv[1]).resolve())
+    record(Path(sys.argv[1]).resolve(), *sys.argv[2:])
