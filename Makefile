@@ -1,6 +1,8 @@
 # Everything a person types. Each target sets up what it needs first.
-# The interpreter from which .venv is created.
-PYTHON ?= python3
+# The interpreter from which .venv is created: by default, one for which all libraries are built.
+HAS_ALL_LIBRARIES := -c 'import sys, ensurepip; sys.exit(not (3, 11) <= sys.version_info < (3, 15))'
+PYTHON ?= $(shell for python in python3 python3.14 python3.13 python3.12 python3.11; do \
+	$$python $(HAS_ALL_LIBRARIES) 2>/dev/null && echo $$python && exit; done; echo python3)
 PY := .venv/bin/python
 STAMP := .venv/.stamp
 # What `run` and `cluster` install: the default extras, those in EXTRAS, and those added earlier.
@@ -16,6 +18,8 @@ RUN := env -u PYTHONDONTWRITEBYTECODE $(PY)
 # unrelated environment variable of that name from enabling them.
 COMMANDS :=
 NODE_SETTINGS := $(if $(COMMANDS),CHRONOS_DISPATCHER__COMMANDS__MODES="$(COMMANDS)")
+# Some shells export a variable of this name.
+GROUP :=
 # Without bytecode, every process that a test starts would compile all modules again.
 PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
 	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder
@@ -52,19 +56,20 @@ $(EXTRAS_STAMP): uv.lock pyproject.toml
 	@touch $@
 
 test: setup         ## the quick suite, which needs nothing but Python
+	@$(PY) $(HAS_ALL_LIBRARIES) || { echo "The tests need Python 3.11 to 3.14: install one, then run make clean test"; exit 1; }
 	@$(PYTEST) --suite=quick
 
-test-extended: setup ## real servers, browsers, installation and the long proofs
-	@$(PYTEST) --suite=extended
+test-extended: setup ## real servers, browsers, installation and full-size tests: GROUP=browser runs one group
+	@$(PYTEST) --suite=extended $(GROUP:%=--group=%)
 
-test-all: setup     ## both suites
-	@$(PYTEST)
+test-all: test test-extended ## both suites
 
-check: setup        ## format, lint, types, import contracts
+check: setup        ## format, lint, types, import contracts, conventions and links
 	@$(PY) -m ruff format --check .
 	@$(PY) -m ruff check .
 	@$(PY) -m mypy
 	@.venv/bin/lint-imports
+	@$(RUN) -m pytest --suite=check tests/tidy tests/docs
 
 docs: setup         ## the manual as a static site, in data/var/site
 	@$(MKDOCS) build --config-file docs/site/mkdocs.yml

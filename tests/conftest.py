@@ -9,7 +9,6 @@ from collections.abc import Iterator
 
 import pytest
 import structlog
-from hypothesis import HealthCheck, settings
 from hypothesis.internal.conjecture import providers
 
 from tests.kit.cloud_isolation import isolate_cloud_credentials
@@ -19,6 +18,9 @@ from tests.kit.forks import NODE_MODULES, Forks
 
 pytest_plugins = [
     "tests.kit.suites",
+    "tests.kit.sizes",
+    "tests.kit.flaky",
+    "tests.kit.cpu_report",
     "tests.kit.leftovers",
     "tests.kit.fixtures.api",
     "tests.kit.fixtures.browser",
@@ -26,10 +28,6 @@ pytest_plugins = [
     "tests.kit.fixtures.pages",
 ]
 
-# Property tests draw the same examples in every run, unless `--hypothesis-profile=random` is given.
-settings.register_profile("random", deadline=None, suppress_health_check=[HealthCheck.too_slow])
-settings.register_profile("seeded", settings.get_profile("random"), derandomize=True)
-settings.load_profile("seeded")
 # Hypothesis would parse every imported module for constants to try. That is slow, and any edit of
 # the source would change the seeded examples.
 providers.is_local_module_file = lambda _: False
@@ -70,7 +68,8 @@ def pytest_collection():
 
 def pytest_xdist_auto_num_workers(config) -> int:
     """Use more workers than cores: tests of real nodes wait for fire times and elections."""
-    return len(os.sched_getaffinity(0)) + (1 if config.getoption("suite") == "quick" else 2)
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count()
+    return cores + (1 if config.getoption("suite") == "quick" else 2)
 
 
 @pytest.fixture(scope="session", autouse=True)

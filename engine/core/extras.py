@@ -11,11 +11,16 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Final
 
+UNAVAILABLE: Final = ("cel_expr_python", "onnxruntime") if sys.version_info >= (3, 15) else ()
+"""Libraries that have no build for this version of Python, and that their extras leave out."""
+OLDER_PYTHON_ADVICE: Final = "run Chronos with Python 3.14 or older"
+
 LIBRARIES: Final = {
     "node": (
         *(
             "argon2",
             "cel_expr_python",
+            "croniter",
             "duckdb",
             "cryptography",
             "fastapi",
@@ -56,6 +61,8 @@ LIBRARIES: Final = {
 def missing_extra(extra: str) -> str | None:
     """Return an install hint if a library of an extra is missing, or None otherwise."""
     for library in LIBRARIES[extra]:
+        if extra == "node" and library in UNAVAILABLE:
+            continue  # the node starts, and refuses only what needs the library
         if find_spec(library) is None:
             return _install_hint(library, extra)
     return None
@@ -79,4 +86,5 @@ def install_advice(extra: str) -> str:
 
 
 def _install_hint(library: str, extra: str) -> str:
-    return f"{library} is not installed here; {install_advice(extra)}"
+    advice = OLDER_PYTHON_ADVICE if library in UNAVAILABLE else install_advice(extra)
+    return f"{library} is not installed here; {advice}"

@@ -168,7 +168,7 @@ def _format_micros(took_us: int) -> str:
     """Format a short duration in microseconds or milliseconds.
 
     >>> _format_micros(0), _format_micros(40), _format_micros(2500)
-    ('', '40 us', '2.5 ms')
+    ('', '40 µs', '2.5 ms')
     """
     if not took_us:
         return ""

@@ -19,6 +19,8 @@ LINK = re.compile(r"\]\(([^)\s]+)\)|(?:src|href)=\"([^\"]+)\"")
 FENCE = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
 SECTIONS = ("## Context", "## Decision", "## Consequences")
 
+pytestmark = pytest.mark.convention
+
 
 def _pages() -> list[Path]:
     pages = list(ROOT.glob("*.md"))

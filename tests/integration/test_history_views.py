@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import doctest
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from pathlib import Path
@@ -15,7 +14,6 @@ from engine.core.clock import SystemClock, from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.history.queries import calendar as calendar_module
-from engine.history.queries import lanes as lanes_module
 from engine.history.queries.calendar import CalendarScope
 from engine.history.queries.history import Queries
 from engine.history.queries.lanes import TimelineWindow, mark_durations
@@ -240,10 +238,6 @@ def test_skipped_fires_do_not_count_as_runs(history: History, queries: Queries) 
 def test_an_unknown_zone_is_refused(queries: Queries) -> None:
     with pytest.raises(InvalidDocument):
         queries.calendar(CalendarScope(year=2026, zone="Mars/Base"))
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(lanes_module).failed == 0
 
 
 def test_the_calendar_from_aggregates_matches_the_one_from_raw_rows(

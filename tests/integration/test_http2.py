@@ -2,107 +2,31 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import json
-import socket
-import ssl
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
-from hypercorn.asyncio import serve
-from hypercorn.config import Config
 
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.integration.test_http_dispatch import SECRET, Bench, request
 from tests.integration.test_http_targets import working
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports, wait_for
-from tests.kit.loop import Loop
+from tests.kit.servers.http2 import Site
 
 SUCCESS, TIMEOUT = AttemptOutcome.SUCCESS, AttemptOutcome.TIMEOUT
-
-
-class Site:
-    """An echo server. Requests under /held wait until they are released."""
-
-    def __init__(self, files: tuple[Path, Path], versions: list[str]):
-        (port,) = free_ports(1)
-        self._address = "127.0.0.1", port
-        self.url = f"https://127.0.0.1:{port}"
-        self.seen: list[tuple[str, tuple[str, int], str]] = []
-        """HTTP version, client address and run ID of each request."""
-        self.silent: tuple[str, int] | None = None
-        """Address of a client whose requests get no response until released."""
-        self._config = Config()
-        self._config.bind = [f"127.0.0.1:{port}"]
-        self._config.certfile, self._config.keyfile = map(str, files)
-        self._config.alpn_protocols = versions
-        self._loop = Loop()
-        self.open()
-
-    def open(self) -> None:
-        """Start listening, always on the same address."""
-        self._closing, self._may_answer = asyncio.Event(), asyncio.Event()
-        self._loop.start(self._serve())
-        wait_for(self._listens)
-
-    async def _serve(self) -> None:
-        with contextlib.suppress(ssl.SSLError):  # raised when clients have disconnected
-            await serve(self, self._config, shutdown_trigger=self._closing.wait)  # type: ignore[arg-type]
-
-    def close(self) -> None:
-        """Refuse new connections and finish the requests in progress."""
-
-        async def end() -> None:
-            self._closing.set()
-
-        self._loop.run(end())
-        wait_for(lambda: not self._listens())
-        self.release()
-
-    def _listens(self) -> bool:
-        with socket.socket() as caller:
-            return caller.connect_ex(self._address) == 0
-
-    def release(self) -> None:
-        async def answer() -> None:
-            self._may_answer.set()
-
-        self._loop.run(answer())
-
-    def stop(self) -> None:
-        self.close()
-        self._loop.close()
-
-    async def __call__(self, scope: Any, receive: Any, send: Any) -> None:
-        if scope["type"] != "http":
-            return
-        request_headers = {name.decode(): value.decode() for name, value in scope["headers"]}
-        self.seen.append(
-            (scope["http_version"], scope["client"], request_headers["x-chronos-execution"])
-        )
-        body, more = b"", True
-        while more:
-            part = await receive()
-            body, more = body + part.get("body", b""), part.get("more_body", False)
-        if scope["client"] == self.silent or scope["path"].startswith("/held"):
-            await self._may_answer.wait()
-        headers = [(b"set-cookie", request_headers.get("x-api-key", "").encode())]
-        await send({"type": "http.response.start", "status": 200, "headers": headers})
-        await send({"type": "http.response.body", "body": body})
 
 
 @contextlib.contextmanager
 def serving(folder: Path, *versions: str) -> Iterator[tuple[Site, Bench]]:
     """Yield a server with the given ALPN protocols and a worker that trusts it."""
     authority = Authority(folder / "certificates")
-    site = Site(authority.issue("site"), list(versions))
-    with working(ca_file=authority.file) as bench:
+    site = Site(*free_ports(1), authority.issue("site"), list(versions))
+    with contextlib.closing(site), working(ca_file=authority.file) as bench:
         yield site, bench
-    site.stop()
 
 
 @pytest.fixture
@@ -168,7 +92,7 @@ def test_secrets_are_redacted(pair: tuple[Site, Bench]) -> None:
 def test_an_unresponsive_connection_is_abandoned(pair: tuple[Site, Bench]) -> None:
     site, bench = pair
     run(bench, site.url, "exe_a")
-    site.silent = site.seen[0][1]
+    site.hold(site.seen[0][1])
     assert run(bench, site.url, "exe_b", timeout="1s")["exe_b"].outcome is TIMEOUT
     assert run(bench, site.url, "exe_c", timeout="10s")["exe_c"].outcome is SUCCESS
     callers = [caller for _, caller, _ in site.seen]
@@ -207,8 +131,7 @@ def test_a_server_restart_neither_loses_nor_duplicates_requests(pair: tuple[Site
     before = [f"exe_{number}" for number in range(20)]
     submit(bench, f"{site.url}/held", *before)
     wait_for(lambda: len(site.seen) == 1 + len(before))
-    site.close()
-    site.open()
+    site.restart()
     by_run |= results(bench, *before) | run(bench, site.url, "exe_after")
     assert {result.outcome for result in by_run.values()} == {SUCCESS}, {
         result.error for result in by_run.values()

@@ -18,6 +18,7 @@ from playwright.sync_api import sync_playwright
 
 from tests.kit.cluster import PATIENCE_S, ROOT, free_ports, wait_for
 from tests.kit.console import launch_chromium
+from tests.kit.installation import run, uv
 
 pytestmark = pytest.mark.external
 
@@ -34,19 +35,6 @@ with Clock(service) as clock:
     print(len(clock.advance(days=3)))
 """
 """A service's test script, which needs the base installation as well as the client."""
-
-
-def run(
-    *command: str | Path, code: int = 0, cwd: Path = ROOT, env: dict[str, str] | None = None
-) -> str:
-    """Run a command, assert its exit code and return its output."""
-    done = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
-    assert done.returncode == code, done.stdout + done.stderr
-    return done.stdout + done.stderr
-
-
-def uv(*arguments: str | Path) -> None:
-    run(sys.executable, "-m", "uv", "--quiet", *arguments)
 
 
 @pytest.fixture(scope="module")

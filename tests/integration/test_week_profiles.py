@@ -8,7 +8,7 @@ from tempfile import TemporaryDirectory
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import structs
 
@@ -23,6 +23,7 @@ from engine.model.runs.execution import Status
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.jobs import JobCreated, JobUpdated
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
+from tests.kit.sizes import fewer_examples
 
 YEAR_S = 366 * 86_400
 
@@ -86,7 +87,7 @@ def recount(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Moments]]:
 
 
 @given(batches=st.lists(st.lists(runs, min_size=1, max_size=12), max_size=6), data=st.data())
-@settings(max_examples=10)
+@fewer_examples()
 def test_merged_parts_equal_a_recount_from_history(
     batches: list[list[Run]], data: st.DataObject
 ) -> None:

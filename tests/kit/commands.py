@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
+
+import psutil
 
 from engine.dispatch.commands import CommandSettings, Order, Ran, run
 from tests.kit.programs import require_program
@@ -34,3 +37,11 @@ async def run_sandboxed(line: str, settings: CommandSettings = ALL, **how: Any) 
     """Run a shell line in a sandbox and return its result."""
     require_program("bwrap", "bubblewrap")
     return await run_line(line, settings, mode="sandbox", **how)
+
+
+def is_running(pid_file: Path) -> bool:
+    """Return whether the process whose ID is in a file exists and is not a zombie."""
+    try:
+        return psutil.Process(int(pid_file.read_text())).status() != psutil.STATUS_ZOMBIE
+    except psutil.NoSuchProcess:
+        return False

@@ -1,6 +1,6 @@
 """A pytest plugin that fails the test module that leaves a process or an unclosed resource behind.
 
-The error is reported at the teardown of the last test of the module, or of its group.
+The error is reported at the teardown of the last test of the module, or of its batch.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from collections.abc import Iterator
 import psutil
 import pytest
 
-from tests.kit.suites import GROUP_CONTINUES
+from tests.kit.suites import BATCH_CONTINUES
 
 SHARED = ("tests.kit.forks", "multiprocessing.resource_tracker", "multiprocessing.forkserver")
 """Children that serve the whole session. The processes that they start are not exempt."""
@@ -40,7 +40,7 @@ def no_leftovers(pytestconfig: pytest.Config) -> Iterator[None]:
     yield
     gc.collect()  # an unclosed resource warns now, instead of during a later module
     gc.freeze()  # so that the next collection visits only the next module's objects
-    if pytestconfig.stash.get(GROUP_CONTINUES, False):
+    if pytestconfig.stash.get(BATCH_CONTINUES, False):
         return
     deadline = time.monotonic() + pytestconfig.getini("exit_timeout")
     while (running := _running()) and time.monotonic() < deadline:

@@ -1,17 +1,19 @@
-"""A pytest plugin that divides the tests into two suites and applies the rules for skips."""
+"""A pytest plugin that divides the tests into suites and applies the rules for skips."""
 
 from __future__ import annotations
 
+import random
 import re
 
 import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from tests.kit import programs
+from tests.kit.groups import GROUPS, SERVERS, is_in_group
 
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
-"""A test with one of these markers is in the extended suite. All others are in the quick suite."""
+"""A test with one of these markers is in the extended suite."""
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
 SHORT = ("tests/analytics/", "tests/app/", "tests/engine/", "tests/features/", "tests/kit/")
@@ -26,7 +28,7 @@ CHANGES_NETWORK = {
 }
 """These add network interfaces, which makes Chromium abort its requests. They run after the
 browser tests, the longest first."""
-BROWSER_GROUPS = (
+BROWSER_BATCHES = (
     ("collaboration", "console", "chaos", "time"),
     ("imports", "journeys", "advice"),
     ("navigation", "notifications", "palette", "replay", "reports"),
@@ -34,46 +36,50 @@ BROWSER_GROUPS = (
 """Browser modules that one worker runs in a row, with the same console, browser and tab.
 
 A name stands for `browser/test_NAME.py` or `features/NAME/test_browser.py`.
-A group starts at the position of its first module. Its modules must not override those fixtures.
+A batch starts at the position of its first module. Its modules must not override those fixtures.
 """
-GROUP_CONTINUES = pytest.StashKey[bool]()
-"""Whether the next test is in the same group as the one that is being torn down."""
+BATCH_CONTINUES = pytest.StashKey[bool]()
+"""Whether the next test is in the same batch as the one that is being torn down."""
 
 
-def group_of(nodeid):
-    """Return the name of a test's group. Most modules are a group of their own."""
+def batch_of(nodeid):
+    """Return the name of a test's batch. Most modules are a batch of their own."""
     path = nodeid.partition("::")[0]
     match = re.fullmatch(r"tests/(?:browser/test_|features/)(\w+)(?:/test_browser)?\.py", path)
-    return next((group[0] for group in BROWSER_GROUPS if match and match[1] in group), path)
+    return next((batch[0] for batch in BROWSER_BATCHES if match and match[1] in batch), path)
 
 
-class GroupScheduling(LoadFileScheduling):
+class BatchScheduling(LoadFileScheduling):
     def _split_scope(self, nodeid):
-        return group_of(nodeid)
+        return batch_of(nodeid)
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config, log):
-    return GroupScheduling(config, log) if config.getoption("dist") == "loadfile" else None
+    return BatchScheduling(config, log) if config.getoption("dist") == "loadfile" else None
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_teardown(item, nextitem):
-    continues = nextitem is not None and group_of(nextitem.nodeid) == group_of(item.nodeid)
-    item.config.stash[GROUP_CONTINUES] = continues
+    continues = nextitem is not None and batch_of(nextitem.nodeid) == batch_of(item.nodeid)
+    item.config.stash[BATCH_CONTINUES] = continues
 
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_sessionfinish(session):
-    session.config.stash[GROUP_CONTINUES] = False  # an interrupted run tears down its fixtures now
+    session.config.stash[BATCH_CONTINUES] = False  # an interrupted run tears down its fixtures now
 
 
 def pytest_addoption(parser):
     parser.addoption(
         "--suite",
-        choices=("quick", "extended"),
-        help="run only the tests of `make test`, or only those that `make test-all` adds",
+        choices=("check", "quick", "extended"),
+        help="run only the tests of `make check`, `make test` or `make test-extended`",
     )
+    parser.addoption(
+        "--group", choices=[*GROUPS, *SERVERS], help="run one group of the extended suite"
+    )
+    parser.addoption("--shuffle", type=int, metavar="SEED", help="run a suite in a random order")
     parser.addoption("--no-skips", action="store_true", help="fail tests that would be skipped")
 
 
@@ -87,15 +93,31 @@ def _has_marker(item, names):
     return any(marker.name in names for marker in item.iter_markers())
 
 
+def _suites(item):
+    if _has_marker(item, EXTENDED):
+        return {"extended"}
+    if item.nodeid.startswith("tests/tidy/") or _has_marker(item, {"convention"}):
+        return {"check"}
+    # The extended suite repeats property tests with more examples.
+    return {"quick", "extended"} if _has_marker(item, {"hypothesis"}) else {"quick"}
+
+
+@pytest.hookimpl(trylast=True)  # after Hypothesis has marked its tests
 def pytest_collection_modifyitems(config, items):
-    suite = config.getoption("suite")
+    suite, group = config.getoption("suite"), config.getoption("group")
     if suite is None:
         return
-    suites = {"quick": [], "extended": []}
+    selected, others = [], []
     for item in items:
-        suites["extended" if _has_marker(item, EXTENDED) else "quick"].append(item)
-    items[:] = suites.pop(suite)
-    config.hook.pytest_deselected(items=suites.popitem()[1])
+        is_selected = suite in _suites(item) and (group is None or is_in_group(item, group))
+        (selected if is_selected else others).append(item)
+    items[:] = selected
+    config.hook.pytest_deselected(items=others)
+    if (seed := config.getoption("shuffle")) is not None:
+        random.Random(seed).shuffle(items)
+        positions = {item.path: index for index, item in enumerate(items)}
+        items.sort(key=lambda item: positions[item.path])
+        return
     items.sort(key=lambda item: _location(item).startswith(SHORT))
     if suite == "extended":
         _interleave(items)

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from analytics.advice.balance import BalancedJob, balance
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.timing.parse import Timing, schedule_of
 from tests.kit.past import START
+from tests.kit.sizes import fewer_examples
 
 SCHEDULES = st.one_of(
     st.builds("{} {} * * *".format, st.integers(0, 59), st.integers(0, 23)),
@@ -34,7 +35,7 @@ def herds(draw: st.DrawFn) -> list[BalancedJob]:
     ]
 
 
-@settings(max_examples=25, deadline=None)
+@fewer_examples()
 @given(herds(), st.integers(0, 364))
 def test_balancing_respects_windows_and_never_raises_the_peak(
     herd: list[BalancedJob], day: int

@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import pairwise
 
 import msgspec
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.model.jobs.canary import Canary, CanaryRule
@@ -37,7 +37,6 @@ def test_the_canary_share_holds_for_few_runs_and_for_every_nth_run(
     assert abs(canary_runs - runs * percent / 100) < 6
 
 
-@settings(max_examples=150)
 @given(percent=st.integers(1, 99), steps=st.lists(st.sampled_from(STEPS), max_size=40))
 def test_each_run_keeps_one_of_the_two_versions(percent: int, steps: list[str]) -> None:
     log = Log().with_jobs(new_job(concurrency="allow", retry_policy={"max_attempts": 9}))

@@ -7,7 +7,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from zoneinfo import ZoneInfo
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures, closed_at
@@ -146,7 +146,6 @@ def reference_fires(observing: CalendarSchedule, start: int, end: int) -> list[i
 
 @pytest.mark.slow
 @given(observed(), st.integers(0, 3 * DAY_US))
-@settings(max_examples=600)
 def test_fire_times_match_the_reference_model(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
@@ -163,7 +162,6 @@ def test_fire_times_match_the_reference_model(
 
 
 @given(observed())
-@settings(max_examples=300)
 def test_previous_is_the_inverse_of_next(placed: tuple[CalendarSchedule, int]) -> None:
     observing, now = placed
     fire = observing.next_after(now)
@@ -180,7 +178,6 @@ def test_previous_is_the_inverse_of_next(placed: tuple[CalendarSchedule, int]) -
 
 
 @given(observed(), st.integers(0, 40 * DAY_US))
-@settings(max_examples=200)
 def test_count_matches_the_fire_times_and_none_is_in_a_closure(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
@@ -193,7 +190,6 @@ def test_count_matches_the_fire_times_and_none_is_in_a_closure(
 
 
 @given(observed(st.just(ClosedRule.SKIP)), st.integers(0, 20 * DAY_US))
-@settings(max_examples=200)
 def test_skip_keeps_exactly_the_fire_times_outside_closures(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
@@ -207,7 +203,6 @@ def test_skip_keeps_exactly_the_fire_times_outside_closures(
 
 
 @given(observed(MOVED), st.integers(0, 5 * DAY_US))
-@settings(max_examples=200)
 def test_fire_times_outside_closures_are_not_moved(
     placed: tuple[CalendarSchedule, int], length: int
 ) -> None:
@@ -219,7 +214,6 @@ def test_fire_times_outside_closures_are_not_moved(
 
 
 @given(zoned_instants(), st.data())
-@settings(max_examples=300)
 def test_closed_at_matches_the_reference_model(
     placed: tuple[str, int], data: st.DataObject
 ) -> None:

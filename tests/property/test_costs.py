@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from analytics.cost.ledger import Ledger, ledger
@@ -14,6 +14,7 @@ from engine.model.kinds.rate import RateSpec
 from engine.timing.local_days import day_at
 from engine.timing.zones import find_zone
 from tests.kit.paid_runs import PaidRuns, Run, run
+from tests.kit.sizes import fewer_examples
 
 ZONE = "Europe/Berlin"
 HOUR_US = 3_600_000_000
@@ -41,7 +42,7 @@ def paid(past: PaidRuns, since: int, until: int) -> Ledger:
     return ledger(past, since, until, ZONE, rates, cloud_services())
 
 
-@settings(max_examples=25, deadline=None)
+@fewer_examples()
 @given(st.lists(runs, max_size=12), st.booleans())
 def test_cost_breakdowns_sum_to_the_total(found: list[Run], gone: bool) -> None:
     past = PaidRuns(found, attempts_gone=gone)
@@ -59,7 +60,7 @@ def test_cost_breakdowns_sum_to_the_total(found: list[Run], gone: bool) -> None:
     assert machines + costs.idle["own"] == 73 * 3 * 10**14
 
 
-@settings(max_examples=15, deadline=None)
+@fewer_examples()
 @given(st.lists(runs, max_size=12))
 def test_daily_costs_sum_to_the_cost_of_the_period(found: list[Run]) -> None:
     past = PaidRuns(found)

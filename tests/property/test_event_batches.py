@@ -8,7 +8,7 @@ from collections import defaultdict
 from itertools import combinations, pairwise
 from typing import NamedTuple
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.core.ids import event_mark, started_execution_id
@@ -129,7 +129,6 @@ SETTINGS = st.builds(
 )
 
 
-@settings(max_examples=150, deadline=None)
 @given(intake=SETTINGS, steps=STEPS)
 def test_each_event_is_in_exactly_one_run_for_its_key(intake: Intake, steps: list[Step]) -> None:
     cluster, runs = play_steps(intake, steps)
@@ -148,7 +147,6 @@ def test_each_event_is_in_exactly_one_run_for_its_key(intake: Intake, steps: lis
     assert (state.size, state.growing) == (0, {})
 
 
-@settings(max_examples=100, deadline=None)
 @given(steps=STEPS)
 def test_debouncing_groups_events_separated_by_short_gaps(steps: list[Step]) -> None:
     cluster, runs = play_steps(Intake(TRIGGER, "job_a", debounce_us=5), steps)
@@ -203,7 +201,6 @@ def expected(came: list[SequenceEvent], steps: int, within: int, *, waits: bool)
     return matches
 
 
-@settings(max_examples=200, deadline=None)
 @given(
     steps=st.integers(1, 3),
     waits=st.booleans(),

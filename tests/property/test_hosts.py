@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pycurl
 import pytest
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from engine.model.credentials.hosts import (
@@ -78,7 +78,6 @@ urls = st.builds(
 )
 
 
-@settings(max_examples=400, deadline=None)
 @given(urls)
 @example("https://api.example.com@other.test/")
 @example("https://api.example.com:443@other.test/")

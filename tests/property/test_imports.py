@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from msgspec.structs import replace
 
@@ -15,6 +15,7 @@ from engine.state.messages.imports import ExecutionsImported
 from engine.state.state import State
 from tests.kit.imported_runs import batch, run
 from tests.kit.jobs import SECOND
+from tests.kit.sizes import fewer_examples
 
 labels = st.sampled_from(["a", "b"])
 wanted = st.lists(st.integers(0, 12), min_size=1, max_size=6, unique=True)
@@ -56,7 +57,7 @@ def test_stale_proposals_are_rejected_and_no_run_is_imported_twice(
 
 
 @given(attempts, st.data())
-@settings(max_examples=50)
+@fewer_examples()
 def test_a_node_restored_from_a_snapshot_writes_the_same_rows(
     proposals: list[tuple[str, list[int], int]], data: st.DataObject
 ) -> None:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from msgspec import UNSET
 
@@ -285,7 +285,6 @@ def test_an_entry_round_trips_through_its_encoding(entry: Entry) -> None:
 
 
 @given(st.lists(entries, max_size=30))
-@settings(max_examples=150)
 def test_no_sequence_of_entries_breaks_the_machine_or_its_invariants(log: list[Entry]) -> None:
     replica = _replica()
     for index, entry in enumerate(log, 1):
@@ -311,7 +310,6 @@ def test_no_sequence_of_entries_breaks_the_machine_or_its_invariants(log: list[E
 
 
 @given(st.lists(entries, max_size=30), st.data())
-@settings(max_examples=100)
 def test_a_snapshot_plus_the_log_tail_equals_a_full_replay(
     log: list[Entry], data: st.DataObject
 ) -> None:

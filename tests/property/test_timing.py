@@ -9,7 +9,7 @@ from zoneinfo import ZoneInfo, available_timezones
 
 import pytest
 from cronsim import CronSim, CronSimError
-from hypothesis import assume, example, given, settings
+from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
 from engine.core.durations import format_duration, parse_duration
@@ -78,7 +78,6 @@ def test_the_next_fire_is_later_and_nothing_lies_between(text: str, zone: str, n
 
 
 @given(EXPRESSIONS | PERIODS, st.sampled_from(ZONES), INSTANTS, st.integers(0, 40 * DAY_US))
-@settings(max_examples=60)
 def test_between_equals_repeated_next_after(text: str, zone: str, start: int, length: int) -> None:
     schedule = schedule_or_reject(text, zone)
     expected: list[int] = []
@@ -90,7 +89,6 @@ def test_between_equals_repeated_next_after(text: str, zone: str, start: int, le
 
 
 @given(EXPRESSIONS, st.sampled_from(CHANGING), st.integers(0, 10_000), st.integers(0, 3 * DAY_US))
-@settings(max_examples=200)
 def test_count_equals_the_number_of_fire_times(
     text: str, zone: str, number: int, before: int
 ) -> None:
@@ -133,7 +131,6 @@ def is_fire(parts: list[str], moment: datetime) -> bool:
 
 
 @given(FIVE, RECENT)
-@settings(max_examples=150)
 def test_fire_times_match_a_minute_by_minute_scan_in_utc(text: str, start: int) -> None:
     schedule = schedule_or_reject(text)
     parts = text.split()
@@ -148,7 +145,6 @@ def test_fire_times_match_a_minute_by_minute_scan_in_utc(text: str, start: int) 
 
 
 @given(FIVE, st.sampled_from(PEER_ZONES), RECENT)
-@settings(max_examples=300)
 @example("30 2 * * *", "Europe/Berlin", 1_774_740_000)
 @example("30 2 * * *", "Europe/Berlin", 1_792_882_800)
 @example("*/5 * * * *", "America/New_York", 1_793_512_000)
@@ -157,7 +153,6 @@ def test_cronsim_agrees_outside_its_known_differences(text: str, zone: str, star
 
 
 @given(FIVE, st.sampled_from(CHANGING), st.integers(0, 10_000), st.integers(0, 30 * 3600))
-@settings(max_examples=300)
 def test_cronsim_agrees_around_each_change_of_offset(
     text: str, zone: str, number: int, before: int
 ) -> None:
@@ -209,7 +204,6 @@ def test_a_fixed_time_job_runs_each_wall_time_at_most_once(text: str, zone: str,
     st.integers(1, 5),
     st.integers(0, 300 * SECOND_US),
 )
-@settings(max_examples=100)
 def test_each_missed_fire_time_is_run_or_skipped(
     text: str, zone: str, start: int, length: int, policy: MisfirePolicy, limit: int, grace_us: int
 ) -> None:
@@ -256,7 +250,6 @@ def timing_or_reject(timing: Timing, key: str = "job_1") -> Schedule:
 
 
 @given(TIMINGS, NEAR)
-@settings(max_examples=600)
 def test_previous_is_the_inverse_of_next(timing: Timing, place: tuple[int, int]) -> None:
     schedule = timing_or_reject(timing)
     now = near_a_change(timing.timezone, place)
@@ -273,7 +266,6 @@ def test_previous_is_the_inverse_of_next(timing: Timing, place: tuple[int, int])
 
 
 @given(TIMINGS, NEAR, st.integers(0, 3 * DAY_US))
-@settings(max_examples=200)
 def test_count_equals_the_number_of_fire_times_under_every_dst_policy(
     timing: Timing, place: tuple[int, int], length: int
 ) -> None:
@@ -287,7 +279,6 @@ def test_count_equals_the_number_of_fire_times_under_every_dst_policy(
 
 @pytest.mark.slow
 @given(FIVE | FIXED, st.sampled_from(CHANGING), NEAR, st.sampled_from(["skip", "shift", "both"]))
-@settings(max_examples=400)
 def test_fire_times_match_a_minute_by_minute_scan_in_any_zone(
     text: str, zone: str, place: tuple[int, int], policy: str
 ) -> None:

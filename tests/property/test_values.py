@@ -6,7 +6,7 @@ import json
 from typing import Any
 from urllib.parse import parse_qs, unquote, urlsplit
 
-from hypothesis import example, given, settings
+from hypothesis import example, given
 from hypothesis import strategies as st
 
 from engine.dispatch.commands import order_of
@@ -26,7 +26,6 @@ VALUES = st.lists(
 ).map("".join)
 PREFIXES = st.sampled_from(["", "$", "${", "${sec", "${secret:", "$(", "$(cat "])
 """Template text that a value could complete into a reference."""
-SEEDED = settings(max_examples=60, derandomize=True, deadline=None)
 
 
 def template(prefix: str) -> str:
@@ -37,7 +36,6 @@ def expected(prefix: str, a: str, b: str) -> str:
     return f"<{prefix}{a}{b}{SECRET}>"
 
 
-@SEEDED
 @given(PREFIXES, VALUES, VALUES)
 @example("", REFERENCE, "")
 @example("", "${secr", "et:tok}")
@@ -50,7 +48,6 @@ def test_an_http_request_has_exactly_the_values(prefix: str, a: str, b: str) -> 
     assert json.loads(webhook.body) == {"text": expected(prefix, a, b)}
 
 
-@SEEDED
 @given(VALUES, VALUES)
 @example("..", "")
 @example(".", ".")
@@ -67,7 +64,6 @@ def test_a_value_stays_in_its_part_of_a_url(a: str, b: str) -> None:
     assert parse_qs(parts.query, keep_blank_values=True) == {"q": [a], "k": [SECRET]}
 
 
-@SEEDED
 @given(PREFIXES, VALUES, VALUES)
 @example("", REFERENCE, "")
 def test_other_protocols_receive_exactly_the_values(prefix: str, a: str, b: str) -> None:
@@ -93,7 +89,6 @@ def test_other_protocols_receive_exactly_the_values(prefix: str, a: str, b: str)
     assert (arguments_of(container.command), container.env) == (["echo", a, "b"], {"A": wanted})
 
 
-@SEEDED
 @given(PREFIXES, VALUES, VALUES)
 @example("", "$(HOME)", "$$")
 @example("$", "(HOME)", "")
@@ -111,7 +106,6 @@ def test_a_pod_receives_exactly_the_values(prefix: str, a: str, b: str) -> None:
     assert pod["metadata"]["annotations"] == {"note": f"$(HOME) {expected(prefix, a, b)} $(HOME)"}
 
 
-@SEEDED
 @given(VALUES, VALUES)
 def test_any_text_can_be_written_literally(first: str, second: str) -> None:
     text = "<" + first + second

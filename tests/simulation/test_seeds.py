@@ -80,6 +80,14 @@ def test_the_invariants_hold_for_random_mixes_of_features() -> None:
     assert [name for name in MIXES_REACH if not seen[name]] == []
 
 
+@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("world", [World, MixWorld], ids=["cluster", "mixes"])
+def test_the_invariants_hold_for_the_first_seeds(world, seed: int) -> None:
+    simulation = world(seed)
+    simulation.run()  # raises an error if an invariant is violated
+    assert simulation.referee.seen
+
+
 def test_no_job_runs_in_a_forbidden_region() -> None:
     for seed, violation in broken_by("placing", range(2_000)):
         pytest.fail(f"{violation}\nrepeat with: {repeat('placing', seed)}")

@@ -18,6 +18,8 @@ from urllib.parse import quote, unquote
 
 from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.extras import OLDER_PYTHON_ADVICE, UNAVAILABLE
 
 if TYPE_CHECKING:
     from cel_expr_python.cel import Env, Expression
@@ -193,8 +195,15 @@ def as_text(value: Any) -> str:
 def _env() -> Env:
     # Imported here because it is in the `node` extra: chronosctl reads documents without it, and
     # starts faster.
-    from cel_expr_python import cel
-    from cel_expr_python.ext import ext_strings
+    try:
+        from cel_expr_python import cel
+        from cel_expr_python.ext import ext_strings
+    except ModuleNotFoundError as error:
+        if error.name not in UNAVAILABLE:
+            raise
+        # Not an `ExpressionError`, which a filter would take for an event that does not match.
+        reason = "needs the CEL library, which is not available for this version of Python"
+        raise InvalidDocument([Problem("expression", reason, OLDER_PYTHON_ADVICE)]) from None
 
     variables = dict.fromkeys(NAMES, cel.Type.DYN)
     return cel.NewEnv(variables=variables, extensions=[ext_strings.ExtStrings()])

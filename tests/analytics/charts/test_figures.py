@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import doctest
 from collections.abc import Callable
 from typing import Any
 
 import plotly.graph_objects as go
 import pytest
 
-from analytics.charts import clock, figures, units
+from analytics.charts import figures, units
 from analytics.charts.parts import Figure
 
 SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
@@ -125,11 +124,6 @@ def test_durations_are_drawn_in_a_suitable_unit() -> None:
     low, high, expected, _, unusual = figures.runs_with_expected_range(data, "UTC")["data"]
     assert [trace["y"] for trace in (low, high, expected, unusual)] == [[None], [6], [3], [9]]
     assert figures.runs_with_expected_range(data | {"unit": "%"}, "UTC")["data"][4]["y"] == [9_000]
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(clock).failed == 0
-    assert doctest.testmod(units).failed == 0
 
 
 def test_best_hours_are_highlighted() -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from analytics.cost.changes import explain_cost_changes
@@ -10,6 +10,7 @@ from analytics.cost.ledger import Ledger, ledger
 from analytics.cost.prices import Rate
 from engine.model.kinds.rate import RateSpec
 from tests.kit.paid_runs import PaidRuns, Run, run
+from tests.kit.sizes import fewer_examples
 
 DAY = 86_400_000_000
 SECOND = RateSpec(cpu_hour=3600, cpus=1)
@@ -51,7 +52,7 @@ runs = st.lists(
 )
 
 
-@settings(max_examples=20, deadline=None)
+@fewer_examples()
 @given(runs, runs)
 def test_causes_sum_to_the_difference(old: list[Run], new: list[Run]) -> None:
     rate = RateSpec(cpu_hour=0.1, call=0.3, late_hour=2, machines=1)

@@ -8,7 +8,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from analytics.models.batch_finish import SAMPLED_RUNS, BatchFinish, BatchJob, batch_finish
@@ -18,6 +18,7 @@ from analytics.models.runs import Runs
 from engine.model.jobs.dependencies import Condition, Dependencies
 from engine.timing.parse import Timing, schedule_of
 from tests.kit.runs import MINUTE_US, MONDAY_US, noise
+from tests.kit.sizes import fewer_examples
 
 NIGHT = MONDAY_US + 30 * 86_400_000_000 + 120 * MINUTE_US
 
@@ -166,7 +167,7 @@ def test_jobs_with_few_runs_are_listed_as_unknown() -> None:
     assert finish(job("known", 5), job("fresh", 500, runs=9)).unknown == ("fresh",)
 
 
-@settings(max_examples=30, deadline=None)
+@fewer_examples()
 @given(st.lists(st.floats(1, 300), min_size=1, max_size=6))
 def test_more_jobs_never_end_earlier(lengths: list[float]) -> None:
     jobs = [job(f"job-{'x' * number}", length) for number, length in enumerate(lengths)]

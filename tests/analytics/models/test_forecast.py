@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from analytics.models.forecast.back_test import Series, forecast, origins_of
@@ -75,7 +75,6 @@ def test_backtest_does_not_see_data_after_an_origin() -> None:
     assert altered.baseline == original.baseline  # chosen by the earlier origins
 
 
-@settings(max_examples=60, deadline=None)
 @given(st.integers(40, 3000), st.integers(1, 200))
 def test_origins_leave_enough_training_and_test_data(length: int, horizon: int) -> None:
     ahead = min(horizon, length // 4)

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import doctest
 import io
 import re
 import zipfile
@@ -12,12 +11,10 @@ import openpyxl
 import pypdf
 import pytest
 
-from analytics.charts import query_options
 from analytics.charts.query_options import ChartOptions
 from analytics.reports.document import Report
 from analytics.reports.formats import render
 from analytics.reports.query import QueryResult, query_report
-from analytics.reports.renderers import pdf_chart
 from engine.core.errors import InvalidDocument
 
 FORMULA = "=Sheet1!$A$1"
@@ -40,10 +37,6 @@ def report_of(rows: list[Any] = ROWS, types: dict[str, str] = TYPES, **chart: st
 def pdf_text(report: Report) -> str:
     pages = pypdf.PdfReader(io.BytesIO(render(report, "pdf").data)).pages
     return "".join(page.extract_text() for page in pages)
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(query_options).failed == doctest.testmod(pdf_chart).failed == 0
 
 
 def test_bars_add_up_repeated_points_and_lines_keep_them() -> None:

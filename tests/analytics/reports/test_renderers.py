@@ -7,6 +7,7 @@ import io
 import re
 import sys
 import zipfile
+from html import unescape
 
 import msgspec
 import openpyxl
@@ -83,7 +84,7 @@ def test_html_names_the_missing_extra_for_charts(
 ) -> None:
     monkeypatch.setitem(sys.modules, "plotly.offline", None)
     text = render(report, "html").data.decode()
-    assert install_advice("reports") in text
+    assert install_advice("reports") in unescape(text)
     assert len(text) < 20_000
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import random
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.api.limits.buckets import Limit
@@ -13,6 +13,7 @@ from app.api.limits.lending import TokenBorrower
 from app.api.limits.limits import Limits
 from app.config.load import load_config
 from engine.core.rates import Rate, parse_rate
+from tests.kit.sizes import fewer_examples
 
 SECOND_US = 1_000_000
 
@@ -64,7 +65,7 @@ async def count_admitted(
     return passed
 
 
-@settings(max_examples=10, deadline=None, derandomize=True)
+@fewer_examples()
 @given(st.lists(st.integers(0, 5), min_size=1, max_size=5).filter(any))
 async def test_limit_is_the_same_whichever_nodes_are_called(weights: list[int]) -> None:
     time = FakeClock()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import doctest
 import json
 import threading
 from collections.abc import Iterator
@@ -11,7 +10,6 @@ from typing import Any
 
 import pytest
 
-from app.client import client as client_module
 from app.client.client import Client
 from app.client.errors import ApiError, Unreachable
 
@@ -150,7 +148,3 @@ def test_refused_connection_raises_unreachable_with_the_url() -> None:
         client.health()
     client.close()
     assert raised.value.url == "http://127.0.0.1:9"
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(client_module).failed == 0

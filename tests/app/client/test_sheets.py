@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 import pyarrow as pa
 import pyarrow.parquet as pq
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.client.columns import make_plan
@@ -250,7 +250,6 @@ def test_binary_parquet_columns_are_read_as_text() -> None:
     assert run["status"] == "failed"
 
 
-@settings(derandomize=True, max_examples=150, deadline=None)
 @given(
     st.text(st.sampled_from('job,end;status\n\r\t"|=é 1'), max_size=60),
     st.sampled_from(["csv", "json"]),

@@ -2,14 +2,8 @@
 
 from __future__ import annotations
 
-import doctest
-
 from app.console.widgets import format as formats
 from pages.overview import charts
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(formats).failed == 0
 
 
 def test_running_execution_extends_to_now() -> None:

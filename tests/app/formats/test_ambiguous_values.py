@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.features.gitops.reading import _documents_of
@@ -47,7 +47,6 @@ def only_leaf(value: Any, placeholder: Any) -> Any:
     return only_leaf(value[key], placeholder[key])
 
 
-@settings(derandomize=True, max_examples=300, deadline=None)
 @given(st.sampled_from(FREE_FORM), SCALARS)
 def test_a_free_form_value_keeps_its_spelling_or_is_refused(shape: str, written: str) -> None:
     try:
@@ -62,7 +61,6 @@ def test_a_free_form_value_keeps_its_spelling_or_is_refused(shape: str, written:
     )
 
 
-@settings(derandomize=True, max_examples=100, deadline=None)
 @given(st.floats(allow_nan=False, allow_infinity=False) | st.integers() | st.booleans() | SCALARS)
 def test_what_chronos_writes_is_never_ambiguous(value: Any) -> None:
     document = {"inputs": {"a": value}}

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 import yaml
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.formats.document import parse, parse_json, write_yaml
@@ -90,19 +90,16 @@ def test_json_is_read_as_json() -> None:
         parse_json("\n", "x")
 
 
-@settings(derandomize=True, max_examples=80, deadline=None)
 @given(VALUES)
 def test_json_is_parsed_like_the_standard_library_does(value: Any) -> None:
     assert parse(json.dumps([value]), "x") == [json.loads(json.dumps([value]))]
 
 
-@settings(derandomize=True, max_examples=80, deadline=None)
 @given(VALUES)
 def test_written_yaml_round_trips(value: Any) -> None:
     assert parse(write_yaml({"a": value}), "x") == [{"a": value}]
 
 
-@settings(derandomize=True, max_examples=200, deadline=None)
 @given(st.text(st.sampled_from("ab:- \n\t{}[]\"'&*!|>#%@,?0é"), max_size=40))
 def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str) -> None:
     try:

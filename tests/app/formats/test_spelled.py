@@ -7,7 +7,7 @@ from typing import Any
 from zoneinfo import ZoneInfo
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.formats.spelled import Spelling, Unreadable, length, moment, number_of
@@ -65,7 +65,6 @@ def test_explicit_date_order_is_enforced() -> None:
 STYLES = ["%Y-%m-%d %H:%M:%S", "%d.%m.%Y %H:%M:%S", "%d %b %Y %I:%M:%S %p", "%Y%m%d%H%M%S", "%c"]
 
 
-@settings(derandomize=True, max_examples=100)
 @given(st.datetimes(datetime(1990, 1, 1), datetime(2099, 1, 1)), st.sampled_from(STYLES))  # noqa: DTZ001
 def test_formatted_time_round_trips(at: datetime, style: str) -> None:
     at = at.replace(microsecond=0)
@@ -106,7 +105,6 @@ def test_durations_of_other_systems_are_parsed(text: str, seconds: float) -> Non
     assert length(text, 1_000_000, HERE) == timedelta(seconds=seconds)
 
 
-@settings(derandomize=True, max_examples=300, deadline=None)
 @given(st.text(st.sampled_from("0123456789-/.,: TZNovEPDHMSeE+'"), max_size=24))
 def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str) -> None:
     readers: list[Any] = [moment, number_of, lambda value, how: length(value, 1_000_000, how)]

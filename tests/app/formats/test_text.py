@@ -5,7 +5,7 @@ import zipfile
 from pathlib import Path
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.formats.text import (
@@ -38,7 +38,6 @@ def test_unicode_encoding_is_detected(encoding: str) -> None:
     assert decode(text.encode(encoding), "x") == text
 
 
-@settings(derandomize=True, max_examples=60)
 @given(st.text(st.characters(codec="utf-8", exclude_characters="\x00")), st.sampled_from(MARKED))
 def test_text_with_a_bom_round_trips(text: str, encoding: str) -> None:
     text = "a" + text  # a BOM inside the text is an ordinary character

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from app.formats.document import write_yaml
@@ -80,7 +80,6 @@ def _paths(value: Any, way: YamlPath = ()) -> Iterator[tuple[YamlPath, Any]]:
             yield from _paths(child, (*way, key))
 
 
-@settings(max_examples=150, deadline=None)
 @given(st.data(), st.dictionaries(KEYS, VALUES, min_size=1, max_size=4), VALUES)
 def test_every_path_can_be_edited(data: st.DataObject, document: Any, value: Any) -> None:
     text = write_yaml(document, flow=data.draw(st.sampled_from([False, None])), width=30)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.formats.document import write_yaml
@@ -48,7 +48,6 @@ def test_other_text_is_preserved(name: str, value: Any, old: str, new: str) -> N
     assert with_field(TEXT, name, value) == TEXT.replace(old, new)
 
 
-@settings(max_examples=150, deadline=None)
 @given(st.dictionaries(KEYS, VALUES, max_size=4), KEYS, VALUES, st.booleans())
 def test_edited_text_parses_to_the_new_value(
     document: dict[str, Any], name: str, value: Any, is_commented: bool

@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import doctest
 from collections.abc import Iterator
 
 import pytest
 
-from app.node import event_stream
 from app.node.event_stream import KINDS, EventPosition, LiveHub, describe
 from engine.model.jobs.job import Job
 from engine.state.messages import Committed
@@ -138,7 +136,3 @@ async def test_stopping_the_hub_wakes_waiting_followers() -> None:
 def test_invalid_event_position_is_rejected(text: str) -> None:
     with pytest.raises(ValueError, match=r"."):
         EventPosition.parse(text)
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(event_stream).failed == 0

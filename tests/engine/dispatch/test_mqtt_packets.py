@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 from paho.mqtt.packettypes import PacketTypes as Kind
 from paho.mqtt.properties import Properties
@@ -47,7 +47,6 @@ async def read(data: bytes, piece: int, count: int) -> list[mqtt.Packet]:
         await feeding
 
 
-@settings(max_examples=100, derandomize=True, deadline=None)
 @given(st.lists(ACKNOWLEDGEMENTS, min_size=1, max_size=5), st.integers(1, 50))
 def test_acknowledgements_are_parsed_however_they_are_split(
     answers: list[tuple[int, int, int | None, str]], piece: int
@@ -63,7 +62,6 @@ def test_acknowledgements_are_parsed_however_they_are_split(
         )
 
 
-@settings(max_examples=200, derandomize=True, deadline=None)
 @given(st.binary(max_size=60))
 def test_invalid_data_raises_instead_of_hanging(data: bytes) -> None:
     with pytest.raises(Exception) as ended:  # noqa: PT011  # any error closes the client

@@ -210,3 +210,16 @@ def test_stop_does_not_wait_for_a_hung_thread(
         assert any(thread.name == "dispatch" for thread in threading.enumerate()), "it hangs on"
     finally:
         release.set()
+
+
+def test_a_slow_import_of_a_protocol_delays_only_its_own_jobs(bench, monkeypatch) -> None:
+    imported = threading.Event()
+    monkeypatch.setattr(module.dispatchers, "needs_import", lambda name: name == "report")
+    monkeypatch.setattr(module.dispatchers, "get", lambda _: imported.wait())
+    bench.worker.submit([request("a", "rogue"), request("b", "rogue"), request("c", "http")])
+    bench.worker.cancel("exe_a_rogue")
+    assert list(wait_for(bench.outcomes)) == ["exe_c_http"]
+    assert bench.worker.holds(("exe_b_rogue", 1))
+    imported.set()
+    wait_for(lambda: "exe_b_rogue" in bench.outcomes())
+    assert list(bench.outcomes()) == ["exe_c_http", "exe_b_rogue"]

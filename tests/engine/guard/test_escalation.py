@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as some
 
 from engine.guard.directory import Directory
@@ -51,7 +51,6 @@ class FakeView:
         return [resource for key, resource in self.things.items() if key[0] == kind]
 
 
-@settings(max_examples=250, deadline=None, derandomize=True)
 @given(
     some.tuples(roles, roles, roles), some.tuples(users, users), teams, keys | some.none(), changes
 )

@@ -6,7 +6,7 @@ import contextlib
 from ipaddress import ip_network
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as some
 
 from engine.model.egress import EgressPolicy, read_rule
@@ -56,7 +56,6 @@ def test_a_rule_must_be_a_host_or_a_network(text: str) -> None:
         read_rule(text)
 
 
-@settings(max_examples=200, derandomize=True, deadline=None)
 @given(some.ip_addresses(), some.ip_addresses(), some.integers(0, 32))
 def test_a_network_denies_its_addresses_and_no_others(first, second, bits) -> None:
     network = ip_network(f"{first}/{bits}", strict=False)
@@ -66,7 +65,6 @@ def test_a_network_denies_its_addresses_and_no_others(first, second, bits) -> No
     assert bool(reach.refusal("a.test", 80, str(second))) is is_in
 
 
-@settings(max_examples=200, derandomize=True, deadline=None)
 @given(some.text(max_size=40))
 def test_any_text_is_a_rule_or_is_refused(text: str) -> None:
     with contextlib.suppress(ValueError):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.model.credentials.redaction import (
@@ -127,7 +127,6 @@ _NAMES = st.from_regex(r"[A-Za-z0-9][A-Za-z0-9._-]{0,9}", fullmatch=True)
 _PARTS = st.from_regex(r"[A-Za-z0-9_@+=:~-][A-Za-z0-9_.@+=:~-]{0,9}", fullmatch=True)
 
 
-@settings(max_examples=60, derandomize=True, deadline=None)
 @given(_NAMES, _NAMES, st.lists(_PARTS, min_size=1, max_size=3), _PARTS | st.just(""))
 def test_syntax_alone_distinguishes_a_vault_from_a_namespace(
     first: str, name: str, path: list[str], field: str

@@ -2,10 +2,11 @@ from __future__ import annotations
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.proof.ed25519 import is_signed
+from tests.kit.sizes import fewer_examples
 
 RFC_8032 = [
     (
@@ -28,7 +29,7 @@ def test_the_rfc_8032_vectors_verify(key: str, message: str, signature: str) -> 
     assert is_signed(*map(bytes.fromhex, (key, message, signature)))
 
 
-@settings(max_examples=25, deadline=None, derandomize=True)
+@fewer_examples()
 @given(st.binary(min_size=32, max_size=32), st.binary(max_size=80), st.integers(0, 511))
 def test_verification_agrees_with_the_cryptography_library(
     seed: bytes, message: bytes, bit: int

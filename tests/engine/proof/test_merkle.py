@@ -6,7 +6,7 @@ from functools import partial
 from hashlib import sha256
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.proof.merkle import (
@@ -19,6 +19,7 @@ from engine.proof.merkle import (
     leaf_hash,
     root_of,
 )
+from tests.kit.sizes import fewer_examples
 
 DATA = ["", "00", "10", "2021", "3031", "40414243", "5051525354555657"]
 DATA += ["606162636465666768696a6b6c6d6e6f"]
@@ -70,7 +71,6 @@ def test_roots_and_proofs_match_the_reference_vectors() -> None:
     assert [digest.hex() for digest in consistency_proof(3, 8, subtree)] == THREE_TO_EIGHT
 
 
-@settings(max_examples=60, deadline=None, derandomize=True)
 @given(data=st.data(), size=st.integers(1, 70))
 def test_valid_proofs_verify_and_altered_ones_do_not(data: st.DataObject, size: int) -> None:
     leaves = [leaf_hash(bytes([number])) for number in range(size)]
@@ -93,7 +93,7 @@ def test_valid_proofs_verify_and_altered_ones_do_not(data: st.DataObject, size: 
 
 
 @given(st.integers(0, 40), st.integers(0, 3))
-@settings(max_examples=40, deadline=None, derandomize=True)
+@fewer_examples()
 def test_adding_full_subtrees_equals_adding_their_leaves(count: int, height: int) -> None:
     length = 2**height
     leaves = [leaf_hash(b"%d" % number) for number in range(count * length)]

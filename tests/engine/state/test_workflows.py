@@ -4,7 +4,7 @@ import json
 from itertools import pairwise
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.core.errors import InvalidDocument
@@ -472,7 +472,6 @@ TAKEN = {
 }
 
 
-@settings(max_examples=200, deadline=None)
 @given(graphs(), st.lists(st.booleans(), max_size=30))
 def test_every_step_is_decided_once_despite_leader_changes(graph, takeovers):
     nodes, edges, broken = graph

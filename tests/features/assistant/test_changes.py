@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 
 import httpx
 import pytest
-from hypothesis import assume, given, settings
+from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from app.features.assistant.change_checks import REPLACE_TIMES
@@ -185,7 +185,6 @@ def test_an_interval_keeps_its_times_on_the_chosen_days(interval: str) -> None:
     assert after.between(NOW - 1, NOW + 7 * DAY_US - 1, 5_000) == monday
 
 
-@settings(max_examples=150, deadline=None)
 @given(
     fields=st.tuples(
         st.sampled_from(["", "30", "*/20", "H"]),

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
-from hypothesis import HealthCheck, given, settings
+from hypothesis import HealthCheck, given
 from hypothesis import strategies as st
 from msgspec import structs
 
@@ -23,6 +23,7 @@ from engine.proof.head import AuditHead, fingerprint
 from engine.proof.merkle import is_consistent, is_included, root_of
 from engine.proof.record import BLOCK, AuditRecord, leaf_of
 from tests.features.audit.audit import fill
+from tests.kit.sizes import fewer_examples
 
 KEY = Ed25519PrivateKey.from_private_bytes(bytes(32))
 SIZE = 3 * BLOCK + 40
@@ -189,8 +190,7 @@ def test_inclusion_and_consistency_proofs_verify(history: History) -> None:
 TEXT = st.text(st.characters(exclude_categories=["Cs"]), max_size=12)
 
 
-@settings(
-    max_examples=40,
+@fewer_examples(
     deadline=None,
     derandomize=True,
     suppress_health_check=[HealthCheck.function_scoped_fixture],

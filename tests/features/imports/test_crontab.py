@@ -5,7 +5,7 @@ from typing import Any
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from app.features.imports.importers.crontab.commands import CommandRunner
@@ -393,7 +393,6 @@ def test_curl_and_wget_timeouts_are_converted(call: str, timeout: str) -> None:
     assert parsed.timeout == timeout
 
 
-@settings(derandomize=True, max_examples=150, deadline=None)
 @given(st.text(st.sampled_from("*/5 0@daily#=%~\\\r\n\t'é“\u00a0\ufeff-TZ"), max_size=60))
 def test_every_line_of_any_text_is_accounted_for(text: str) -> None:
     for data in (text.encode(), text.encode("cp1252", "replace")):

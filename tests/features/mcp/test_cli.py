@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import doctest
 import json
 import socket
 import sys
@@ -21,7 +20,6 @@ from mcp.client.streamable_http import streamable_http_client
 from mcp.shared._httpx_utils import create_mcp_http_client
 
 from app.client.api import ApiClient
-from app.features.mcp import answers
 from app.features.mcp.server import Assistant, describe_tool
 from app.features.mcp.tool import TOOLS
 from app.features.mcp.transports import http_app
@@ -173,10 +171,6 @@ def test_each_tool_matches_its_declaration(
         for need in TOOLS[name].needs:
             assert any(covers(need, permission) for permission in permissions())
     assert served.door.store.index == before, "something was written without a yes"
-
-
-def test_doctests_pass() -> None:
-    assert doctest.testmod(answers).failed == 0
 
 
 def test_tool_descriptions_stay_under_the_size_limit() -> None:

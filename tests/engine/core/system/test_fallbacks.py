@@ -11,7 +11,6 @@ import sys
 from contextlib import closing
 from pathlib import Path
 
-import psutil
 import pytest
 
 from engine.core.system import files, sockets
@@ -19,7 +18,7 @@ from engine.dispatch.commands import process, run
 from engine.dispatch.credentials.tls import TrustStore
 from engine.dispatch.http.curl_network import CaBundleFile
 from tests.kit.cluster import ROOT, wait_for
-from tests.kit.commands import ALL, order, run_line
+from tests.kit.commands import ALL, is_running, order, run_line
 
 POSIX_ONLY = f"exec(open({str(ROOT / 'tests/kit/posix_only.py')!r}).read(), {{}})"
 NO_PIDFD = "import _signal; vars(_signal).pop('pidfd_send_signal', None)"
@@ -31,13 +30,6 @@ def restrict_shim(monkeypatch, code):
     start = process._IMPORT_SHIM.replace("import shim;", "import shim; shim.GRACE_S = 0.1;")
     arguments = ("-I", "-S", "-c", f"{code}; {start}", *process._SHIM_PATH)
     monkeypatch.setattr(process, "_SHIM_ARGUMENTS", arguments)
-
-
-def is_running(pid):
-    try:
-        return psutil.Process(pid).status() != psutil.STATUS_ZOMBIE
-    except psutil.NoSuchProcess:
-        return False
 
 
 @pytest.mark.parametrize(
@@ -60,7 +52,7 @@ async def test_a_child_that_ignores_sigterm_is_killed(platform, line, tmp_path, 
     await asyncio.to_thread(wait_for, (tmp_path / "pid").exists)
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
-    assert not is_running(int((tmp_path / "pid").read_text()))
+    assert not is_running(tmp_path / "pid")
 
 
 @needs_ps

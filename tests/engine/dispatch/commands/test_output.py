@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from itertools import pairwise
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.dispatch.commands.live import BUFFER_CHARS_MAX, LiveOutput
@@ -16,7 +16,6 @@ SECRETS = ("abab", "ababab-key", "line one\nline two", 'qu"ote')
 PIECES = st.lists(st.sampled_from([*SECRETS, "a", "ab", "line one\n", "x", " ", "\n"]), max_size=12)
 
 
-@settings(max_examples=300, derandomize=True)
 @given(PIECES, st.lists(st.integers(0, 60), max_size=8))
 def test_secrets_are_redacted_however_the_output_is_split(
     parts: list[str], cuts: list[int]
@@ -31,7 +30,6 @@ def test_secrets_are_redacted_however_the_output_is_split(
         assert redacted == text
 
 
-@settings(max_examples=200, derandomize=True)
 @given(st.lists(st.integers(0, 400), max_size=10), st.integers(0, 600))
 def test_output_is_stored_whole_or_as_head_and_tail(sizes: list[int], most: int) -> None:
     text = "".join(chr(97 + index % 26) for index in range(sum(sizes)))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.dispatch.guards.breaker import (
@@ -36,7 +36,6 @@ def failing_breaker(jobs: int = JOBS_MIN, now: int = 0) -> Breaker:
     return breaker
 
 
-@settings(max_examples=150)
 @given(MOVES)
 def test_only_probes_are_sent_until_the_breaker_closes(moves: list[tuple[str, int, int]]) -> None:
     breaker, now, number, round_of = failing_breaker(), 0, 0, 0

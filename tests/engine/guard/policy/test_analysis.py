@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from engine.guard.policy.analysis import always_holds, is_impossible, rule_warnings
@@ -54,7 +54,6 @@ def holds(condition: Condition, document: dict) -> bool:
     return test(fields.values_for(document))
 
 
-@settings(max_examples=250, deadline=None, derandomize=True)
 @given(CONDITIONS, CONDITIONS, st.lists(DOCUMENTS, min_size=5, max_size=25))
 def test_the_analysis_is_sound(one: Condition, other: Condition, documents: list[dict]) -> None:
     never, always = is_impossible(one), always_holds(one)

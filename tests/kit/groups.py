@@ -1,0 +1,75 @@
+"""The named groups of the extended suite, which `make test-extended GROUP=NAME` runs alone."""
+
+from __future__ import annotations
+
+import re
+from functools import cache
+from pathlib import Path
+
+import pytest
+
+GROUPS = {
+    "installation": (None, r"/test_(installation|platforms|deploy|added_\w+|generated_client)\.py"),
+    "walkthroughs": (None, r"^tests/docs/|/test_released_"),
+    "browser": ("browser", None),
+    "simulation": ("simulation", None),
+    "cluster": ("cluster", r"^tests/cluster/|_cluster\.py"),
+    "servers": ("external", None),
+    "properties": ("hypothesis", r"^tests/property/"),
+    "analytics": ("analytics", r"^tests/analytics/"),
+    "features": (None, r"\.py"),
+}
+"""A marker and a pattern for paths. A test is in the first group for which either matches."""
+
+SERVERS = {
+    "gitea": "gitea",
+    "kafka": "kafka",
+    "kubernetes": "kubernetes",
+    "mariadb": "mariadb|mysql",
+    "ministack": "ministack|aws|lambda",
+    "mosquitto": "mosquitto|mqtt",
+    "nats": "nats",
+    "podman": "podman|container",
+    "postgres": "postgres",
+    "prometheus": "prometheus|alertmanager",
+    "rabbitmq": "rabbitmq",
+    "redis": "redis",
+    "sshd": "ssh",
+    "vault": "vault",
+}
+"""Smaller groups, with the tests of one server, and the words for it in the names of tests."""
+
+
+def group_of(item: pytest.Item) -> str:
+    path = item.nodeid.partition("::")[0]
+    return next(
+        name
+        for name, (marker, pattern) in GROUPS.items()
+        if (marker and item.get_closest_marker(marker)) or (pattern and re.search(pattern, path))
+    )
+
+
+def is_in_group(item: pytest.Item, name: str) -> bool:
+    return name == group_of(item) or name in _servers(item)
+
+
+def may_retry(item: pytest.Item) -> bool:
+    """Return whether a test can fail through no fault of Chronos, and checks no guarantee."""
+    if item.get_closest_marker("delivery"):
+        return False
+    group = group_of(item)
+    return group == "browser" or (group == "servers" and bool(_servers(item)))
+
+
+def _servers(item: pytest.Item) -> set[str]:
+    """Return the servers that a test names, or else those that its module imports."""
+    if not item.get_closest_marker("external"):
+        return set()
+    named = {name for name, words in SERVERS.items() if re.search(words, item.nodeid, re.I)}
+    return named or _imported_servers(item.path)
+
+
+@cache
+def _imported_servers(module: Path) -> set[str]:
+    imports = " ".join(re.findall(r"from tests\.kit\.servers(.*)", module.read_text()))
+    return SERVERS.keys() & re.findall(r"\w+", imports)
