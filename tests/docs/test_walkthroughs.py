@@ -75,7 +75,10 @@ def running_s3() -> Iterator[str]:
     "name", [name for name in PAGES if "" not in WALKTHROUGHS.get(name, Walkthrough()).skip]
 )
 def test_commands_and_documents_of_a_page_work(name: str, tmp_path: Path) -> None:
-    walkthrough = WALKTHROUGHS.get(name, Walkthrough())
+    follow_page(PAGES[name], WALKTHROUGHS.get(name, Walkthrough()), tmp_path)
+
+
+def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path) -> None:
     # Nothing listens at this proxy, so no request to an address in the manual leaves the machine.
     proxy = f"http://127.0.0.1:{free_ports(1)[0]}"
     transcript = tmp_path / "transcript"
@@ -87,7 +90,7 @@ def test_commands_and_documents_of_a_page_work(name: str, tmp_path: Path) -> Non
             addresses[f"https://chronos.{region}.example.com"] = other.url
         if "$S3" in walkthrough.setup:
             addresses[S3_ADDRESS] = stack.enter_context(running_s3())
-        (tmp_path / "script").write_text(walkthrough.script(PAGES[name], addresses))
+        (tmp_path / "script").write_text(walkthrough.script(page, addresses))
         authority = Authority(tmp_path)
         environment = {
             "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
