@@ -17,13 +17,6 @@ from engine.timing.dialects import Dialect, accepting_dialects
 from engine.timing.fields import DESCRIPTORS
 from engine.timing.parse import MANUALLY
 
-try:  # the cron library that Airflow uses, needed to compute its fire times
-    from croniter import croniter
-except ImportError:
-    croniter = None
-
-HAS_CRONITER: Final = croniter is not None
-"""Whether croniter is installed, so that fire times can be compared with Airflow's."""
 _ON_REQUEST: Final = {
     "OnceTimetable": "runs it once automatically",
     "ContinuousTimetable": "restarts it as soon as it ends",
@@ -146,7 +139,7 @@ def _cron(expression: str, zone: str) -> Timetable:
         timezone=zone,
         dialect=dialect,
         dst="both" if is_hourly else "shift",
-        fires=partial(_fires, expression, zone, is_hourly) if croniter else None,
+        fires=partial(_fires, expression, zone, is_hourly),
     )
 
 
@@ -158,6 +151,8 @@ def _fires(
     A repeated local time fires at its second occurrence. Hourly schedules follow elapsed time
     instead.
     """
+    from croniter import croniter  # only nodes have it
+
     zone, cron, instants = ZoneInfo(timezone), croniter(expression), []
     instant -= instant % SECOND_US
     for _ in range(count):

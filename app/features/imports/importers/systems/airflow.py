@@ -8,11 +8,7 @@ from typing import Any, Final
 
 from app.features.imports.importers.airflow_graph import TaskGraph, steps_of
 from app.features.imports.importers.airflow_tasks import NO_TIMEOUT, Task
-from app.features.imports.importers.airflow_timetables import (
-    HAS_CRONITER,
-    Timetable,
-    timetables_of,
-)
+from app.features.imports.importers.airflow_timetables import Timetable, timetables_of
 from app.features.imports.importers.files import ImportFile, documents_of
 from app.features.imports.importers.importer import (
     Importer,
@@ -215,10 +211,6 @@ _RUNNER_REMARK: Final = (
     "tasks other than plain Bash tasks run where Airflow is installed: link /usr/bin/airflow to "
     "it, keep the DAG files there, and pause the DAGs in Airflow"
 )
-_UNCOMPARED: Final = (
-    "fire times are not compared with Airflow's, because its cron library is not "
-    "installed on this node (pip install croniter; in a checkout, use .venv/bin/pip)"
-)
 
 importers.register("airflow")(
     Importer(
@@ -227,6 +219,5 @@ importers.register("airflow")(
         export=(_EXPORT,),
         read=_read,
         runs_by="command",
-        remarks=() if HAS_CRONITER else (_UNCOMPARED,),
     )
 )
