@@ -15,7 +15,8 @@ VAGUE = frozenset({"base", "common", "helper", "helpers", "manager", "misc", "ut
 TOP = frozenset(
     {
         *("analytics", "app", "data", "docs", "engine", "pages", "tests"),
-        *("CHANGELOG.md", "LICENSE", "Makefile", "README.md", "pyproject.toml", "uv.lock"),
+        *("CHANGELOG.md", "LICENSE", "Makefile", "README.md", "SECURITY.md"),
+        *("pyproject.toml", "uv.lock"),
     }
 )
 
