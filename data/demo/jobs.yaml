@@ -1,5 +1,5 @@
-# A workspace to look around in. Every job calls the node's own /echo, so nothing leaves the machine.
-# Loaded by `chronosctl demo load` or the console; `chronos-demo: "true"` marks what "clear" deletes.
+# Demo jobs. Each calls the node's own /echo, so no request leaves the machine.
+# Loaded by `chronosctl demo load` or the console. Clearing the demo deletes the jobs tagged `chronos-demo: "true"`.
 name: heartbeat
 namespace: demo
 description: A quick call every five seconds that always succeeds.
@@ -24,7 +24,7 @@ enabled: true
 ---
 name: flaky-import
 namespace: demo
-description: Every third call fails; the retry policy repairs it.
+description: Every third call fails, and then succeeds on a retry.
 schedule: "@every 20s"
 timeout: 5s
 webhook: {url: "{base_url}/echo?delay=150ms&fail_every=3", method: POST}
@@ -34,7 +34,7 @@ enabled: true
 ---
 name: broken-webhook
 namespace: demo
-description: The target answers 503, always; see what a failing job looks like.
+description: The target always returns 503, to show what a failing job looks like.
 schedule: "@every 45s"
 timeout: 5s
 webhook: {url: "{base_url}/echo?status=503"}
@@ -54,7 +54,7 @@ enabled: true
 ---
 name: long-crawl
 namespace: demo
-description: Takes 25 seconds and is due every 10; it forbids overlap, so most fires are skipped.
+description: Takes 25 seconds and is due every 10. It forbids overlap, so most runs are skipped.
 schedule: "@every 10s"
 timeout: 1m
 concurrency: forbid
@@ -74,7 +74,7 @@ enabled: true
 ---
 name: month-end-close
 namespace: demo
-description: The last working day of the month, switched off until somebody enables it.
+description: Runs on the last weekday of the month, once you enable it.
 schedule: "0 0 18 LW * *"
 timezone: America/New_York
 webhook: {url: "{base_url}/echo?delay=1s", method: POST}

@@ -1,13 +1,13 @@
 kind: policy
 id: https-only
-name: Calls go over HTTPS
-description: Whoever listens on the way reads and changes nothing.
+name: Jobs use HTTPS
+description: Prevents requests from being read or changed in transit.
 type: job
 action: deny
 rules:
   - name: https-only
     condition: {any: [{field: webhook, operator: not_exists}, {field: webhook.url, operator: starts_with, value: "https://"}]}
-    message: Jobs must call an address that begins with https://
+    message: Jobs must call a URL that begins with https://
 tests:
   - {document: {webhook: {url: "http://example.org/run"}}, denied: true}
   - {document: {webhook: {url: "HTTPS://example.org/run"}}, denied: false}

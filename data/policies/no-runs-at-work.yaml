@@ -1,7 +1,7 @@
 kind: policy
 id: no-runs-at-work
 name: Heavy jobs run at night
-description: Their fire times between eight and six on working days are skipped. Set your time zone.
+description: Skips runs of heavy jobs between 08:00 and 18:00 on weekdays. Set your time zone.
 type: execution
 action: deny
 tags: ["load:heavy"]

@@ -1,7 +1,7 @@
 kind: policy
 id: owner-tag
 name: Jobs name their owner
-description: Whoever is woken at night knows whom to ask.
+description: An owner tag shows the person on call whom to contact about a job.
 type: job
 action: deny
 rules:

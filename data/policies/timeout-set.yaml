@@ -1,7 +1,7 @@
 kind: policy
 id: timeout-set
-name: Jobs say how long they may take
-description: The default of five minutes fits few jobs; who writes one knows better.
+name: Jobs set a timeout
+description: The default of five minutes suits few jobs, so each job should set its own timeout.
 type: job
 action: warn
 rules:
@@ -10,7 +10,7 @@ rules:
     message: Jobs must have a timeout
   - name: timeout-short
     condition: {field: timeout, operator: less_or_equal, value: 1h}
-    message: Jobs must end within an hour
+    message: The timeout must be at most one hour
 tests:
   - {document: {webhook: {url: "https://example.org/"}}, denied: true}
   - {document: {timeout: 5m}, denied: false}

@@ -9,7 +9,7 @@ parameters:
   - name: days
     type: integer
     default: 7
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: minute

@@ -1,5 +1,5 @@
 title: "Cost of failures"
-description: "Time spent in runs that failed, and its price."
+description: "The time spent in failed runs, and its cost."
 sql: |
   SELECT job_name, count(*) AS failures, round(sum(duration_ms) / 3.6e6, 3) AS hours,
     round(sum(duration_ms) / 3.6e6 * $price_per_hour, 2) AS cost
@@ -10,11 +10,11 @@ parameters:
   - name: price_per_hour
     type: double
     default: 1.0
-    description: "Price of an hour of running, in your currency"
+    description: "Price per hour of run time, in your currency"
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: job_name

@@ -1,5 +1,5 @@
 title: "Duration trend"
-description: "The median duration of a job, day by day; all jobs if none is named."
+description: "The median duration per day, for one job or for all jobs."
 sql: |
   SELECT completed_at::DATE AS day, round(quantile_cont(duration_ms, 0.5)) AS p50_ms, round(quantile_cont(duration_ms, 0.95)) AS p95_ms
   FROM executions
@@ -14,7 +14,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: line
   x: day

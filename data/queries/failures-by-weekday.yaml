@@ -1,5 +1,5 @@
 title: "Failures by weekday"
-description: "On which days of the week runs fail."
+description: "The number of failed runs on each day of the week."
 sql: |
   SELECT isodow(scheduled_time) AS iso_day, dayname(scheduled_time) AS weekday,
     count(*) FILTER (status = 'failed') AS failures, count(*) AS runs
@@ -10,7 +10,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: weekday

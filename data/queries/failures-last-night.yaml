@@ -1,5 +1,5 @@
 title: "Failures last night"
-description: "What failed in the last hours, the latest first."
+description: "Runs that failed in recent hours, newest first."
 sql: |
   SELECT scheduled_time, namespace, job_name, status_code, attempts, coalesce(nullif(error, ''), reason) AS why
   FROM executions
@@ -10,4 +10,4 @@ parameters:
   - name: hours
     type: integer
     default: 24
-    description: "How far to look back, hours"
+    description: "Number of hours to look back"

@@ -1,5 +1,5 @@
 title: "Last success of each job"
-description: "When each job last succeeded, the longest ago first."
+description: "When each job last succeeded, oldest first."
 sql: |
   SELECT job_name, max(scheduled_time) FILTER (status = 'success') AS last_success,
     max(scheduled_time) AS last_run, count(*) FILTER (status = 'failed') AS failures
@@ -9,4 +9,4 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"

@@ -11,7 +11,7 @@ parameters:
   - name: days
     type: integer
     default: 30
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: line
   x: hour_utc

@@ -1,5 +1,5 @@
 title: "Lateness by minute"
-description: "The worst and the usual lateness of each minute in which runs began, UTC."
+description: "The median and maximum lateness of the runs due in each minute (UTC)."
 sql: |
   SELECT date_trunc('minute', scheduled_time) AS minute, count(*) AS runs,
     round(quantile_cont(lateness_ms, 0.5), 1) AS p50_ms, round(max(lateness_ms), 1) AS worst_ms
@@ -11,7 +11,7 @@ parameters:
   - name: hours
     type: integer
     default: 6
-    description: "How far to look back, hours"
+    description: "Number of hours to look back"
 chart:
   kind: line
   x: minute

@@ -1,5 +1,5 @@
 title: "Missed runs"
-description: "Fire times that were decided as not run, and why."
+description: "Skipped fire times, by job and reason."
 sql: |
   SELECT job_name, reason, sum(fires) AS fires, max(scheduled_time) AS latest
   FROM executions WHERE status = 'skipped'
@@ -9,7 +9,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: job_name

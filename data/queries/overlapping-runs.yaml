@@ -1,5 +1,5 @@
-title: "Runs at the same time"
-description: "How many runs were under way at once, at most, hour by hour."
+title: "Concurrent runs"
+description: "The peak number of concurrent runs in each hour."
 sql: |
   WITH marks AS (
     SELECT started_at AS moment, 1 AS step FROM executions WHERE started_at IS NOT NULL
@@ -14,7 +14,7 @@ parameters:
   - name: days
     type: integer
     default: 7
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: area
   x: hour

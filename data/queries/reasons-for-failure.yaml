@@ -1,5 +1,5 @@
 title: "Reasons for failure"
-description: "What failing runs say, the most frequent first."
+description: "The errors of failed runs, most frequent first."
 sql: |
   SELECT coalesce(nullif(error, ''), reason) AS why, status_code, count(*) AS runs,
     count(DISTINCT job_id) AS jobs, max(scheduled_time) AS latest
@@ -10,7 +10,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: why

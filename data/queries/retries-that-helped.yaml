@@ -1,5 +1,5 @@
 title: "Retries that helped"
-description: "How often a run that needed more than one attempt came to a good end."
+description: "How often a run succeeded after a retry."
 sql: |
   SELECT job_name, count(*) AS runs, count(*) FILTER (attempts > 1) AS retried,
     count(*) FILTER (attempts > 1 AND status = 'success') AS saved,
@@ -11,7 +11,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: bar
   x: job_name

@@ -8,7 +8,7 @@ parameters:
   - name: days
     type: integer
     default: 90
-    description: "How far to look back, days"
+    description: "Number of days to look back"
 chart:
   kind: area
   x: day

@@ -1,5 +1,5 @@
-title: "Who was told, and who answered?"
-description: "The incidents of the last hours, with the channels that heard of each, and whoever answered."
+title: "Incident notifications"
+description: "Recent incidents, with the channels that were notified and the users who responded."
 sql: |
   SELECT min(happened_at) AS since, any_value(title) AS what, any_value(namespace) AS namespace,
     string_agg(DISTINCT channel, ', ') FILTER (change = 'delivered') AS told,
@@ -15,4 +15,4 @@ parameters:
   - name: hours
     type: integer
     default: 24
-    description: "How far to look back, hours"
+    description: "Number of hours to look back"

@@ -23,7 +23,7 @@ tests:
           - exp_labels: {severity: warning, job: chronos, job_id: "1", job_name: backup}
             exp_annotations:
               summary: backup failed
-              description: 2 runs in a row, retries included. It resolves with the next success.
+              description: "Consecutive runs that failed after all retries: 2. The alert resolves when a run succeeds."
       - {eval_time: 2m, alertname: ChronosRunFailed, exp_alerts: []}
       - {eval_time: 2m, alertname: ChronosRunFailedBeyondLabels, exp_alerts: []}
       - {eval_time: 30s, alertname: ChronosRunLate, exp_alerts: []}
@@ -32,15 +32,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos, job_id: "1", job_name: backup}
             exp_annotations:
-              summary: backup began 1m 1s late
-              description: "The cluster had no leader then, or no room: see chronos_dispatch_queued."
+              summary: backup started 1m 1s late
+              description: "The cluster had no leader, or the attempt was queued. Check chronos_dispatch_queued."
       - eval_time: 1m
         alertname: ChronosRunMissed
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos}
             exp_annotations:
               summary: A job missed fire times
-              description: Nobody could decide them in time, and its missed_run_policy gives them up.
+              description: No leader could start the runs in time, and the job's missed_run_policy skips them.
 
   - name: failures of jobs without labels are told by their number
     interval: 30s
@@ -63,15 +63,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos}
             exp_annotations:
-              summary: 2 jobs without labels of their own failed
-              description: There are more jobs than metrics.prometheus.jobs_max; the console shows which.
+              summary: 2 jobs without per-job metrics failed
+              description: There are more jobs than metrics.prometheus.jobs_max. The console lists the failing ones.
       - eval_time: 2m
         alertname: ChronosRunOverdue
         exp_alerts:
           - exp_labels: {severity: critical, job: chronos, instance: a}
             exp_annotations:
-              summary: 2 jobs are due and do not run
-              description: The leader does not decide their fire times; see its log and the cluster's status.
+              summary: 2 jobs are overdue
+              description: The leader is not scheduling their runs. Check its log and chronosctl cluster status.
 
   - name: a cluster that lost its leader, and then a node
     interval: 30s
@@ -93,29 +93,29 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: chronos}
             exp_annotations:
-              summary: "No node leads: no job runs"
+              summary: "The cluster has no leader, so no jobs run"
               description: A majority of the nodes must be up and reach each other.
       - eval_time: 3m
         alertname: ChronosNodeDown
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos, instance: c}
             exp_annotations:
-              summary: c does not answer
-              description: The cluster goes on while a majority is up.
+              summary: c is not responding
+              description: The cluster keeps working while a majority of its nodes is up.
       - eval_time: 3m
         alertname: ChronosNodeNotReady
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos, instance: b}
             exp_annotations:
-              summary: b cannot serve
-              description: GET /ready of that node says why.
+              summary: b cannot serve requests
+              description: GET /ready on that node returns the reason.
       - eval_time: 2m
         alertname: ChronosClockOff
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos, instance: b}
             exp_annotations:
               summary: The clock of b is -2 s off
-              description: It may not lead until its clock is set right.
+              description: The node cannot be the leader until its clock is corrected.
 
   - name: two clusters, of which one fails, loses its leader and then all its nodes
     interval: 30s
@@ -140,17 +140,17 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: chronos-live}
             exp_annotations:
-              summary: 8 jobs without labels of their own failed
-              description: There are more jobs than metrics.prometheus.jobs_max; the console shows which.
+              summary: 8 jobs without per-job metrics failed
+              description: There are more jobs than metrics.prometheus.jobs_max. The console lists the failing ones.
           - exp_labels: {severity: warning, job: chronos-trial}
             exp_annotations:
-              summary: 2 jobs without labels of their own failed
-              description: There are more jobs than metrics.prometheus.jobs_max; the console shows which.
+              summary: 2 jobs without per-job metrics failed
+              description: There are more jobs than metrics.prometheus.jobs_max. The console lists the failing ones.
       - eval_time: 90s
         alertname: ChronosNoLeader
         exp_alerts: &leaderless
           - exp_labels: {severity: critical, job: chronos-trial}
             exp_annotations:
-              summary: "No node leads: no job runs"
+              summary: "The cluster has no leader, so no jobs run"
               description: A majority of the nodes must be up and reach each other.
       - {eval_time: 8m, alertname: ChronosNoLeader, exp_alerts: *leaderless}

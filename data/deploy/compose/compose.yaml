@@ -14,7 +14,7 @@ x-container: &container
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  healthcheck: {test: [CMD, healthy], interval: 5s, start_period: 60s}  # images of Podman have none
+  healthcheck: {test: [CMD, healthy], interval: 5s, start_period: 60s}  # images built by Podman have no health check
 
 x-node: &node
   <<: *container
@@ -22,14 +22,14 @@ x-node: &node
     CHRONOS_CLUSTER__RAFT__PEERS: chronos-1:7000,chronos-2:7000,chronos-3:7000
     CHRONOS_CLUSTER__RAFT__SECRET_FILE: /run/chronos/raft
     CHRONOS_METRICS__PROMETHEUS__PUBLIC: "true"  # for the profile `monitoring`
-  # Further settings of all nodes, such as CHRONOS_HISTORY__RETENTION__KEEP=90d.
+  # Additional settings for all nodes, such as CHRONOS_HISTORY__RETENTION__KEEP=90d.
   env_file: [{path: chronos.env, required: false}]
   depends_on: {secret: {condition: service_completed_successfully}}
-  # A node that stops finishes what is at targets and hands leadership over.
+  # When stopped, a node finishes its attempts in progress and transfers leadership.
   stop_grace_period: 6m
 
 services:
-  # What the nodes trust each other by, made at the first start.
+  # At the first start, generates the secret with which the nodes authenticate each other.
   secret:
     <<: *container
     restart: "no"
@@ -66,7 +66,7 @@ services:
   console:
     <<: *container
     command: [console, --http, "0.0.0.0:8501", --url, "http://nodes:8080"]  # whichever node is up
-    environment: {STREAMLIT_BROWSER_SERVER_ADDRESS: localhost}  # else it asks the internet for its address
+    environment: {STREAMLIT_BROWSER_SERVER_ADDRESS: localhost}  # prevents a lookup of the public address
     ports: ["127.0.0.1:8501:8501"]
 
   # docker compose --profile monitoring up --detach: Grafana on http://127.0.0.1:3000
@@ -81,7 +81,7 @@ services:
     image: docker.io/grafana/grafana:12.1.1
     profiles: [monitoring]
     restart: unless-stopped
-    environment: {GF_AUTH_ANONYMOUS_ENABLED: "true"}  # to look; changes need its login
+    environment: {GF_AUTH_ANONYMOUS_ENABLED: "true"}  # viewing needs no login, but editing does
     ports: ["127.0.0.1:3000:3000"]
     configs:
       - {source: datasource, target: /etc/grafana/provisioning/datasources/chronos.yaml}

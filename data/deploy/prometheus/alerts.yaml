@@ -1,10 +1,10 @@
-# Alerts on runs that failed, came late or never came, and on the health of the cluster.
+# Alerting rules for failed, late and missed runs, and for the health of the cluster.
 #
 #   rule_files: [alerts.yaml]
 #   scrape_configs: [{job_name: chronos, static_configs: [{targets: ["10.0.0.1:8080", ...]}]}]
 #
-# Each cluster is a scrape job whose name begins with "chronos"; an alert bears it as its label `job`.
-# What each metric means: docs/reference/metrics.md.
+# Give each cluster a scrape job whose name begins with "chronos". Alerts have that name in the label `job`.
+# The metrics are described in docs/reference/metrics.md.
 
 groups:
   - name: chronos-runs
@@ -14,7 +14,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job_name }} failed"
-          description: "{{ $value }} runs in a row, retries included. It resolves with the next success."
+          description: "Consecutive runs that failed after all retries: {{ $value }}. The alert resolves when a run succeeds."
 
       - alert: ChronosRunFailedBeyondLabels
         expr: >-
@@ -24,30 +24,30 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} jobs without labels of their own failed"
-          description: "There are more jobs than metrics.prometheus.jobs_max; the console shows which."
+          summary: "{{ $value }} jobs without per-job metrics failed"
+          description: "There are more jobs than metrics.prometheus.jobs_max. The console lists the failing ones."
 
       - alert: ChronosRunLate
         expr: max by (job, job_id, job_name) (chronos_job_lateness_seconds) > 60
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.job_name "A job" }} began {{ $value | humanizeDuration }} late'
-          description: "The cluster had no leader then, or no room: see chronos_dispatch_queued."
+          summary: '{{ or $labels.job_name "A job" }} started {{ $value | humanizeDuration }} late'
+          description: "The cluster had no leader, or the attempt was queued. Check chronos_dispatch_queued."
 
       - alert: ChronosRunMissed
         expr: time() - max by (job, job_id, job_name) (chronos_job_last_missed_timestamp_seconds) < 900
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.job_name "A job" }} missed fire times'
-          description: "Nobody could decide them in time, and its missed_run_policy gives them up."
+          description: "No leader could start the runs in time, and the job's missed_run_policy skips them."
 
       - alert: ChronosRunOverdue
         expr: chronos_jobs_overdue > 0 and chronos_raft_is_leader == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} jobs are due and do not run"
-          description: "The leader does not decide their fire times; see its log and the cluster's status."
+          summary: "{{ $value }} jobs are overdue"
+          description: "The leader is not scheduling their runs. Check its log and chronosctl cluster status."
 
   - name: chronos-cluster
     rules:
@@ -58,7 +58,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node leads: no job runs"
+          summary: "The cluster has no leader, so no jobs run"
           description: "A majority of the nodes must be up and reach each other."
 
       - alert: ChronosNodeDown
@@ -66,16 +66,16 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: "The cluster goes on while a majority is up."
+          summary: "{{ $labels.instance }} is not responding"
+          description: "The cluster keeps working while a majority of its nodes is up."
 
       - alert: ChronosNodeNotReady
         expr: chronos_ready == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot serve"
-          description: "GET /ready of that node says why."
+          summary: "{{ $labels.instance }} cannot serve requests"
+          description: "GET /ready on that node returns the reason."
 
       - alert: ChronosAlarm
         expr: chronos_alarms > 0
@@ -83,7 +83,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has {{ $value }} alarms"
-          description: "chronosctl cluster status, or the page Cluster, says what to look at."
+          description: "To see them, run chronosctl cluster status or open the Cluster page of the console."
 
       - alert: ChronosTaskRestarting
         expr: increase(chronos_service_restarts_total[15m]) > 2
@@ -98,14 +98,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is {{ $value }} s off"
-          description: "It may not lead until its clock is set right."
+          description: "The node cannot be the leader until its clock is corrected."
 
       - alert: ChronosAttemptsWait
         expr: chronos_dispatch_queued > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} attempts wait for a place"
+          summary: "{{ $value }} attempts are queued"
           description: "Targets are slow, or dispatcher.concurrency is too small for the jobs."
 
       - alert: ChronosHistoryBehind
@@ -121,5 +121,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its descriptors"
-          description: "Raise LimitNOFILE, or look for callers that never close."
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors"
+          description: "Raise LimitNOFILE, or look for clients that do not close their connections."

@@ -1,4 +1,4 @@
-// Wants each job to say what it is for.
+// Requires every job to have a description.
 //
 // npx asc described.ts --optimize --runtime minimal --outFile described.wasm
 
@@ -7,13 +7,13 @@ const refusal = String.UTF8.encode(
 );
 let room = new ArrayBuffer(0);
 
-// Room for what comes in, until the next call.
+// Allocates the input buffer, which is valid until the next call.
 export function alloc(size: i32): usize {
   room = new ArrayBuffer(size);
   return changetype<usize>(room);
 }
 
-// An answer is its address and its length in one number.
+// Returns the result's address and length, packed into one integer.
 export function validate(at: usize, size: i32): u64 {
   const given = String.UTF8.decodeUnsafe(at, size);
   if (!given.includes('"description":""')) return 0;

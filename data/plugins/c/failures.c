@@ -1,4 +1,4 @@
-/* Counts the runs that failed, by C without a library.
+/* Counts failed runs. Written in C, without the standard library.
 
    clang --target=wasm32 -nostdlib -O2 -Wl,--no-entry -Wl,--export=alloc -Wl,--export=after \
        -o failures.wasm failures.c */
@@ -7,7 +7,7 @@ static char given[1 << 18];
 static const char failed[] = "{\"count\":{\"runs\":1,\"failed_runs\":1}}";
 static const char other[] = "{\"count\":{\"runs\":1}}";
 
-/* Room for what comes in; 0 where there is none. */
+/* Returns the input buffer, or 0 if the input does not fit. */
 char *alloc(int size) { return size <= (int)sizeof given ? given : 0; }
 
 static int has(const char *text, int size, const char *wanted) {
@@ -19,7 +19,7 @@ static int has(const char *text, int size, const char *wanted) {
   return 0;
 }
 
-/* An answer is its address and its length in one number. */
+/* Returns the result's address and length, packed into one integer. */
 static long long answer(const char *text, int size) {
   return (long long)(unsigned long)text << 32 | size;
 }

@@ -1,4 +1,4 @@
-// Signs requests as a partner wants it: the SHA-256 of a key, the run and the body, in a header.
+// Signs each request with a header that holds the SHA-256 of a key, the run and the body.
 //
 //	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags=-s -o sign.wasm
 package main
@@ -18,7 +18,7 @@ type given struct {
 
 var room, kept []byte
 
-// Room for what comes in, until the next call.
+// Allocates the input buffer, which is valid until the next call.
 //
 //go:wasmexport alloc
 func alloc(size uint32) unsafe.Pointer {
@@ -26,7 +26,7 @@ func alloc(size uint32) unsafe.Pointer {
 	return unsafe.Pointer(&room[0])
 }
 
-// An answer is its address and its length in one number.
+// Returns the result's address and length, packed into one integer.
 //
 //go:wasmexport request
 func request(at unsafe.Pointer, size uint32) uint64 {

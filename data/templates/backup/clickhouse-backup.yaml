@@ -3,8 +3,7 @@ name: clickhouse-backup
 version: "1.0.0"
 title: ClickHouse backup
 description: >-
-  Has the clickhouse-backup server create a backup, named after the time, and upload it to its
-  remote storage.
+  Creates a timestamped backup with the clickhouse-backup server, and uploads it to remote storage.
 icon: storage
 tags: [clickhouse, backup, s3]
 documentation: https://github.com/Altinity/clickhouse-backup#api

@@ -3,12 +3,12 @@ name: digitalocean-droplet-snapshot
 version: "1.0.0"
 title: DigitalOcean droplet snapshot
 description: >-
-  Asks for a snapshot of a droplet; DigitalOcean names the action in its answer.
+  Requests a snapshot of a droplet. The response identifies the DigitalOcean action.
 icon: cloud_done
 tags: [digitalocean, vm, snapshot]
 documentation: https://docs.digitalocean.com/reference/api/reference/droplet-actions/
 variables:
-  droplet: {type: integer, title: Droplet, description: The number of the droplet., required: true, example: 3164444, min: 1}
+  droplet: {type: integer, title: Droplet, description: The numeric ID of the droplet., required: true, example: 3164444, min: 1}
   snapshot_name: {title: Snapshot name, default: chronos-weekly, max: 100}
   token: {type: secret, title: API token, required: true}
   schedule: {type: cron, title: Schedule, default: "0 3 * * 0"}

@@ -3,10 +3,10 @@ name: elasticsearch-snapshot
 version: "1.1.0"
 title: Elasticsearch snapshot
 description: >-
-  Takes a snapshot into a registered repository, named after the day by date math. Elasticsearch
-  answers at once and goes on by itself.
+  Takes a snapshot, named after the date, into a registered repository. Elasticsearch responds
+  immediately and continues in the background.
 changes: >-
-  The indices can be named, unavailable ones are passed over, failed attempts wait longer, and the
+  The indices can be named, unavailable ones are skipped, failed attempts wait longer, and the
   metadata says who asked.
 icon: database
 tags: [elasticsearch, snapshot]
@@ -15,8 +15,8 @@ variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}
   api_key: {type: secret, title: API key, description: "The encoded form of an API key that may create snapshots.", required: true}
   repository: {title: Repository, description: A snapshot repository that is registered already., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
-  prefix: {title: Name begins with, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
-  indices: {title: Indices, description: "Names or patterns, with commas.", default: "*"}
+  prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
+  indices: {title: Indices, description: "Comma-separated names or patterns.", default: "*"}
   schedule: {type: cron, title: Schedule, default: "15 1 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:
@@ -41,8 +41,8 @@ name: elasticsearch-snapshot
 version: "1.0.0"
 title: Elasticsearch snapshot
 description: >-
-  Takes a snapshot into a registered repository, named after the day by date math. Elasticsearch
-  answers at once and goes on by itself.
+  Takes a snapshot, named after the date, into a registered repository. Elasticsearch responds
+  immediately and continues in the background.
 icon: database
 tags: [elasticsearch, snapshot]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/create-snapshot-api.html
@@ -50,7 +50,7 @@ variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}
   api_key: {type: secret, title: API key, description: "The encoded form of an API key that may create snapshots.", required: true}
   repository: {title: Repository, description: A snapshot repository that is registered already., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
-  prefix: {title: Name begins with, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
+  prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
   schedule: {type: cron, title: Schedule, default: "15 1 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

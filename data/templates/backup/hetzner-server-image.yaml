@@ -3,12 +3,12 @@ name: hetzner-server-image
 version: "1.0.0"
 title: Hetzner Cloud server image
 description: >-
-  Creates an image of a running server, with a label to find it by.
+  Creates a labelled image of a running server.
 icon: dns
 tags: [hetzner, vm, snapshot]
 documentation: https://docs.hetzner.cloud/reference/cloud#server-actions-create-image-from-a-server
 variables:
-  server: {type: integer, title: Server, description: The number of the server., required: true, example: 42, min: 1}
+  server: {type: integer, title: Server, description: The numeric ID of the server., required: true, example: 42, min: 1}
   image_description: {title: Description of the image, default: weekly image by Chronos}
   label: {title: Value of the label made-by, default: chronos, pattern: "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"}
   token: {type: secret, title: API token, required: true}

@@ -3,7 +3,7 @@ name: opensearch-snapshot
 version: "1.0.0"
 title: OpenSearch snapshot
 description: >-
-  Takes a snapshot into a registered repository, named after the day by date math.
+  Takes a snapshot, named after the date, into a registered repository.
 icon: database
 tags: [opensearch, snapshot]
 documentation: https://docs.opensearch.org/latest/api-reference/snapshots/create-snapshot/
@@ -12,8 +12,8 @@ variables:
   username: {title: User, required: true, example: snapshots}
   password: {type: secret, title: Password, required: true}
   repository: {title: Repository, default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
-  prefix: {title: Name begins with, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
-  indices: {title: Indices, description: "Names or patterns, with commas.", default: "*,-.opendistro*"}
+  prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
+  indices: {title: Indices, description: "Comma-separated names or patterns.", default: "*,-.opendistro*"}
   schedule: {type: cron, title: Schedule, default: "30 1 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -3,18 +3,18 @@ name: airbyte-sync
 version: "1.1.0"
 title: Airbyte sync
 description: >-
-  Starts a sync of a connection on a server of your own. Airbyte refuses a second one while the
-  first runs, and the run says so. Connections of Airbyte Cloud have a cron schedule of their own.
+  Starts a sync of a connection on a self-hosted server. If a sync is already running, Airbyte
+  rejects the request and the run reports that. Airbyte Cloud has its own cron schedules.
 changes: >-
-  It is for a server of your own, since access tokens of Airbyte live 15 minutes.
+  Now targets self-hosted servers, because Airbyte's access tokens expire after 15 minutes.
 icon: sync_alt
 tags: [airbyte, elt, sync]
 documentation: https://docs.airbyte.com/platform/using-airbyte/configuring-api-access
 variables:
   airbyte_url: {type: url, title: Airbyte API, required: true, example: "https://airbyte.example.org/api/public/v1"}
-  token: {type: secret, title: Token, description: "One that lasts, such as your gateway takes: Airbyte's own live 15 minutes.", required: true}
+  token: {type: secret, title: Token, description: "A long-lived token, such as one for your gateway. Airbyte's own tokens expire after 15 minutes.", required: true}
   connection: {title: Connection, description: The UUID of the connection., required: true, example: 9924bcd0-99be-453d-ba47-c2c9766f7da5, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}
-  job_type: {type: enum, title: What to do, choices: [sync, reset], default: sync}
+  job_type: {type: enum, title: Action, choices: [sync, reset], default: sync}
   schedule: {type: cron, title: Schedule, default: "0 4 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:
@@ -33,16 +33,16 @@ name: airbyte-sync
 version: "1.0.0"
 title: Airbyte sync
 description: >-
-  Starts a sync of a connection. Airbyte refuses a second one while the first runs, and the run
-  says so.
+  Starts a sync of a connection. If a sync is already running, Airbyte rejects the request and the
+  run reports that.
 icon: sync_alt
 tags: [airbyte, elt, sync]
 documentation: https://reference.airbyte.com/reference/createjob
 variables:
-  airbyte_url: {type: url, title: Airbyte API, description: "Of your own server: https://<host>/api/public/v1", default: "https://api.airbyte.com/v1"}
+  airbyte_url: {type: url, title: Airbyte API, description: "For a self-hosted server: https://<host>/api/public/v1", default: "https://api.airbyte.com/v1"}
   token: {type: secret, title: Access token, required: true}
   connection: {title: Connection, description: The UUID of the connection., required: true, example: 9924bcd0-99be-453d-ba47-c2c9766f7da5, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}
-  job_type: {type: enum, title: What to do, choices: [sync, reset], default: sync}
+  job_type: {type: enum, title: Action, choices: [sync, reset], default: sync}
   schedule: {type: cron, title: Schedule, default: "0 4 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -3,13 +3,13 @@ name: airflow-3-dag-run
 version: "1.0.0"
 title: Airflow 3 DAG run
 description: >-
-  Starts a run of a DAG by the public API of Airflow 3.
+  Starts a DAG run through the public API of Airflow 3.
 icon: schema
 tags: [airflow, dag]
 documentation: https://airflow.apache.org/docs/apache-airflow/stable/security/api.html
 variables:
   airflow_url: {type: url, title: Airflow, required: true, example: "https://airflow.example.org"}
-  token: {type: secret, title: Access token, description: "Airflow's own live a day, or as long as [api_auth] jwt_expiration_time says; those of Astronomer last.", required: true}
+  token: {type: secret, title: Access token, description: "Airflow's tokens expire after [api_auth] jwt_expiration_time, one day by default. Astronomer's are long-lived.", required: true}
   dag: {title: DAG, required: true, example: daily_sales, pattern: "[A-Za-z0-9_.-]+"}
   source: {title: Value of triggered_by in the run's conf, default: chronos}
   schedule: {type: cron, title: Schedule, default: "30 4 * * *"}

@@ -3,7 +3,7 @@ name: airflow-dag-run
 version: "1.0.1"
 title: Airflow 2 DAG run
 description: >-
-  Starts a run of a DAG by the stable REST API of Airflow 2.
+  Starts a DAG run through the stable REST API of Airflow 2.
 changes: >-
   Airflow 3 has a template of its own.
 icon: schema
@@ -33,7 +33,7 @@ name: airflow-dag-run
 version: "1.0.0"
 title: Airflow DAG run
 description: >-
-  Starts a run of a DAG by the stable REST API of Airflow 2.
+  Starts a DAG run through the stable REST API of Airflow 2.
 icon: schema
 tags: [airflow, dag]
 documentation: https://airflow.apache.org/docs/apache-airflow/2.10.5/stable-rest-api-ref.html#operation/post_dag_run

@@ -3,7 +3,7 @@ name: clickhouse-insert-select
 version: "1.0.0"
 title: ClickHouse roll-up
 description: >-
-  Inserts into one table what a SELECT over another yields, over the HTTP interface.
+  Inserts the result of a SELECT into a table, through the HTTP interface.
 icon: table_rows
 tags: [clickhouse, sql, rollup]
 documentation: https://clickhouse.com/docs/interfaces/http
@@ -12,7 +12,7 @@ variables:
   username: {title: User, default: default, pattern: "[A-Za-z0-9_.@-]+"}
   password: {type: secret, title: Password, required: true}
   database: {title: Database, default: default, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
-  table: {title: Into, required: true, example: events_hourly, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
+  table: {title: Target table, required: true, example: events_hourly, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   query: {title: SELECT, required: true, pattern: "(?is)(select|with)\\b.*", example: "SELECT toStartOfHour(at) AS hour, count() AS n FROM events WHERE at >= toStartOfHour(now()) - INTERVAL 1 HOUR AND at < toStartOfHour(now()) GROUP BY hour"}
   schedule: {type: cron, title: Schedule, default: "5 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

@@ -5,7 +5,7 @@ title: Databricks job run
 description: >-
   Runs a job of a workspace now, with one job parameter.
 changes: >-
-  A run is not started twice where the answer to the first request was lost.
+  A run is not started twice if the response to the first request was lost.
 icon: hub
 tags: [databricks, spark]
 documentation: https://docs.databricks.com/api/workspace/jobs/runnow

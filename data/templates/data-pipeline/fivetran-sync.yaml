@@ -11,7 +11,7 @@ variables:
   connection: {title: Connection, required: true, example: speak_inexpensive, pattern: "[a-z0-9_]+"}
   api_key: {title: API key, required: true, example: kq5xBYVJRLuhMPYU}
   api_secret: {type: secret, title: API secret, required: true}
-  force: {type: boolean, title: Break off a running sync, default: false}
+  force: {type: boolean, title: Cancel a running sync, default: false}
   schedule: {type: cron, title: Schedule, default: "0 3 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

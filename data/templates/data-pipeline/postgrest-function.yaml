@@ -11,9 +11,9 @@ icon: function
 tags: [postgres, postgrest, supabase, sql]
 documentation: https://docs.postgrest.org/en/stable/references/api/functions.html
 variables:
-  postgrest_url: {type: url, title: PostgREST, description: "Of Supabase: https://<project>.supabase.co/rest/v1", required: true, example: "https://db-api.example.org"}
+  postgrest_url: {type: url, title: PostgREST, description: "For Supabase: https://<project>.supabase.co/rest/v1", required: true, example: "https://db-api.example.org"}
   token: {type: secret, title: JWT, description: Its role must be allowed to execute the function., required: true}
-  api_key: {type: secret, title: API key of Supabase, description: Empty for a PostgREST of your own.}
+  api_key: {type: secret, title: Supabase API key, description: Leave empty for self-hosted PostgREST.}
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   batch: {type: integer, title: Argument batch, default: 1000, min: 1, max: 1000000}
@@ -46,7 +46,7 @@ icon: function
 tags: [postgres, postgrest, supabase, sql]
 documentation: https://docs.postgrest.org/en/stable/references/api/functions.html
 variables:
-  postgrest_url: {type: url, title: PostgREST, description: "Of Supabase: https://<project>.supabase.co/rest/v1", required: true, example: "https://db-api.example.org"}
+  postgrest_url: {type: url, title: PostgREST, description: "For Supabase: https://<project>.supabase.co/rest/v1", required: true, example: "https://db-api.example.org"}
   token: {type: secret, title: JWT, description: Its role must be allowed to execute the function., required: true}
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}

@@ -8,7 +8,7 @@ icon: water
 tags: [prefect, flow]
 documentation: https://docs.prefect.io/v3/api-ref/rest-api/server/deployments/create-flow-run-from-deployment
 variables:
-  prefect_url: {type: url, title: Prefect API, description: "Of Prefect Cloud with account and workspace.", required: true, example: "http://prefect.example.org:4200/api"}
+  prefect_url: {type: url, title: Prefect API, description: "For Prefect Cloud, include the account and workspace.", required: true, example: "http://prefect.example.org:4200/api"}
   deployment: {title: Deployment, description: The UUID of the deployment., required: true, example: 2d9a7c30-5f0a-4a1c-9f55-6e0d6f3b8c11, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}
   token: {type: secret, title: API key, required: true}
   run_tag: {title: Tag of the run, default: chronos}

@@ -10,7 +10,7 @@ documentation: https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pi
 variables:
   repository: {title: Repository, description: workspace/repository, required: true, example: acme/website, pattern: "[a-z0-9_-]+/[a-z0-9_.-]+"}
   branch: {title: Branch, default: main}
-  token: {type: secret, title: Access token, description: With pipeline write., required: true}
+  token: {type: secret, title: Access token, description: Needs write access to pipelines., required: true}
   schedule: {type: cron, title: Schedule, default: "0 5 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -5,7 +5,7 @@ title: CircleCI pipeline
 description: >-
   Triggers a pipeline of a project on a branch.
 changes: >-
-  Projects of the GitHub App can be triggered, by the definition of their pipeline.
+  Supports GitHub App projects, which are triggered by their pipeline definition.
 icon: donut_large
 tags: [circleci, ci]
 documentation: https://circleci.com/docs/api/v2/index.html#operation/triggerPipelineRun

@@ -9,9 +9,9 @@ icon: rocket_launch
 tags: [github, ci, actions]
 documentation: https://docs.github.com/en/rest/actions/workflows#create-a-workflow-dispatch-event
 variables:
-  api_url: {type: url, title: API, description: "Of GitHub Enterprise Server: https://<host>/api/v3", default: "https://api.github.com"}
+  api_url: {type: url, title: API, description: "For GitHub Enterprise Server: https://<host>/api/v3", default: "https://api.github.com"}
   repository: {title: Repository, required: true, example: acme/website, pattern: "[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+"}
-  workflow: {title: Workflow, description: The name of its file., required: true, example: nightly.yml, pattern: "[A-Za-z0-9_.-]+"}
+  workflow: {title: Workflow, description: The workflow's file name., required: true, example: nightly.yml, pattern: "[A-Za-z0-9_.-]+"}
   ref: {title: Branch or tag, default: main}
   token: {type: secret, title: Token, description: "Fine-grained, with Actions: write.", required: true}
   schedule: {type: cron, title: Schedule, default: "0 2 * * *"}

@@ -11,7 +11,7 @@ tags: [gitlab, ci]
 documentation: https://docs.gitlab.com/ci/triggers/
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}
-  project: {type: integer, title: Project, description: The number of the project., required: true, example: 123456, min: 1}
+  project: {type: integer, title: Project, description: The numeric ID of the project., required: true, example: 123456, min: 1}
   trigger_token: {type: secret, title: Trigger token, required: true}
   ref: {title: Branch or tag, default: main}
   schedule: {type: cron, title: Schedule, default: "0 3 * * *"}
@@ -38,7 +38,7 @@ tags: [gitlab, ci]
 documentation: https://docs.gitlab.com/ci/triggers/
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}
-  project: {type: integer, title: Project, description: The number of the project., required: true, example: 123456, min: 1}
+  project: {type: integer, title: Project, description: The numeric ID of the project., required: true, example: 123456, min: 1}
   trigger_token: {type: secret, title: Trigger token, required: true}
   ref: {title: Branch or tag, default: main}
   variable_value: {title: Value of the variable TRIGGERED_BY, default: chronos}

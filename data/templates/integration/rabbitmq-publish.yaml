@@ -3,7 +3,7 @@ name: rabbitmq-publish
 version: "1.0.0"
 title: RabbitMQ message
 description: >-
-  Publishes one message through the management API, to start what consumes it.
+  Publishes one message through the management API, for example to start a consumer's work.
 icon: outbox
 tags: [rabbitmq, queue, message]
 documentation: https://www.rabbitmq.com/docs/http-api-reference
@@ -11,7 +11,7 @@ variables:
   rabbitmq_url: {type: url, title: Management API, required: true, example: "http://rabbitmq.example.org:15672"}
   username: {title: User, required: true, example: chronos}
   password: {type: secret, title: Password, required: true}
-  vhost: {title: Virtual host, description: "%2F is the default one, written as in a path.", default: "%2F", pattern: "[A-Za-z0-9%._-]+"}
+  vhost: {title: Virtual host, description: "URL-encoded. %2F is the default virtual host.", default: "%2F", pattern: "[A-Za-z0-9%._-]+"}
   exchange: {title: Exchange, default: amq.default, pattern: "[A-Za-z0-9._:-]+"}
   routing_key: {title: Routing key, required: true, example: reports.build}
   message: {title: Message, required: true, example: "{\"kind\": \"daily\"}"}

@@ -3,7 +3,7 @@ name: clickhouse-optimize
 version: "1.0.0"
 title: ClickHouse OPTIMIZE
 description: >-
-  Merges the parts of a table, and with DEDUPLICATE drops equal rows.
+  Merges the parts of a table. With DEDUPLICATE, it also removes duplicate rows.
 icon: tune
 tags: [clickhouse, sql]
 documentation: https://clickhouse.com/docs/sql-reference/statements/optimize
@@ -13,7 +13,7 @@ variables:
   password: {type: secret, title: Password, required: true}
   database: {title: Database, default: default, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   table: {title: Table, required: true, example: events, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
-  mode: {type: enum, title: How, choices: [FINAL, FINAL DEDUPLICATE], default: FINAL}
+  mode: {type: enum, title: Mode, choices: [FINAL, FINAL DEDUPLICATE], default: FINAL}
   schedule: {type: cron, title: Schedule, default: "30 3 * * 0"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

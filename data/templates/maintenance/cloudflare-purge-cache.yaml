@@ -9,7 +9,7 @@ tags: [cloudflare, cdn, cache]
 documentation: https://developers.cloudflare.com/api/resources/cache/methods/purge/
 variables:
   zone: {title: Zone, description: 32 hexadecimal digits., required: true, example: 023e105f4ecef8ad9ca31a8372d0c353, pattern: "[0-9a-f]{32}"}
-  token: {type: secret, title: API token, description: With the permission Cache Purge., required: true}
+  token: {type: secret, title: API token, description: Needs the Cache Purge permission., required: true}
   schedule: {type: cron, title: Schedule, default: "0 4 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -3,8 +3,8 @@ name: elasticsearch-forcemerge
 version: "1.0.0"
 title: Elasticsearch force merge
 description: >-
-  Merges the segments of indices that are no longer written to. Elasticsearch goes on when the
-  caller has left.
+  Merges the segments of indices that are no longer written to. The merge continues if the
+  connection closes.
 icon: compress
 tags: [elasticsearch, index]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/indices-forcemerge.html
@@ -12,7 +12,7 @@ variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}
   api_key: {type: secret, title: API key, required: true}
   index: {title: Index or pattern, required: true, example: logs-old-*, pattern: "[a-z0-9*,._-]+"}
-  segments: {type: integer, title: Segments a shard, default: 1, min: 1, max: 100}
+  segments: {type: integer, title: Segments per shard, default: 1, min: 1, max: 100}
   schedule: {type: cron, title: Schedule, default: "0 3 * * 6"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

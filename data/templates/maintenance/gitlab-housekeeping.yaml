@@ -3,15 +3,15 @@ name: gitlab-housekeeping
 version: "1.0.0"
 title: GitLab repository housekeeping
 description: >-
-  Starts housekeeping of a project's repository: packs refs and objects, and with prune removes
-  what nothing refers to.
+  Starts housekeeping, which packs a repository's refs and objects. With prune, it removes
+  unreachable objects.
 icon: cleaning_services
 tags: [gitlab, git]
 documentation: https://docs.gitlab.com/api/projects/#start-the-housekeeping-task-for-a-project
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}
-  project: {type: integer, title: Project, description: The number of the project., required: true, example: 278964, min: 1}
-  token: {type: secret, title: Access token, description: Of an owner or maintainer., required: true}
+  project: {type: integer, title: Project, description: The numeric ID of the project., required: true, example: 278964, min: 1}
+  token: {type: secret, title: Access token, description: The token of an owner or maintainer., required: true}
   task: {type: enum, title: Task, choices: [eager, prune], default: eager}
   schedule: {type: cron, title: Schedule, default: "0 5 * * 0"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

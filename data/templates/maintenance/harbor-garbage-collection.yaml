@@ -3,7 +3,7 @@ name: harbor-garbage-collection
 version: "1.0.0"
 title: Harbor garbage collection
 description: >-
-  Frees the space of image layers that nothing refers to.
+  Frees the space used by unreferenced image layers.
 icon: delete_sweep
 tags: [harbor, registry, docker]
 documentation: https://goharbor.io/docs/main/administration/garbage-collection/

@@ -3,13 +3,13 @@ name: kubernetes-scale-deployment
 version: "1.0.0"
 title: Scale a Kubernetes deployment
 description: >-
-  Sets how many replicas a deployment has, such as none over night. Two jobs make a working day.
+  Sets a deployment's number of replicas. Use two jobs to scale down at night and up in the morning.
 icon: open_in_full
 tags: [kubernetes, scale, cost]
 documentation: https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/deployment-v1/#patch-partially-update-scale-of-the-specified-deployment
 variables:
-  api_server: {type: url, title: API server, description: Its certificate must be one that the nodes of Chronos trust., required: true, example: "https://k8s.example.org:6443"}
-  token: {type: secret, title: Service account token, description: May patch deployments/scale., required: true}
+  api_server: {type: url, title: API server, description: The Chronos nodes must trust its certificate., required: true, example: "https://k8s.example.org:6443"}
+  token: {type: secret, title: Service account token, description: Needs permission to patch deployments/scale., required: true}
   kube_namespace: {title: Kubernetes namespace, default: default, pattern: "[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"}
   deployment: {title: Deployment, required: true, example: preview-web, pattern: "[a-z0-9]([-.a-z0-9]{0,251}[a-z0-9])?"}
   replicas: {type: integer, title: Replicas, default: 0, min: 0, max: 1000}

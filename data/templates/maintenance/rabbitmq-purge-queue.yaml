@@ -11,7 +11,7 @@ variables:
   rabbitmq_url: {type: url, title: Management API, required: true, example: "http://rabbitmq.example.org:15672"}
   username: {title: User, required: true, example: chronos}
   password: {type: secret, title: Password, required: true}
-  vhost: {title: Virtual host, description: "%2F is the default one, written as in a path.", default: "%2F", pattern: "[A-Za-z0-9%._-]+"}
+  vhost: {title: Virtual host, description: "URL-encoded. %2F is the default virtual host.", default: "%2F", pattern: "[A-Za-z0-9%._-]+"}
   queue: {title: Queue, required: true, example: orders.dead, pattern: "[A-Za-z0-9._:-]+"}
   schedule: {type: cron, title: Schedule, default: "0 0 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

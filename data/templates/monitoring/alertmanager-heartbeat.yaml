@@ -3,8 +3,8 @@ name: alertmanager-heartbeat
 version: "1.0.0"
 title: Alertmanager heartbeat
 description: >-
-  Keeps an alert firing that a dead man's switch expects; when it stops, the way from Chronos
-  through Alertmanager to the receiver is broken.
+  Keeps an alert firing for a dead man's switch. If it stops arriving, the path from Chronos through
+  Alertmanager to the receiver is broken.
 icon: notifications_active
 tags: [prometheus, alertmanager, dead-man]
 documentation: https://github.com/prometheus/alertmanager/blob/main/api/v2/openapi.yaml

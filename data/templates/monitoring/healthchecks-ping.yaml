@@ -3,14 +3,15 @@ name: healthchecks-ping
 version: "1.1.0"
 title: Healthchecks.io ping
 description: >-
-  A heartbeat that Healthchecks.io misses when Chronos, or the way out of your network, is down.
+  Sends a heartbeat, so that Healthchecks.io alerts you when Chronos or your outbound network is
+  down.
 changes: >-
-  A Healthchecks server of your own can be named.
+  Supports self-hosted Healthchecks servers.
 icon: monitor_heart
 tags: [healthchecks, heartbeat, dead-man]
 documentation: https://healthchecks.io/docs/http_api/
 variables:
-  ping_url: {type: url, title: Ping server, description: The address of your own server ends in /ping., default: "https://hc-ping.com"}
+  ping_url: {type: url, title: Ping server, description: The URL of a self-hosted server ends in /ping., default: "https://hc-ping.com"}
   check: {title: Check, description: The UUID of the check., required: true, example: eb095278-f28d-448d-87fb-7b75c171a6aa, pattern: "[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}"}
   schedule: {type: cron, title: Schedule, default: "*/5 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
@@ -31,7 +32,8 @@ name: healthchecks-ping
 version: "1.0.0"
 title: Healthchecks.io ping
 description: >-
-  A heartbeat that Healthchecks.io misses when Chronos, or the way out of your network, is down.
+  Sends a heartbeat, so that Healthchecks.io alerts you when Chronos or your outbound network is
+  down.
 icon: monitor_heart
 tags: [healthchecks, heartbeat, dead-man]
 documentation: https://healthchecks.io/docs/http_api/

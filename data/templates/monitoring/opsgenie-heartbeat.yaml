@@ -3,10 +3,10 @@ name: opsgenie-heartbeat
 version: "1.0.1"
 title: Opsgenie heartbeat
 description: >-
-  Pings a heartbeat; Opsgenie opens an alert when the pings stay away. Opsgenie ends on 5 April
-  2027: move the heartbeat to Jira Service Management, which has a template of its own.
+  Pings a heartbeat. Opsgenie opens an alert when the pings stop. Opsgenie shuts down on 5 April
+  2027, so move the heartbeat to Jira Service Management, which has its own template.
 changes: >-
-  It says when Opsgenie ends.
+  The description gives Opsgenie's shutdown date.
 icon: emergency
 tags: [opsgenie, heartbeat, dead-man]
 documentation: https://docs.opsgenie.com/docs/heartbeat-api
@@ -32,7 +32,7 @@ name: opsgenie-heartbeat
 version: "1.0.0"
 title: Opsgenie heartbeat
 description: >-
-  Pings a heartbeat; Opsgenie opens an alert when the pings stay away.
+  Pings a heartbeat. Opsgenie opens an alert when the pings stop.
 icon: emergency
 tags: [opsgenie, heartbeat, dead-man]
 documentation: https://docs.opsgenie.com/docs/heartbeat-api

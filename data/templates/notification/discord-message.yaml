@@ -10,7 +10,7 @@ documentation: https://discord.com/developers/docs/resources/webhook#execute-web
 variables:
   webhook_url: {type: secret, title: Webhook URL, required: true, pattern: "https://\\S+", example: "https://discord.com/api/webhooks/123456789012345678/abcDEF-123"}
   message: {title: Message, required: true, example: The game night begins in an hour, max: 2000}
-  username: {title: Shown as, default: Chronos, max: 80}
+  username: {title: Display name, default: Chronos, max: 80}
   schedule: {type: cron, title: Schedule, default: "0 18 * * 5"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -10,7 +10,7 @@ documentation: https://developers.mattermost.com/integrate/webhooks/incoming/
 variables:
   webhook_url: {type: secret, title: Webhook URL, required: true, pattern: "https?://\\S+", example: "https://chat.example.org/hooks/xxxxxxxxxxxxxxxxxxxxxxxxxx"}
   message: {title: Message, description: Markdown., required: true, example: "Please fill in your **time sheets**"}
-  username: {title: Shown as, default: Chronos}
+  username: {title: Display name, default: Chronos}
   schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

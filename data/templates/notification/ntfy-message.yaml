@@ -3,13 +3,13 @@ name: ntfy-message
 version: "1.0.0"
 title: ntfy message
 description: >-
-  Pushes a message to phones and desktops that listen to a topic.
+  Pushes a message to phones and desktops that subscribe to a topic.
 icon: notifications
 tags: [ntfy, push, phone]
 documentation: https://docs.ntfy.sh/publish/
 variables:
   ntfy_url: {type: url, title: Server, default: "https://ntfy.sh"}
-  topic: {title: Topic, description: Whoever knows it can read it; choose one that cannot be guessed., required: true, example: acme-ops-7f3a, pattern: "[A-Za-z0-9_-]{1,64}"}
+  topic: {title: Topic, description: Anyone who knows the topic can read it. Choose a name that cannot be guessed., required: true, example: acme-ops-7f3a, pattern: "[A-Za-z0-9_-]{1,64}"}
   heading: {title: Title, default: Chronos, pattern: "[ -~]*"}
   message: {title: Message, required: true, example: Take the tapes to the vault}
   priority: {type: enum, title: Priority, choices: [min, low, default, high, urgent], default: default}

@@ -5,12 +5,12 @@ title: Slack message
 description: >-
   Posts a message to the channel of an incoming webhook.
 changes: >-
-  A heading above the message, and room for longer texts.
+  Adds a heading above the message, and allows longer texts.
 icon: chat
 tags: [slack, chat]
 documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks/
 variables:
-  webhook_url: {type: secret, title: Webhook URL, description: "As Slack shows it; whoever knows it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
+  webhook_url: {type: secret, title: Webhook URL, description: "Copy it from Slack. Anyone who has it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
   heading: {title: Heading, default: Reminder, max: 150}
   message: {title: Message, description: Slack's mrkdwn., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 3000}
   schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
@@ -40,7 +40,7 @@ icon: chat
 tags: [slack, chat]
 documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks/
 variables:
-  webhook_url: {type: secret, title: Webhook URL, description: "As Slack shows it; whoever knows it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
+  webhook_url: {type: secret, title: Webhook URL, description: "Copy it from Slack. Anyone who has it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
   message: {title: Message, description: Slack's mrkdwn., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 1000}
   schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

@@ -3,15 +3,15 @@ name: telegram-message
 version: "1.0.0"
 title: Telegram message
 description: >-
-  Has a bot send a message to a chat.
+  Sends a message to a chat through a bot.
 icon: send
 tags: [telegram, chat]
 documentation: https://core.telegram.org/bots/api#sendmessage
 variables:
   bot_token: {type: secret, title: Bot token, required: true, pattern: "[0-9]+:[A-Za-z0-9_-]+", example: "123456:ABC-DEF1234ghIkl-zyx57W2v1u123ew11"}
-  chat: {title: Chat, description: The chat's number or its @name., required: true, example: "-1001234567890", pattern: "-?[0-9]+|@[A-Za-z0-9_]+"}
+  chat: {title: Chat, description: The chat's numeric ID or its @name., required: true, example: "-1001234567890", pattern: "-?[0-9]+|@[A-Za-z0-9_]+"}
   message: {title: Message, required: true, example: Good morning, max: 4096}
-  silent: {type: boolean, title: Without a sound, default: false}
+  silent: {type: boolean, title: Send silently, default: false}
   schedule: {type: cron, title: Schedule, default: "0 7 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

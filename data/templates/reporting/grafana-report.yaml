@@ -10,9 +10,9 @@ documentation: https://grafana.com/docs/grafana/latest/developers/http_api/repor
 variables:
   grafana_url: {type: url, title: Grafana, required: true, example: "https://grafana.example.org"}
   token: {type: secret, title: Service account token, required: true}
-  report: {title: Report, description: The number of the report., required: true, example: "4", pattern: "[0-9]+"}
-  emails: {title: To, description: "Addresses, with commas. Empty: those of the report.", default: ""}
-  use_own: {type: boolean, title: Also to the addresses of the report, default: true}
+  report: {title: Report, description: The numeric ID of the report., required: true, example: "4", pattern: "[0-9]+"}
+  emails: {title: To, description: "Comma-separated addresses. Defaults to the report's recipients.", default: ""}
+  use_own: {type: boolean, title: Also send to the report's recipients, default: true}
   schedule: {type: cron, title: Schedule, default: "0 8 * * 1"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -3,8 +3,8 @@ name: power-bi-refresh
 version: "1.0.0"
 title: Refresh a Power BI semantic model
 description: >-
-  Starts a refresh. Microsoft's access tokens last an hour, so name a gateway of yours as the API,
-  which puts a fresh one in its place.
+  Starts a refresh. Microsoft's access tokens expire after an hour, so set the API to your own
+  gateway, which must supply a fresh token.
 icon: bar_chart
 tags: [power-bi, microsoft, dataset]
 documentation: https://learn.microsoft.com/en-us/rest/api/power-bi/datasets/refresh-dataset-in-group

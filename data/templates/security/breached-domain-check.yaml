@@ -3,8 +3,8 @@ name: breached-domain-check
 version: "1.0.0"
 title: Breached addresses of a domain
 description: >-
-  Asks Have I Been Pwned for breached addresses of a verified domain: 404 means none and is a
-  success, 200 means some and fails the run, so that somebody looks.
+  Checks Have I Been Pwned for breached addresses in a verified domain. The run succeeds if there
+  are none (404), and fails if there are some (200).
 icon: gpp_maybe
 tags: [hibp, breach, domain]
 documentation: https://haveibeenpwned.com/API/v3#BreachedDomain

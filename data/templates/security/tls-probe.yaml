@@ -3,8 +3,8 @@ name: tls-probe
 version: "1.0.0"
 title: TLS certificate probe
 description: >-
-  Has the blackbox exporter open a TLS connection. It answers 200 either way; probe_success and
-  probe_ssl_earliest_cert_expiry stand in the answer that the execution keeps.
+  Opens a TLS connection through the blackbox exporter, which returns 200 even if the probe fails.
+  The run's stored response contains probe_success and probe_ssl_earliest_cert_expiry.
 icon: lock_clock
 tags: [tls, certificate, lets-encrypt, blackbox]
 documentation: https://github.com/prometheus/blackbox_exporter#checking-the-results

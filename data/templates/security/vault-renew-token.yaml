@@ -3,14 +3,14 @@ name: vault-renew-token
 version: "1.0.0"
 title: Renew a Vault token
 description: >-
-  Renews a periodic token before it ends, by itself.
+  Renews a periodic token before it expires, authenticating with that token.
 icon: key
 tags: [vault, token]
 documentation: https://developer.hashicorp.com/vault/api-docs/auth/token#renew-a-token-self
 variables:
   vault_url: {type: url, title: Vault, required: true, example: "https://vault.example.org:8200"}
   vault_token: {type: secret, title: Token to renew, required: true}
-  increment: {type: duration, title: For another, default: 72h, min: 1m, max: 768h}
+  increment: {type: duration, title: Renewal period, default: 72h, min: 1m, max: 768h}
   schedule: {type: cron, title: Schedule, default: "0 */12 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -3,8 +3,7 @@ name: vault-rotate-database-root
 version: "1.0.0"
 title: Rotate a database root password
 description: >-
-  Has Vault change the password of the user by which it manages a database. Nobody but Vault knows
-  the new one.
+  Rotates the password with which Vault manages a database. Only Vault knows the new password.
 icon: autorenew
 tags: [vault, database, rotation]
 documentation: https://developer.hashicorp.com/vault/api-docs/secret/databases#rotate-root-credentials

@@ -3,7 +3,7 @@ name: vault-tidy-pki
 version: "1.0.0"
 title: Tidy a Vault PKI
 description: >-
-  Drops certificates from the store and from the revocation list that ended a while ago.
+  Removes expired certificates from the store and the revocation list, after a safety period.
 icon: inventory
 tags: [vault, pki, certificate]
 documentation: https://developer.hashicorp.com/vault/api-docs/secret/pki#tidy

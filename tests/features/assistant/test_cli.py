@@ -61,7 +61,7 @@ def test_repairs_and_schedules_are_proposed(run: Run) -> None:
     assert "0 failures" in run("troubleshoot", "default/run").output
     assert run("troubleshoot", "default/run", "--fix", "1").exit_code
     assert "certificate" in run("ask", "why does it fail with: certificate expired").output
-    assert "Each night" in run("suggest", "backup", "of", "orders").output
+    assert "Every night" in run("suggest", "backup", "of", "orders").output
 
 
 def test_troubleshooting_says_that_the_job_has_succeeded_again(run: Run, tmp_path: Path) -> None:

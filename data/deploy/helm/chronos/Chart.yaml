@@ -1,6 +1,6 @@
 apiVersion: v2
 name: chronos
-description: A distributed cron that people trust, with its console.
+description: A distributed cron with a web console.
 type: application
 version: 0.1.2
 appVersion: "0.1.2"

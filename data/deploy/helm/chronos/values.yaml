@@ -1,49 +1,49 @@
 # helm install chronos data/deploy/helm/chronos --set image.repository=registry.example.org/chronos
 
 image:
-  repository: chronos      # where you pushed the image to
-  tag: ""                  # else the chart's appVersion
+  repository: chronos      # the repository to which you pushed the image
+  tag: ""                  # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
   pullSecrets: []          # [{name: registry}]
 
-# One has no failover; three survive the loss of one, five of two. More make nothing faster. To change it later, go by
-# one, and after `helm upgrade` delete the old pods one after the other: members hear only who has the same list.
+# Three nodes survive the loss of one, and five the loss of two. More nodes are not faster. Add or remove one at a time,
+# and after `helm upgrade` delete the old pods one by one, because nodes ignore peers with a different member list.
 nodes: 3
 
-# Settings of all nodes, as in docs/reference/configuration.md. Names, addresses and folders are set by the chart.
+# Settings for all nodes; see docs/reference/configuration.md. The chart sets names, addresses and directories.
 config: {}
 #  history: {retention: {keep: 90d}}
 
-# Further variables and files of the nodes, such as secrets that `config` names.
+# Additional environment variables and volumes for the nodes, such as secrets that `config` refers to.
 env: []
 volumes: []
 volumeMounts: []
 
-# A secret whose key `raft` holds at least 16 random characters, by which the nodes trust each other. Without one, the
-# chart makes it at the first install and keeps it. Name one where manifests are rendered elsewhere, as by Argo CD.
+# A Secret whose key `raft` has at least 16 random characters, with which the nodes authenticate each other. If empty,
+# the chart generates one at the first install. Set it if manifests are rendered offline, for example by Argo CD.
 raftSecret: ""
 
 tls:
-  # A secret of the type kubernetes.io/tls, as cert-manager makes them, for the REST API and the console. Its names are
-  # RELEASE.NAMESPACE.svc, and those by which you call it.
+  # A Secret of type kubernetes.io/tls, for example from cert-manager, for the REST API and the console. The certificate
+  # must be valid for RELEASE.NAMESPACE.svc and for every host name that clients use.
   secret: ""
-  ca: ca.crt               # the key in it that holds its authority; "" where everybody trusts that
+  ca: ca.crt               # the Secret's key with the CA certificate; "" for a publicly trusted CA
 
 storage:
-  size: 10Gi               # 0.3 GB for a million runs with short answers
-  class: ""                # of SSDs: runs wait until a majority has flushed their entry; "" is the cluster's default
+  size: 10Gi               # a million runs with short responses take 0.3 GB
+  class: ""                # "" is the default class; use SSDs, because each run waits for a flush on a majority of nodes
 
 resources:                 # 1 to 2.5 KB of memory for each job
   requests: {cpu: 250m, memory: 512Mi}
-  limits: {memory: 2Gi}    # none of CPU: a node that is throttled loses its leadership
+  limits: {memory: 2Gi}    # no CPU limit, because a throttled node loses its leadership
 
-# Pods are put apart. DoNotSchedule: rather wait than share a zone or a machine.
+# Spreads the pods over zones and machines. With DoNotSchedule, a pod stays pending instead of sharing one.
 spread: {zones: ScheduleAnyway, machines: ScheduleAnyway}
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 
-serviceAccount: ""         # of the nodes, for jobs that log in by it; without one they get no token
+serviceAccount: ""         # the nodes' service account, for jobs that authenticate with it; if empty, no token is mounted
 
 console:
   enabled: true
@@ -53,20 +53,20 @@ console:
 
 networkPolicy:
   enabled: true
-  # Who reaches the REST API and the console besides this namespace, such as an ingress or Prometheus. Raft is for the
-  # nodes alone. What jobs may call is limited by docs/security/quotas.md.
+  # Clients outside this namespace that may reach the REST API and the console, such as an ingress or Prometheus. Only
+  # nodes can reach the Raft port. To limit what jobs may call, see docs/security/egress.md.
   from: []
 #    - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}
 
-# For Prometheus Operator and Grafana's sidecar: what to scrape, the alerts and the dashboard.
+# Creates the scrape configuration and alerts for Prometheus Operator, and the dashboard for Grafana's sidecar.
 monitoring:
   enabled: false
-  labels: {}               # by which your Prometheus finds them, such as {release: prometheus}
+  labels: {}               # the labels that your Prometheus selects, such as {release: prometheus}
 
-# Snapshots of the volume of one node, by the CSI driver of its storage class: all that the cluster knows, with the key
-# of its secrets.
+# Takes CSI snapshots of one node's volume. A snapshot contains all of the cluster's data, including the key that
+# encrypts its secrets.
 backup:
-  schedule: ""             # "0 3 * * *"; none without it
+  schedule: ""             # for example "0 3 * * *"; "" disables snapshots
   keep: 7
   class: ""                # the VolumeSnapshotClass; "" is the driver's default
 

@@ -1,4 +1,4 @@
-//! Fails an attempt whose answer is HTTP 200 and says `{"ok": false, "error": "..."}`.
+//! Fails an attempt whose response is HTTP 200 with the body `{"ok": false, "error": "..."}`.
 //!
 //! cargo build --release --target wasm32-unknown-unknown
 
@@ -10,7 +10,7 @@ thread_local! {
     static ANSWER: RefCell<Vec<u8>> = RefCell::default();
 }
 
-/// Room for what comes in, until the next call.
+/// Allocates the input buffer, which is valid until the next call.
 #[no_mangle]
 pub extern "C" fn alloc(size: usize) -> *mut u8 {
     GIVEN.with_borrow_mut(|room| {
@@ -19,7 +19,7 @@ pub extern "C" fn alloc(size: usize) -> *mut u8 {
     })
 }
 
-/// An answer is its address and its length in one number.
+/// Returns the result's address and length, packed into one integer.
 #[no_mangle]
 pub extern "C" fn answer(_at: *const u8, size: usize) -> u64 {
     let said = GIVEN.with_borrow(|room| judge(&room[..size]));

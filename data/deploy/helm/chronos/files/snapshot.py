@@ -1,4 +1,4 @@
-"""Takes a snapshot of the volume of a node, and deletes those older than the last few."""
+"""Takes a snapshot of a node's volume, and deletes those older than the newest KEEP usable ones."""
 
 import json
 import os
@@ -14,7 +14,7 @@ OWNER = os.environ["OWNER"]
 
 
 def ask(method, path="", body=None):
-    """What the API server answers."""
+    """Send a request to the Kubernetes API server, and return its response."""
     headers = {
         "Authorization": f"Bearer {(ACCOUNT / 'token').read_text()}",
         "Content-Type": "application/json",
@@ -39,7 +39,7 @@ made = ask(
     },
 )
 sys.stdout.write(f"{made['metadata']['name']}\n")
-# One that never became usable must not push out one that is; it goes with those of its age.
+# Only usable snapshots count towards KEEP, so that a failed one never displaces a good one.
 found = ask("GET", f"?labelSelector=chronos-backup-of%3D{OWNER}")["items"]
 usable = [one for one in found if one.get("status", {}).get("readyToUse")]
 kept = sorted(one["metadata"]["creationTimestamp"] for one in usable)[-int(os.environ["KEEP"]) :]

@@ -23,7 +23,7 @@ imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ if .Values.tls.secret }}https{{ else }}http{{ end }}
 {{- end }}
 
-{{- /* What the pod security standard "restricted" asks of pods and containers. */}}
+{{- /* The settings that the "restricted" Pod Security Standard requires. */}}
 {{- define "chronos.podSecurity" -}}
 runAsNonRoot: true
 runAsUser: 10001

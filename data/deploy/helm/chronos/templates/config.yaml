@@ -15,7 +15,7 @@ kind: Secret
 metadata:
   name: {{ $name }}
   labels: {{- include "chronos.labels" . | nindent 4 }}
-  # The volumes stay, too.
+  # Like the volumes, this Secret is kept when the release is uninstalled.
   annotations: {helm.sh/resource-policy: keep}
 data:
   raft: {{ if $old }}{{ $old.data.raft }}{{ else }}{{ randAlphaNum 40 | b64enc }}{{ end }}

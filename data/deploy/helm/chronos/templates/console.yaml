@@ -6,7 +6,7 @@ metadata:
   name: {{ $name }}-console
   labels: {{- include "chronos.labels" . | nindent 4 }}
 spec:
-  replicas: 1  # what a page shows is kept in the process that began it
+  replicas: 1  # session state is held in the memory of one process
   selector:
     matchLabels: {{- include "chronos.selector" . | nindent 6 }}
       app.kubernetes.io/component: console
@@ -39,7 +39,7 @@ spec:
             - --key-file=/run/secrets/tls/tls.key
             {{- end }}
           env:
-            # Else it asks the internet for its address.
+            # Without this, Streamlit looks up its public address on the internet.
             - {name: STREAMLIT_BROWSER_SERVER_ADDRESS, value: localhost}
             {{- if and .Values.tls.secret .Values.tls.ca }}
             - {name: CHRONOS_CA_FILE, value: /run/secrets/tls/{{ .Values.tls.ca }}}

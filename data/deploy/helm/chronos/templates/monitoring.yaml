@@ -21,7 +21,7 @@ spec:
         ca: {secret: {name: {{ $.Values.tls.secret }}, key: {{ . }}}}
         {{- end }}
       {{- end }}
-      # The alerts tell clusters apart by this label, which must begin with chronos.
+      # The alerts identify a cluster by this label, which must begin with "chronos".
       relabelings:
         - {targetLabel: job, replacement: chronos-{{ .Release.Namespace }}-{{ .Release.Name }}}
         - {targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}

@@ -12,7 +12,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.nodes }}
-  # None is ready before a majority is up. Updates still go one by one, as each is ready again.
+  # No pod is ready until a majority is up, so they start in parallel. Updates still replace one pod at a time.
   podManagementPolicy: Parallel
   minReadySeconds: 5
   selector:
@@ -51,7 +51,7 @@ spec:
             matchLabels: {{- include "chronos.selector" $ | nindent 14 }}
               app.kubernetes.io/component: node
         {{- end }}
-      # At SIGTERM a node hands leadership over, finishes what is at targets and then ends, all by itself.
+      # On SIGTERM, a node transfers leadership, finishes its attempts in progress and exits.
       terminationGracePeriodSeconds: 360
       securityContext: {{- include "chronos.podSecurity" . | nindent 8 }}
       containers:
@@ -85,7 +85,7 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: raft, containerPort: 7000}
-          # /live answers while the process does. /ready needs a leader: without a majority it would kill healthy nodes.
+          # /live only checks the process. /ready needs a leader, so it would restart healthy nodes that lack a majority.
           startupProbe:
             httpGet: {path: /live, port: http, scheme: {{ include "chronos.scheme" . | upper }}}
             periodSeconds: 2
@@ -99,7 +99,7 @@ spec:
             httpGet: {path: /ready, port: http, scheme: {{ include "chronos.scheme" . | upper }}}
             periodSeconds: 5
             timeoutSeconds: 3
-          # Until then the service sends nobody here any more.
+          # Gives the Service time to stop routing requests to this pod.
           lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- include "chronos.security" . | nindent 12 }}
@@ -133,7 +133,7 @@ spec:
         {{- end }}
         resources: {requests: {storage: {{ .Values.storage.size }}}}
 ---
-# The names of the nodes. They must find each other before any is ready.
+# DNS names for the nodes, which must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -149,7 +149,7 @@ spec:
     - {name: http, port: 8080}
     - {name: raft, port: 7000}
 ---
-# The REST API at whichever node is ready.
+# The REST API, served by any node that is ready.
 apiVersion: v1
 kind: Service
 metadata:
