@@ -51,7 +51,7 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     """Return the most serious problem that stops a node from serving, or None if healthy."""
     status = raft.status()
     if raft.disk_failed:
-        reason = f"{node_id} writes nothing: {raft.error}"
+        reason = f"{node_id} cannot write to its disk: {raft.error}"
         cure = "free up space or repair the disk"
         if NO_DESCRIPTOR in raft.error:
             cure = "raise the node's open file limit, or stop whatever holds the files open"
@@ -59,28 +59,30 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
         return HealthProblem("STORE_ERROR", reason, hint)
     if raft.error:
         return HealthProblem(
-            "STORE_ERROR", f"{node_id} stops: {raft.error}", "check the node's log, then restart it"
+            "STORE_ERROR",
+            f"{node_id} stopped: {raft.error}",
+            "check the node's log, then restart it",
         )
     if raft.flushing_s() > STALL_THRESHOLD_S:
-        reason = f"the disk of {node_id} has not answered a flush for {raft.flushing_s():.0f} s"
+        reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
         return HealthProblem(
             "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
         )
     if raft.silent_s() > STALL_THRESHOLD_S:
-        reason = f"{node_id} has not followed the log for {raft.silent_s():.0f} s"
+        reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
         return HealthProblem("STORE_ERROR", reason, "check the load on the node's machine")
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
         return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
     if status.unheard:
-        reason = f"{node_id} lost its past and waits to hear of {', '.join(status.unheard)}"
+        reason = f"{node_id} lost its data and must first reach {', '.join(status.unheard)}"
         return HealthProblem(
             "NO_LEADER",
             reason,
             "start those nodes: this node rejoins once all others have responded",
         )
     if status.rejoining:
-        reason = f"{node_id} lost its past and fetches it from the leader"
+        reason = f"{node_id} lost its data and is copying it from the leader"
         return HealthProblem(
             "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
         )
@@ -102,13 +104,13 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
         yield f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}"
     for stranger in raft.status().strangers:
         yield (
-            f"{stranger} takes this node for a member of its group and is none of its peers here: "
-            "bring cluster.raft.peers of all nodes into line"
+            f"{stranger} lists this node as a peer, but is not in this node's peer list: "
+            "make cluster.raft.peers consistent on all nodes"
         )
     for path in (*raft.quarantined_files, *history.quarantined_files):
-        yield f"damaged, set aside, and fetched anew from the other nodes: {path}"
+        yield f"a damaged file was quarantined, and its data is restored from peers: {path}"
     if history.over:
-        yield f"the history answers nothing until this node starts again: {history.over}"
+        yield f"the history is unavailable until this node restarts: {history.over}"
     elif history.keeps_failing:
         # The text identifies the incident, so it omits the error, which may vary between retries.
         yield (
@@ -132,8 +134,8 @@ def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:
         if node["clock_agrees"] is False:
             offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
             yield (
-                f"the clock of {node['node_id']} is {offset} off the cluster's time: it goes by "
-                "that time all the same, and may not lead until its clock is set right"
+                f"the clock of {node['node_id']} is {offset} off the cluster's time: the node "
+                "uses cluster time, but cannot be the leader until its clock is corrected"
             )
 
 
@@ -141,8 +143,8 @@ def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
     """Yield an alarm if the latest time in the Raft log is ahead of the cluster's time."""
     if reached_us - now_us > BEHIND_US:
         yield (
-            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader sets "
-            "them right within a minute; at once: chronosctl cluster set-time-back"
+            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader "
+            "corrects this within a minute, or you can run chronosctl cluster set-time-back"
         )
 
 
@@ -154,7 +156,7 @@ def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
     runs = sum(missing.runs for missing in view.missed_workers(now_us))
     if runs:
         subject = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
-        yield f"{subject} for a worker that is not there: see chronosctl worker list"
+        yield f"{subject} for a worker that is not connected: see chronosctl cluster worker list"
 
 
 def silent_worker_alarms(view: View) -> Iterator[str]:
@@ -165,7 +167,7 @@ def silent_worker_alarms(view: View) -> Iterator[str]:
         count = "1 run" if len(runs[name]) == 1 else f"{len(runs[name]):,} runs"
         yield (
             f"the worker {name} is not responding and still has {count}: restart the worker, or "
-            "cancel its runs; see chronosctl worker list"
+            "cancel its runs; see chronosctl cluster worker list"
         )
 
 
@@ -177,7 +179,7 @@ def wait_alarms(
     for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
         yield (
             f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
-            f"{format_duration(limit_us)}; see chronosctl execution list --status pending"
+            f"{format_duration(limit_us)}; see chronosctl run list --status pending"
         )
 
 
@@ -220,7 +222,7 @@ def suspension_alarms(view: View) -> Iterator[str]:
     The alarm does not name them, because anyone may read it.
     """
     if count := len(view.suspensions()):
-        yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl owner list --suspended"
+        yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl access owner list --suspended"
 
 
 async def wait_for_writable_disk(folder: Path) -> None:

@@ -15,7 +15,7 @@ from engine.core.value import Value
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, RESTARTED, TIME_SET, AuditRecord
 
 ACCEPT_ERASURES_HINT: Final = (
-    "review them, and then run chronosctl audit resolve --accept-old-erasures"
+    "review them, and then run chronosctl access audit resolve --accept-old-erasures"
 )
 
 

@@ -357,13 +357,13 @@ class HandoffService:
         ):
             yield (
                 "scheduled runs of shared jobs are overdue, and no region has confirmed them: see "
-                "chronosctl region status and chronosctl region jobs"
+                "chronosctl cluster region status and chronosctl cluster region jobs"
             )
         misplaced_us = self._clock.monotonic_us() - MISPLACED_US
         if any(since_us < misplaced_us for since_us in self._misplaced_us.values()):
             yield (
                 "some jobs do not run in the regions that their placement requires: "
-                "chronosctl region jobs shows why"
+                "chronosctl cluster region jobs shows why"
             )
         for name in sorted(federation.others.keys() - federation.in_contact):
             if count := sum(self._view.job(job) is None for job in federation.stranded_jobs(name)):

@@ -144,7 +144,7 @@ def test_a_hanging_disk_is_reported(tmp_path: Path) -> None:
         node.request("POST", "/api/v1/jobs", json=job("beat", sink.url))
         assert node.pid is not None
         with failing(node.pid, "fdatasync", "delay_enter=15s"):
-            wait_for(lambda: "has not answered a flush" in health_problem(node), what="it says so")
+            wait_for(lambda: "has not completed a flush" in health_problem(node), what="it says so")
         wait_for(node.healthy, what="it goes on once the disk answers")
 
 

@@ -72,7 +72,7 @@ def is_disturbed(node: Node) -> bool:
         alarms = response.json()["data"]["alarms"]
     except (httpx.HTTPError, KeyError, ValueError):
         return True
-    return any("disturbs this node" in alarm for alarm in alarms) or has_burden(node)
+    return any("is injecting a fault" in alarm for alarm in alarms) or has_burden(node)
 
 
 def has_burden(node: Node) -> bool:

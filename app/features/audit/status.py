@@ -62,8 +62,8 @@ def cluster_status(
         return AuditStatus(
             None,
             f"{count_records(unproven)} cannot be verified, because an erasure by an earlier "
-            "release did not list what it blanked; chronosctl audit verify names the records: "
-            f"{ACCEPT_ERASURES_HINT}",
+            "release did not list what it blanked; chronosctl access audit verify names the "
+            f"records: {ACCEPT_ERASURES_HINT}",
         )
     return AuditStatus(
         True,

@@ -100,9 +100,9 @@ class AuditVerifier:
         for node, alarm in sorted(alarms.items()):
             if alarm:
                 yield (
-                    f"the audit log of {node} was altered: {alarm}; run chronosctl audit verify "
-                    "on that node, repair its log by rebuilding the node or restoring a backup, "
-                    "and then run chronosctl audit resolve"
+                    f"the audit log of {node} was altered: {alarm}; run "
+                    "chronosctl access audit verify on that node, repair its log by rebuilding "
+                    "the node or restoring a backup, and then run chronosctl access audit resolve"
                 )
 
     def status(self, *, is_thorough: bool = False) -> AuditStatus:

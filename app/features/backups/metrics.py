@@ -49,7 +49,7 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]
         if is_failing(view, backup, now_us, uptime_s):
             yield (
                 f"backup {backup.name} is failing: recent changes cannot be restored; see "
-                "chronosctl backup status for the error and the last successful backup"
+                "chronosctl cluster backup status for the error and the last successful backup"
             )
 
 

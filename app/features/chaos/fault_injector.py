@@ -96,4 +96,6 @@ class NodeFaultInjector:
         order = self._order.value
         if order is None:
             return []
-        return [f"the experiment {order.experiment} disturbs this node: {order.fault}"]
+        return [
+            f"the experiment {order.experiment} is injecting a fault into this node: {order.fault}"
+        ]

@@ -20,7 +20,7 @@ def repository_alarms(view: View) -> Iterator[str]:
         name, synced = repository.name, view.sync_state(repository.name)
         if repository.body.get("enabled", True) and (synced.fault or synced.removing):
             problem = "fails" if synced.fault else "waits for approval of a removal"
-            remedy = f"for details, run chronosctl repository status {name}"
+            remedy = f"for details, run chronosctl config repository status {name}"
             yield f"Git sync of the repository {name} {problem}: {remedy}"
 
 

@@ -110,7 +110,7 @@ class PullPlans:
         """Yield an alarm for each repository whose pull requests cannot get a sync preview."""
         for name, error in sorted(self._errors.copy().items()):
             if self._view.resource(f"{REPOSITORY}//{name}"):
-                yield f"pull requests of the repository {name} get no plan: {error}"
+                yield f"plans cannot be added to pull requests of the repository {name}: {error}"
 
     def _is_due(self, repository: Resource) -> bool:
         if not (self._view.is_active(repository) and repository.body.get("forge")):

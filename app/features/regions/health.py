@@ -27,18 +27,16 @@ def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
     for member in members:
         if member.state == AWAY:
             yield (
-                f"the region {member.name} is away: chronosctl region jobs --of {member.name} "
-                "says where its jobs run"
+                f"the region {member.name} is away: chronosctl cluster region jobs "
+                f"--of {member.name} shows where its jobs run"
             )
     if peer is None or len(members) < 2:
         return
     active = {member.name for member in members if member.state != AWAY} - {peer.name}
     silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
     if silent:
-        consequence = (
-            "nobody takes over jobs there" if peer.holds else "no job that regions share runs here"
-        )
-        yield f"nothing is heard of {' and '.join(silent)}: without a majority, {consequence}"
+        consequence = "jobs there cannot fail over" if peer.holds else "shared jobs do not run here"
+        yield f"there is no contact with {' and '.join(silent)}: without a majority, {consequence}"
 
 
 class RegionMetrics(Collector):

@@ -33,7 +33,7 @@ def subscription_alarms(view: View, now: Instant, namespaces: NamespaceSet) -> I
         if name.partition("/")[0] not in namespaces:
             continue
         if progress.fault and progress.waits_since_us and now - progress.waits_since_us >= GRACE_US:
-            yield f"events wait for the subscription {name}: {progress.fault}"
+            yield f"events cannot be delivered to the subscription {name}: {progress.fault}"
 
 
 class SubscriptionMetrics(Collector):

@@ -111,9 +111,9 @@ class TraceExporter:
         is_away = self._failing_since_us is not None and now_us - self._failing_since_us > ALARM_US
         has_lost = self._lost_us is not None and now_us - self._lost_us < LOSS_ALARM_US
         if is_away or has_lost:
-            reason = self._error or "it was away, or more runs end than it takes"
+            reason = self._error or "the backend was unreachable or too slow"
             # The wording must stay the same while the alarm lasts, or it would open a new incident.
-            yield f"traces do not all reach {self.url}: {reason}; attempts without one: {dropped}"
+            yield f"some traces did not reach {self.url}: {reason}; dropped traces: {dropped}"
 
     # ---- in the exporter thread ----
 

@@ -90,7 +90,7 @@ class SourceStates(Collector):
                 yield f"the trigger {trigger} cannot read its source: {state.error}"
         for trigger, since in sorted(self.silent.copy().items()):
             if trigger.partition("/")[0] in namespaces:
-                yield f"no event came to the trigger {trigger} for {since}"
+                yield f"no event has reached the trigger {trigger} for {since}"
 
     def collect(self) -> Iterator[Metric]:
         """Yield the availability and lag of each trigger's source."""

@@ -141,7 +141,8 @@ class ColdStorageCache:
     def alarms(self) -> list[str]:
         """Return an alarm message for each cold storage to which no data can be moved."""
         return [
-            f"the depot {name} gets nothing new: {reason}" for name, reason in self.errors.items()
+            f"cold storage {name} cannot be written to: {reason}"
+            for name, reason in self.errors.items()
         ]
 
     def path(self, piece: Piece) -> Path:

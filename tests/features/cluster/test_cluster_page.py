@@ -40,7 +40,7 @@ def test_single_node_offers_no_leadership_transfer_and_no_release(node: PageNode
 
 
 def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
-    alarm = "chronos-1 writes nothing: DiskFault: raft.journal: No space left on device"
+    alarm = "chronos-1 cannot write to its disk: DiskFault: raft.journal: No space left on device"
     step = {"at": "2026-11-25T14:30:00Z", "seconds": -90.0}
     node.set_status(PEERS, alarms=[alarm], clock_steps=[step])
     app = node.pages.open("cluster.cluster")

@@ -53,5 +53,5 @@ def test_alarms_without_a_majority_state_which_jobs_do_not_run(door: Door) -> No
         return [*region_alarms(door.store.view, peer)]
 
     assert alarms(10_000_000, holds=False) == [], "it has only begun"
-    assert "nobody takes over" in alarms(20_000_000, holds=True)[0]
-    assert "no job that regions share runs here" in alarms(20_000_000, holds=False)[0]
+    assert "cannot fail over" in alarms(20_000_000, holds=True)[0]
+    assert "shared jobs do not run here" in alarms(20_000_000, holds=False)[0]

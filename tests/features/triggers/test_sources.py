@@ -189,7 +189,7 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
         an_hour_later.wall = trigger.updated_us + 3_600_000_001
         monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
         await read.check_silence()
-        assert [*states.alarms()] == ["no event came to the trigger default/t for 1h"]
+        assert [*states.alarms()] == ["no event has reached the trigger default/t for 1h"]
         assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
         server.messages.append(SourceMessage("orders/0/1", b"{}"))
         async with running(read):

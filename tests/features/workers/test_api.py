@@ -249,7 +249,7 @@ async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client)
     store.apply(EndLeases(workers=("w1", "idle")))
     assert list(silent_worker_alarms(store.view)) == [
         "the worker w1 is not responding and still has 1 run: restart the worker, or cancel its "
-        "runs; see chronosctl worker list"
+        "runs; see chronosctl cluster worker list"
     ]
     store.apply(NoteWorkers(heard=("w1",)))
     assert list(silent_worker_alarms(store.view)) == []
