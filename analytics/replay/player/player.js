@@ -10,7 +10,7 @@
   let cursor = session.cursor;
   let timer = null;
 
-  // States are stored as what each step changed; here each becomes whole again.
+  // Each step stores only its changes, so rebuild the full states.
   const states = [];
   changes.forEach((change, i) => states.push(Object.assign({}, states[i - 1], change)));
   const told = [];
@@ -94,10 +94,10 @@
       ? `${step.kind} · ${offset(step.offset_ms)} into attempt ${step.attempt}, ${offset(elapsed[cursor - 1])} into the run`
       : "Before the first step";
     at("detail").textContent = step ? pretty(step.detail) : "Press → to take the first step.";
-    at("request").textContent = asked ? pretty(asked) : "Nothing was asked yet.";
+    at("request").textContent = asked ? pretty(asked) : "No request has been sent yet.";
     at("response").textContent = answered
       ? pretty(answered) + (attempt && attempt.response ? "\n\n" + attempt.response : "")
-      : "Nothing was answered yet.";
+      : "No response has arrived yet.";
     rows(
       at("state"),
       Object.entries(state)

@@ -1,4 +1,4 @@
-// Unpacks plotly.js, which lies in this file, and draws each chart in its place.
+// Decompresses the embedded plotly.js, and draws each chart.
 const places = document.querySelectorAll('.chart')
 try {
   const text = document.getElementById('plotly').textContent

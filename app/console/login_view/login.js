@@ -1,4 +1,4 @@
-// Has the browser keep a session over a reload, or forget it: pages cannot set a cookie themselves.
+// Stores or clears the session in the browser, because Streamlit pages cannot set cookies.
 export default function ({ data }) {
   if (!data) return
   fetch("/session", {

@@ -1,4 +1,4 @@
-// Loads the script when the first of its components is drawn; the browser keeps it until it is another.
+// Loads the bundle when its first component is rendered. The browser caches it until it changes.
 const drawn = new WeakMap()
 
 export default function (component) {

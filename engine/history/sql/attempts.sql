@@ -1,5 +1,4 @@
--- The attempts of one execution that are over, in their order. $since and $until only save
--- reading.
+-- The finished attempts of one run, in order. $since and $until only limit how much is read.
 SELECT attempt, node_id, epoch_us(started_at), epoch_us(completed_at), outcome, status_code, error,
     response, trace
 FROM attempts

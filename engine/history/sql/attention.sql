@@ -1,6 +1,6 @@
--- Jobs that a person should look at: the last run failed, a run's outcome is unknown, or runs start
--- late. One row a job, the worst of the three; deleted jobs are left out. Most runs are well: of
--- them only the end of each job's last one is read.
+-- Jobs that need attention: the last run failed, a run's outcome is unknown, or runs start late. One row per
+-- job, with the worst of the three, excluding deleted jobs. Most runs are healthy, and of those only the end
+-- time of each job's latest is read.
 WITH bad AS MATERIALIZED (
     SELECT job_id, job_name, namespace, status, reason, error, completed_at, lateness_ms,
         coalesce(lateness_ms > $late_ms AND trigger = 'schedule', false) AS is_late

@@ -1,4 +1,4 @@
--- The jobs of which scheduled runs ended in [$since, $until), those with the most first.
+-- The jobs with scheduled runs that ended in [$since, $until), busiest first.
 SELECT job_id
 FROM executions
 WHERE trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')

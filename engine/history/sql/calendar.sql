@@ -1,6 +1,6 @@
--- What ran in [$since, $until), by local day and by local hour of the week. The wall clock is
--- $starts and $offsets, a zone's changes: DuckDB's own rules of zones are not those of the
--- schedules. A row has either `day`, in days since 1970-01-01, or `weekday` (0 is Monday) and `hour`.
+-- Runs in [$since, $until), by local day and by local hour of the week. $starts and $offsets give the time
+-- zone's transitions, because DuckDB's zone rules can differ from the scheduler's. A row has either `day`, in
+-- days since 1970-01-01, or `weekday` (0 is Monday) and `hour`.
 WITH segments AS (
     SELECT unnest($starts::BIGINT[]) AS begins, unnest($ends::BIGINT[]) AS ends,
         unnest($offsets::BIGINT[]) AS shift

@@ -1,4 +1,4 @@
--- Attempts since $since by job and by how long they took, in eighths of a doubling of 1 ms.
+-- A histogram of each job's attempt durations since $since, with eight buckets per doubling from 1 ms.
 SELECT job_id,
     round(8 * log2(greatest(duration_ms, 0.01)))::INTEGER AS step,
     count(*) AS calls,

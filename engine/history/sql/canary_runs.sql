@@ -1,4 +1,4 @@
--- The latest runs of a job that were shared out between two versions since $since, the oldest first.
+-- A job's latest runs since $since that a canary split between two versions, oldest first.
 SELECT * FROM (
     SELECT
         raft_index,

@@ -1,5 +1,4 @@
--- From when to when the runs of $jobs were under way that ended from $since on, and whether a
--- schedule knew them.
+-- The start and end of the runs of $jobs that ended since $since, and whether they were scheduled.
 SELECT
     job_id,
     epoch_us(started_at) AS since_us,

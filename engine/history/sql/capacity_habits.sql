@@ -1,5 +1,5 @@
--- The latest $most runs of each of $jobs that were due from $since on and over by $until: when they
--- were due, how long they took, whether a schedule said so, and whether they failed.
+-- The latest $most runs of each of $jobs that were due since $since and ended by $until: their fire time and
+-- duration, and whether they were scheduled and failed.
 SELECT
     job_id,
     epoch_us(scheduled_time) AS due_us,

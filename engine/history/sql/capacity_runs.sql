@@ -1,5 +1,5 @@
--- The latest $most runs of $jobs that were due from $since on: when they were due, how long they took,
--- whether a schedule said so, and whether they failed.
+-- The latest $most runs of $jobs that were due since $since: their fire time and duration, and whether they
+-- were scheduled and failed.
 SELECT * FROM (
     SELECT
         job_id,

@@ -1,2 +1,2 @@
--- What these executions sent otherwise than their jobs.
+-- How the requests of these runs differed from their jobs' definitions.
 SELECT execution_id, change FROM replay_changes WHERE execution_id IN (SELECT unnest($ids))

@@ -1,4 +1,4 @@
--- How often each job ran from $since to $cut and from there to $until, and how often it went well.
+-- Each job's number of runs and successes, from $since to $cut and from $cut to $until.
 SELECT job_id,
     count(*) FILTER (completed_at < make_timestamp($cut)),
     count(*) FILTER (completed_at < make_timestamp($cut) AND status = 'success'),

@@ -1,5 +1,5 @@
--- How many runs of each job were seen to use memory from $since to $cut, and the most MiB of it;
--- the same from there to $until.
+-- Each job's number of runs with measured memory, and their peak in MiB, from $since to $cut and from $cut to
+-- $until.
 SELECT job_id,
     count(*) FILTER (completed_at < make_timestamp($cut)),
     coalesce(max(used) FILTER (completed_at < make_timestamp($cut)), 0),

@@ -1,8 +1,8 @@
--- What the runs that ended in [$since, $until) used and cost: by job and version, by local day, and by
--- the machines that they shared. Money is in whole 10^-15 dollars, so that parts sum to their whole.
--- Work is rounded up by meters, of which there are few; so runs are summed before they are priced.
--- Of a run that was tried again, its last attempt is its work, and those before are retries; where
--- they are in a depot, each is taken to have lasted as long as a run that went well at once.
+-- The usage and cost of runs that ended in [$since, $until): by job and version, by local day, and by shared
+-- machines. Amounts are integers in 10^-15 dollars, so that parts add up exactly. Usage is rounded up per
+-- meter. There are few meters, so runs are summed before they are priced. The last attempt of a retried run
+-- counts as work, and earlier ones as retries. An attempt in cold storage is assumed to have taken as long as
+-- a run that succeeded on its first attempt.
 WITH charges AS (
     SELECT unnest(range(len($per_ms::BIGINT[])))::INTEGER AS charge,
         unnest($per_ms::BIGINT[]) AS per_ms, unnest($per_call::BIGINT[]) AS per_call,

@@ -1,5 +1,5 @@
--- The versions of jobs that ran in [$since, $until), with all that a price may go by.
--- A workflow among $jobs includes its steps.
+-- The job versions that ran in [$since, $until), with every attribute that a price can depend on. A workflow
+-- among $jobs includes its steps.
 WITH ran AS (
     SELECT job_id, job_version, any_value(job_name) AS job_name, any_value(namespace) AS namespace,
         any_value(tags) AS tags, any_value(url) AS url, any_value(method) AS method,

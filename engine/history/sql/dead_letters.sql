@@ -1,6 +1,5 @@
--- Runs that ended in [$since, $until) and failed for good, or nobody knows, and were not run again
--- since: neither as a replay nor as a backfill of their fire time; newest end first. What was run
--- again and failed stands for itself.
+-- Runs that ended in [$since, $until) with a final failure or an unknown outcome, and were not repeated by a
+-- replay or a backfill, newest first. A repeat that failed has its own row.
 WITH later AS (
     SELECT replay_of, job_id, trigger, scheduled_time, raft_index
     FROM executions

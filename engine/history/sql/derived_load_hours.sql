@@ -1,5 +1,4 @@
--- How long what began took, and how late it was, in the entries above $after, up to $upto, by hour
--- since 1970 and bucket.
+-- Histograms of the duration and lateness of runs in log entries ($after, $upto], by hour since 1970.
 SELECT hour, bucket, sum(durations)::BIGINT AS durations, sum(latenesses)::BIGINT AS latenesses
 FROM (
     SELECT

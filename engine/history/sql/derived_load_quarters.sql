@@ -1,4 +1,4 @@
--- What began in the entries above $after, up to $upto, by quarter of an hour, UTC.
+-- The runs in log entries ($after, $upto], by the quarter hour (UTC) in which they started.
 SELECT
     epoch_us(coalesce(started_at, scheduled_time)) // 900000000 AS quarter,
     count(*) FILTER (status != 'skipped') AS runs,

@@ -1,4 +1,4 @@
--- Where the executions of the entries above $after, up to $upto, stand.
+-- The row locations of the runs in log entries ($after, $upto].
 SELECT hash(id) AS id_hash, raft_index, raft_pos
 FROM executions
 WHERE raft_index > $after AND raft_index <= $upto

@@ -1,8 +1,7 @@
--- What the scheduled runs in the entries above $after, up to $upto, came to, by job and by hour of
--- the week (0 is Monday 00:00) on the clock of the job's version that ran. What was imported, version
--- 0, is read on the clock of the job's first version; a job that is not known here has UTC. The
--- temporary table `clocks` has those of the versions; $zones, $starts, $ends and $offsets are their
--- stretches.
+-- Totals of the scheduled runs in log entries ($after, $upto], by job and by hour of the week (0 is Monday
+-- 00:00) in the time zone of the version that ran. Imported runs (version 0) use the zone of the job's first
+-- version, and unknown jobs use UTC. The temporary table `clocks` has each version's zone.
+-- $zones, $starts, $ends and $offsets list the zones' periods of constant UTC offset.
 SELECT
     job_id,
     ((at_us + shift) // 3600000000 + 72) % 168 AS hour,

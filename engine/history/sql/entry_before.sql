@@ -1,4 +1,4 @@
--- The last entry before $at by which something happened of which subscriptions hear.
+-- The last log entry before $at that produced an event for subscriptions.
 SELECT max(raft_index)
 FROM (
     SELECT raft_index, recorded_at FROM executions

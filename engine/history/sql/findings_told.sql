@@ -1,4 +1,4 @@
--- Each finding as it was recorded last; times in microseconds.
+-- The latest record of each anomaly. Times are in microseconds.
 SELECT
     id, job_id, detector, signal, epoch_us(first_at) AS first_us, epoch_us(last_at) AS last_us,
     runs, score, value, low, high, unit, execution_id, evidence, state, changed_by, note

@@ -1,5 +1,5 @@
--- The rows that decided a job's fire time $at, or the stretch that it fell into: those of that very
--- time first, the newest of them first; and the runs of it in backfills.
+-- The rows for a job's fire time $at, or for a range that contains it, and its runs in backfills. Exact
+-- matches come first, newest first.
 SELECT
     trigger, id, status, reason, error, job_version, attempts, fires, node_id,
     epoch_us(scheduled_time) AS scheduled_us, epoch_us(scheduled_until) AS until_us,

@@ -1,4 +1,4 @@
--- The next $most events that a subscription was not given, behind ($entry, $position) up to $upto.
+-- The next $most undelivered events of a subscription, after ($entry, $position) and up to $upto.
 SELECT raft_index, raft_pos, epoch_us(recorded_at), event
 FROM undelivered
 WHERE namespace = $namespace AND subscription = $subscription

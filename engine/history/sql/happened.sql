@@ -1,6 +1,6 @@
--- The next $most things that happened behind ($entry, $position), up to the entry $upto, in the order
--- of the log; what stands in `data` as NAME_us becomes a time of that name. Imported runs did not
--- happen here. `chain` is what the event that started a run says of those before it.
+-- The next $most events after ($entry, $position) and up to the entry $upto, in log order, excluding imported
+-- runs. A field NAME_us in `data` becomes the timestamp NAME. `chain` describes the events that led to the
+-- one that started a run.
 WITH ended AS (
     SELECT * FROM executions
     WHERE raft_index >= $entry AND raft_index <= $upto
@@ -60,7 +60,7 @@ found AS (
         ),
         NULL
     FROM findings
-    WHERE (changed_by, note) <> ('analyst', 'found in imported history') -- over when it was found
+    WHERE (changed_by, note) <> ('analyst', 'found in imported history') -- already over when detected
     UNION ALL
     SELECT
         raft_index, raft_pos, epoch_us(happened_at), namespace, 'chronos.incident.' || change, '',

@@ -1,5 +1,5 @@
--- Jobs of imported executions, with the label of the import: each id in $jobs, or $name as
--- namespace/name, the one imported last first.
+-- The jobs of imported runs, with the import's label, most recently imported first. They are selected by an
+-- ID in $jobs, or by $name as namespace/name.
 SELECT job_id, namespace, job_name, substr(node_id, 8) AS label
 FROM executions
 WHERE node_id LIKE 'import:%'

@@ -1,5 +1,5 @@
--- Versions of $jobs that say what was imported: the first one, those whose comment begins with
--- $prefix, and the one before each of these; oldest first.
+-- The versions of $jobs that record an import, oldest first: the first version, those whose comment begins
+-- with $prefix, and the predecessor of each.
 SELECT job_id, config, starts_with(comment, $prefix)
 FROM (
     SELECT *, lead(comment, 1, '') OVER (PARTITION BY job_id ORDER BY version) AS following

@@ -1,5 +1,5 @@
--- Of each of $jobs the latest $most hours in which scheduled runs were due, oldest first: the first run
--- of the hour with the geometric mean of the durations of those that succeeded; failed if most were.
+-- For each of $jobs, the latest $most hours with scheduled runs, oldest first: the hour's first run, with the
+-- geometric mean duration of its successful runs. An hour counts as failed if most of its runs failed.
 SELECT
     job_id,
     arg_min(id, scheduled_time) AS id,

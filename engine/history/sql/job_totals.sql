@@ -1,4 +1,4 @@
--- What the runs of one job in a window came to; skipped fire times are no runs.
+-- Totals of one job's runs in a window. Skipped fire times do not count as runs.
 SELECT
     count(*) AS runs,
     count(*) FILTER (status = 'success') AS success,

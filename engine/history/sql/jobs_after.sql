@@ -1,4 +1,4 @@
--- Jobs of which scheduled runs ended in log entries after $after, with the newest such entry.
+-- Jobs with scheduled runs that ended in log entries after $after, with the newest such entry.
 SELECT job_id, max(raft_index)
 FROM executions
 WHERE raft_index > $after AND trigger = 'schedule'

@@ -1,6 +1,5 @@
--- What is drawn in each of $lanes: every run where its entry of $cells is 0, otherwise one mark for
--- all runs that began within so many microseconds. The worst run of a mark speaks for it. Follows
--- lane_runs.
+-- The marks for each of $lanes: one per run if the lane's value in $cells is 0, and otherwise one for all
+-- runs that started within that many microseconds. A mark shows its worst run. Follows lane_runs.
 , cells AS (SELECT unnest($lanes::VARCHAR[]) AS lane, unnest($cells::BIGINT[]) AS cell),
 placed AS (
     SELECT runs.*, cell,

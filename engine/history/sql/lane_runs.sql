@@ -1,6 +1,6 @@
--- The runs of a window and what they have to do with a lane; a head that lane_totals and lane_marks
--- go on from. A run is in the window when it overlaps it; fires that were skipped count where they
--- were due. $tags and $keys are pairs and keys that all must be there.
+-- The runs in a window, with their lanes. This is the common prefix of lane_totals and lane_marks. A run is
+-- included if it overlaps the window, and a skipped one if it was due in it. All tag pairs in $tags and all
+-- tag keys in $keys must be present.
 WITH spans AS (
     SELECT
         id, job_id, job_name, namespace, status, trigger, lateness_ms, fires, raft_index, raft_pos,

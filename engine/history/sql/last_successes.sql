@@ -1,4 +1,4 @@
--- When each of some jobs last succeeded, of what was written down within a year of the last row.
+-- The last success of each given job, among the rows written within a year of the newest row.
 SELECT job_id, epoch_us(max(completed_at)) AS completed_us
 FROM executions
 WHERE status = 'success'

@@ -1,4 +1,4 @@
--- The latest $most events of a trigger, the newest first, with how the runs ended that they started.
+-- A trigger's latest $most events, newest first, with the outcomes of the runs that they started.
 WITH latest AS (
     SELECT * FROM events
     WHERE namespace = $namespace AND trigger = $trigger

@@ -1,4 +1,4 @@
--- The stretches of fire times that nobody could decide in time, recorded since $since, newest first.
+-- The ranges of missed fire times that were recorded since $since, newest first.
 SELECT
     id, job_id, job_name, namespace, reason, fires,
     epoch_us(scheduled_time), epoch_us(coalesce(scheduled_until, scheduled_time)),

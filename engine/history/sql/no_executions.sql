@@ -1,4 +1,4 @@
--- Stands for the exported table while nothing has been exported.
+-- A placeholder for the exported table until the first export.
 CREATE VIEW executions AS
 SELECT
     NULL::VARCHAR AS job_id, NULL::VARCHAR AS id, NULL::BIGINT AS raft_index,

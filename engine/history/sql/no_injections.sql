@@ -1,4 +1,4 @@
--- Stands for the exported table while no experiment has affected a run.
+-- A placeholder for the exported table until an experiment has affected a run.
 CREATE VIEW injections AS
 SELECT
     NULL::VARCHAR AS execution_id, NULL::VARCHAR AS job_id, NULL::TIMESTAMP AS scheduled_time,

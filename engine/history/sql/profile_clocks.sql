@@ -1,6 +1,5 @@
--- The clocks that the versions are read on of jobs that ran in the entries above $after, up to
--- $upto. By the rows' numbers, and with no condition on the documents: else those of all jobs are
--- read, and stay in memory.
+-- The time zones of the versions of jobs that ran in log entries ($after, $upto]. Rows are selected by
+-- number, because a condition on the documents would load those of all jobs and keep them in memory.
 CREATE OR REPLACE TEMP TABLE clocks AS
 SELECT job_id, version AS job_version, any_value(config->>'timezone') AS zone
 FROM job_versions

@@ -1,6 +1,5 @@
--- Partial sums of one job and hour become one. The deviations between the parts' means come on top
--- of those within the parts (Chan, Golub and LeVeque, The American Statistician 37, 1983). Follows
--- `WITH parts AS (...)`.
+-- Merges the partial sums of each job and hour. The variance between the parts' means is added to that within
+-- the parts (Chan, Golub and LeVeque, The American Statistician 37, 1983). Follows `WITH parts AS (...)`.
 , means AS (
     SELECT job_id, hour,
         sum(timed * duration_mean) / nullif(sum(timed), 0) AS duration_mean,

@@ -1,4 +1,4 @@
--- When the first and the last run were due that `derived_week_profiles` would sum up; microseconds.
+-- The first and last fire time, in microseconds, of the runs that `derived_week_profiles` would sum.
 SELECT epoch_us(min(scheduled_time)), epoch_us(max(scheduled_time))
 FROM executions
 WHERE raft_index > $after AND raft_index <= $upto

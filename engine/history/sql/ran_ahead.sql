@@ -1,5 +1,5 @@
--- By job, the skips that entry $index took back, and in spans what ran of the fire times after $at and
--- after the first of these. Each skip begins a part, with its first fire time and the id that it had.
+-- For each job, the skips that entry $index undid, and the ranges of fire times that ran after both $at and
+-- the first of those skips. Each skip starts a new part, with its first fire time and its former ID.
 WITH reopened AS (
     SELECT job_id, epoch_us(scheduled_time) AS fire_us, id, true AS is_open
     FROM executions WHERE ends_with(id, '~' || $index)

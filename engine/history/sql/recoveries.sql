@@ -1,5 +1,5 @@
--- The latest $most failures of a job since $since, the newest first; times in microseconds.
--- Where its next run went well, with the first good run after it of this job or of any on its $host.
+-- A job's latest $most failures since $since, newest first, with times in microseconds. If its next run
+-- succeeded, a row also has the first later success of this job or of any job on its $host.
 WITH own AS (
     SELECT
         id, status, job_version, attempts, status_code, duration_ms, started_at, completed_at,

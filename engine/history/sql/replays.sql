@@ -1,2 +1,2 @@
--- How often each of these executions was replayed, as far as the replays are over.
+-- The number of finished replays of each of these runs.
 SELECT replay_of, count(*) FROM executions WHERE replay_of IN (SELECT unnest($ids)) GROUP BY 1

@@ -1,5 +1,5 @@
--- The most runs at one moment, by day on which the moment lies: +1 where a run begins, -1 where it
--- ended, ends first where both meet.
+-- The peak number of concurrent runs per day. A start counts +1 and an end -1, and ends come first at equal
+-- times.
 WITH moves AS (
     SELECT wall AS moment, 1 AS step FROM runs WHERE current AND status != 'skipped'
     UNION ALL

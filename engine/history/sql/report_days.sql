@@ -1,4 +1,4 @@
--- By day of the report's wall clock, oldest first; days without runs are absent.
+-- Totals by day in the report's time zone, oldest first. Days without runs are omitted.
 SELECT
     strftime(wall, '%Y-%m-%d') AS day,
     count(*) FILTER (status != 'skipped') AS runs,

@@ -1,5 +1,5 @@
--- Runs that failed or whose end is unknown, by cause, by host and by status code, the most frequent
--- first; first and last seen on the report's wall clock.
+-- Runs that failed or have an unknown outcome, by cause, host and status code, most frequent first. The first
+-- and last occurrence are in the report's time zone.
 WITH told AS (
     SELECT job, wall, began,
         unnest(['cause', 'host', 'status_code']) AS dimension,

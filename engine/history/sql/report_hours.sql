@@ -1,4 +1,4 @@
--- Load by hour of the day on the report's wall clock.
+-- Load by hour of the day in the report's time zone.
 SELECT
     hour(wall) AS hour,
     count(*) AS runs,

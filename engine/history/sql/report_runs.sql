@@ -1,6 +1,6 @@
--- What a report is about: runs of [$since, $until) and those of the span of equal length before it,
--- from $before. `wall` is the moment on the wall clock of the report. Skipped fires count by `fires`.
--- A cause is the error or the reason with its numbers made alike, so that equal faults meet.
+-- The runs that a report covers: those in [$since, $until), and in the equally long period from $before.
+-- `wall` is the time in the report's zone. A skipped row counts `fires` times. A cause is the error or reason
+-- with its numbers normalized, so that similar errors are grouped.
 CREATE TEMP TABLE runs AS
 WITH segments AS (
     SELECT unnest($starts::BIGINT[]) AS begins, unnest($ends::BIGINT[]) AS ends,

@@ -1,4 +1,4 @@
--- The span (current) and the one before it, in one row each; at most two rows, the span first.
+-- At most two rows of totals: the current period, and then the previous one.
 SELECT
     current,
     count(*) FILTER (status != 'skipped') AS runs,

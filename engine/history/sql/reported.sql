@@ -1,6 +1,5 @@
--- What each of $jobs reported: its pings, when the last run ended and how long that took, and whether
--- the last run that was expected went well. An end that nobody reported is no ping; see
--- `engine/state/rules/pings.py`.
+-- For each of $jobs: its pings, the end and duration of its last run, and whether the last expected run
+-- succeeded. An end that was not reported does not count as a ping; see `engine/state/rules/pings.py`.
 WITH runs AS (
     SELECT
         job_id, started_at, completed_at, duration_ms, status = 'success' AS is_up,

@@ -1,4 +1,4 @@
--- The latest $most runs of which a job reported anything, newest first.
+-- The latest $most runs for which a job sent a ping, newest first.
 SELECT
     epoch_us(started_at), epoch_us(completed_at), status = 'success', duration_ms, node_id, response,
     NOT contains(error, $unreported)

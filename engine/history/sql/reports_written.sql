@@ -1,5 +1,5 @@
--- How many reports these jobs wrote, in every row, and the latest of those before a place; the
--- response says which report it was. Without any there is one row of nulls beside the number.
+-- The latest reports that these jobs wrote before a cursor, with the total in every row. The response
+-- identifies the report. If there are none, one row has the total and nulls.
 WITH written AS (
     SELECT
         id, job_id, namespace || '/' || job_name AS job,

@@ -1,4 +1,4 @@
--- What these versions of these jobs send, and in which zone; keys are job_id and version, joined by a slash.
+-- The request and time zone of each given job version. Keys have the form job_id/version.
 SELECT job_id, version, config->'webhook', config->>'timezone', config->'dispatch'
 FROM job_versions
 WHERE change IN ('created', 'updated')

@@ -1,4 +1,4 @@
--- What became of one resource since it was last created, newest first.
+-- The versions of one resource since it was last created, newest first.
 SELECT change, version, config, fields, epoch_us(recorded_at), changed_by, comment
 FROM resource_versions
 WHERE kind = $kind AND namespace = $namespace AND name = $name

@@ -1,5 +1,5 @@
--- Of the entries before $index: when the first one was stamped that is after $at, and its index; and when
--- the one before it in the log was stamped. Null where there is none.
+-- Among the entries before $index: the timestamp and index of the first one after $at, and the timestamp of
+-- its predecessor in the log. Each is null if there is no such entry.
 WITH stamps AS (
     SELECT raft_index, recorded_at FROM executions WHERE raft_index < $index UNION ALL
     SELECT raft_index, recorded_at FROM audit WHERE raft_index < $index UNION ALL

@@ -1,6 +1,6 @@
--- Entry $index set the time back to $at: what had been skipped beyond is open again, and keeps its row.
--- The id belongs to the fire time, which will be decided anew. Of what an edit superseded, only what was
--- not due yet.
+-- Entry $index set the time back to $at, which reopens the skipped fire times after it. Their rows stay, but
+-- give up their IDs, because those fire times will be scheduled again. Fire times that an edit superseded are
+-- reopened only if they were not yet due.
 UPDATE executions SET
     id = id || '~' || $index,
     reason = 'taken back, since the clock was wrong: ' || reason,

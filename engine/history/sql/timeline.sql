@@ -1,5 +1,5 @@
--- The newest bars of the busiest jobs of a window; every job gets its share of them. The busiest are
--- found by their ids alone, so that the rest is read of few rows.
+-- The newest bars of the busiest jobs in a window, with a limit per job. The busiest jobs are found by ID
+-- first, so that the other columns are read for few rows.
 WITH busiest AS MATERIALIZED (
     SELECT job_id, count(*) AS runs
     FROM executions

@@ -1,4 +1,4 @@
--- When a job turned from good to bad or back from $since until $until, newest first.
+-- The times from $since to $until at which a job started failing or recovered, newest first.
 WITH runs AS (
     SELECT
         completed_at, status = 'success' AS is_up,

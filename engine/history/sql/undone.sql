@@ -1,5 +1,5 @@
--- The fire times of a job in [$since, $until) that were skipped, or whose runs failed, as stretches
--- in microseconds; by trigger and status, ascending.
+-- A job's skipped or failed fire times in [$since, $until), as ranges in microseconds, by trigger and status,
+-- in ascending order.
 SELECT
     status, epoch_us(scheduled_time) AS first_us,
     epoch_us(coalesce(scheduled_until, scheduled_time)) AS last_us

@@ -1,4 +1,4 @@
--- The median duration of the latest hundred runs of one job that ended well, milliseconds.
+-- The median duration of a job's latest 100 successful runs, in milliseconds.
 SELECT median(duration_ms)
 FROM (
     SELECT duration_ms FROM executions

@@ -1,5 +1,5 @@
--- How long each step of a workflow took in its latest hundred runs, where all of it went well:
--- the median, in milliseconds, from the beginning of its first entry to the end of its last.
+-- The median duration of each step in a workflow's latest 100 runs, counting only steps that fully succeeded.
+-- It is in milliseconds, from the start of the step's first entry to the end of its last.
 SELECT step, median(took_ms)
 FROM (
     SELECT s.step, epoch_ms(max(s.completed_at)) - epoch_ms(min(s.started_at)) AS took_ms

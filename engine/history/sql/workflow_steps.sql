@@ -1,4 +1,4 @@
--- What is written of the steps of a run, oldest first; of runs of jobs with what they answered.
+-- The recorded steps of a workflow run, oldest first, with the responses of those that ran jobs.
 SELECT
     s.step,
     s.item,

@@ -1,4 +1,4 @@
-// Loads the canvas when the first one is drawn; the browser keeps it until it is another.
+// Loads the bundle when the first canvas is rendered. The browser caches it until it changes.
 const canvases = new WeakMap()
 
 export default function (component) {

@@ -1,5 +1,5 @@
-// The draft of a document: a text that began from a version of it. What began from which version is in
-// the map `draft`; a version that nobody edited has a text of its own, so that no two begin one twice.
+// A shared draft, based on one version of a document. The map `draft` records each text's base version. An
+// unedited version has its own text, so that two users cannot initialize the same text twice.
 import * as Y from "yjs"
 import { change, digest, merged, seeded } from "./merging.js"
 
@@ -17,7 +17,7 @@ export class Draft {
     return this.doc.getText(this.base.root)
   }
 
-  // Go on with what is there, or begin from what is stored.
+  // Continue the existing draft, or start from the stored document.
   settle(stored) {
     const { base } = this
     const isPlain = base && this.text.toString() === base.begun
@@ -33,12 +33,12 @@ export class Draft {
     change(this.text, text)
   }
 
-  // Somebody saved the text as it was then; what was typed since is not saved.
+  // A user saved an earlier state of the text, so later edits are still unsaved.
   saved({ version, text }) {
     if (this.base.version < version) this.map.set("base", { ...this.base, version, begun: text })
   }
 
-  // Bring what was saved elsewhere into the draft.
+  // Merge changes that were saved elsewhere into the draft.
   takeIn({ version, text }) {
     const { base } = this
     this.doc.transact(() => {

@@ -1,5 +1,5 @@
-// The text of a document, which several people write. Python has a copy for forms and drawings: it is
-// sent what was written, and what a form changes comes back as another text and is merged.
+// The collaborative text editor. Python receives a copy of the text for its forms and diagrams. When a form
+// changes it, Python returns the new text, which is merged.
 import { defaultKeymap } from "@codemirror/commands"
 import { yaml } from "@codemirror/lang-yaml"
 import { HighlightStyle, indentUnit, syntaxHighlighting } from "@codemirror/language"
@@ -55,7 +55,7 @@ export class TextEditor {
     this.say()
   }
 
-  // The editor of the text that counts now; another one, once the draft begins anew.
+  // The editor for the current text, which is replaced when the draft restarts.
   draw() {
     const hadFocus = this.view?.hasFocus
     this.view?.destroy()
@@ -90,7 +90,7 @@ export class TextEditor {
     if (hadFocus) this.view.focus()
   }
 
-  // What Python says by now.
+  // The latest data from Python.
   hear(data) {
     this.data = data
     if (!this.isOpen) return
@@ -119,8 +119,8 @@ export class TextEditor {
     this.waiting = setTimeout(() => this.say(), ms)
   }
 
-  // Send Python what is written; not while somebody types into a field, which it would draw anew, nor
-  // while no node answers, without which it can draw nothing.
+  // Send the text to Python, unless the user is typing in a field that a rerun would reset, or no node is
+  // reachable to render the page.
   say() {
     clearTimeout(this.waiting)
     if (!this.isOpen || this.isClosed) return
@@ -144,7 +144,7 @@ export class TextEditor {
     return shouldConnect && !wsconnected
   }
 
-  // One line below the text: that nobody hears it, or that the document has changed elsewhere.
+  // A status line that shows when the editor is offline, or the document has changed elsewhere.
   tell() {
     const { stored } = this.data
     const isBehind = this.draft.base.version < stored.version && !this.data.read_only

@@ -1,4 +1,4 @@
-// What the components call: for each change of their data, and once when they are gone.
+// Entry points that components call whenever their data changes, and once when they are removed.
 import { TextEditor } from "./editor.js"
 import { People } from "./people.js"
 

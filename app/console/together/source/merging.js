@@ -1,8 +1,8 @@
-// Changes of plain texts, carried out on a shared one so that those of others stay.
+// Applies plain-text changes to a shared text, preserving other users' edits.
 import { diff } from "@codemirror/merge"
 import * as Y from "yjs"
 
-// Have a shared text say something else, by the smallest edits.
+// Replaces the content of a shared text, using the smallest edits.
 export function change(text, wanted) {
   const was = text.toString()
   if (was === wanted) return
@@ -15,7 +15,7 @@ export function change(text, wanted) {
   text.doc ? text.doc.transact(edits, "form") : edits()
 }
 
-// Two texts that were made of a third, in one.
+// A three-way merge of two texts with a common base.
 export function merged(base, mine, theirs) {
   if (mine === base || mine === theirs) return theirs
   if (theirs === base) return mine
@@ -31,7 +31,7 @@ export function merged(base, mine, theirs) {
   return docs[0].getText("text").toString()
 }
 
-// A text as everybody begins it: whoever makes it makes the same edits, and so it is there once.
+// The initial text. Every client generates identical edits, so that it is inserted only once.
 export function seeded(root, text) {
   const doc = new Y.Doc()
   doc.clientID = Number.parseInt(digest(root + text), 16) + 16

@@ -1,4 +1,4 @@
-// Who else is here: their initials, in the console's head.
+// Shows the initials of the other users on this page in the console's header.
 import { enter, leave } from "./rooms.js"
 
 const SHOWN = 5

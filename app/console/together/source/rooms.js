@@ -1,9 +1,9 @@
-// One connection to a room for all that a page shows of it.
+// One connection per collaboration room, shared by all components of a page.
 import { IndexeddbPersistence } from "y-indexeddb"
 import { WebsocketProvider } from "y-websocket"
 import * as Y from "yjs"
 
-// Whoever begins before the draft of the others is here might begin another one.
+// Starting before the shared draft has arrived could create a second draft.
 const MET_MS = 20000
 const KEPT_MS = 3000
 const LINGER_MS = 3000
@@ -28,7 +28,7 @@ class Room {
     this.awareness = this.provider.awareness
     // The node adds the name.
     this.awareness.setLocalStateField("user", { color: COLORS[this.doc.clientID % COLORS.length] })
-    // Who may not come in need not knock again.
+    // Do not reconnect after access was denied.
     this.provider.on("connection-close", (event) => {
       if (!REFUSALS[event?.code]) return
       this.refusal = REFUSALS[event.code]
@@ -41,14 +41,14 @@ class Room {
     })
   }
 
-  // What was typed here stays in this browser until a node has it.
+  // Local edits are stored in the browser until a node has received them.
   async keep() {
     this.kept ??= new IndexeddbPersistence(`chronos ${this.name}`, this.doc)
     await Promise.race([this.kept.whenSynced, new Promise((done) => setTimeout(done, KEPT_MS))])
     await this.met
   }
 
-  // Some seconds after the last edit: a node that is connected has all of them.
+  // A few seconds after the last edit, a connected node has received all edits.
   close() {
     const { synced, ws } = this.provider
     const isSafe = synced && ws?.bufferedAmount === 0
@@ -66,7 +66,7 @@ export function enter(name, path) {
   return room
 }
 
-// A page that is drawn anew comes back at once.
+// A page that is rerendered rejoins immediately.
 export function leave(room) {
   setTimeout(() => {
     if (--room.users) return

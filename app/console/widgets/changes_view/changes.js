@@ -1,5 +1,5 @@
-// Tells its fragment that something happened, at most every `data.pace` ms and not while the tab is
-// hidden. One stream an element, for as long as the element lives.
+// Notifies its fragment of changes, at most every `data.pace` ms and not while the tab is hidden. Each
+// element has one event stream for its lifetime.
 const streams = new WeakMap()
 
 class Stream {

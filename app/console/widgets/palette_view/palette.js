@@ -1,4 +1,4 @@
-// The palette: a button and Ctrl+K open it; words go to the node, a choice goes to Python.
+// The command palette, opened by a button or Ctrl+K. Queries go to the node, and the selection to Python.
 const WAIT_MS = 120
 const views = new WeakMap()
 
@@ -56,7 +56,7 @@ function make(root) {
 
 function choose(view, place) {
   const chosen = view.results[place]
-  // What is shown may still answer earlier words: wait for the answer to these.
+  // The results shown may belong to an earlier query, so wait for those of the current one.
   if (!chosen || view.answered !== view.input.value) return
   view.before = null
   view.dialog.close()
@@ -100,7 +100,7 @@ function show(view, data) {
   mark(view)
 }
 
-// What the node took for filters; a click takes one away.
+// The filters that the node recognized. Clicking one removes it.
 function showFilters(view, filters) {
   view.chips.hidden = !filters.length
   view.chips.replaceChildren(...filters.map((one) => {

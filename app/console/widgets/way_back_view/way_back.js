@@ -1,6 +1,5 @@
-// A change of the page from Python reaches the browser in steps: first the parameters, still under
-// the address of the old page, then those of the sidebar, and then the new page. The way back must
-// not stop in between.
+// A page switch from Python reaches the browser in steps: the parameters under the old page's URL, then the
+// sidebar's parameters, and then the new page. The Back button must skip the intermediate steps.
 const SETTLES_MS = 2000
 const SIDEBAR_PARAMS = ["ns", "zone"]
 
@@ -13,7 +12,7 @@ function pageParams(search) {
 export default function () {
   if (history.pushState.inOneStep) return
   const push = history.pushState.bind(history)
-  let changed = 0 // when only the parameters changed last
+  let changed = 0 // the time of the last change to the parameters alone
   history.pushState = (state, title, url) => {
     const to = new URL(url, location.href)
     const leaves = to.pathname !== location.pathname

@@ -1,4 +1,4 @@
-// The page: what is open, and what one can do about it, by the REST API.
+// The mobile page, which lists open incidents and acts on them through the REST API.
 
 const PACE_MS = 10_000;
 const JOBS_SHOWN = 10;
@@ -7,21 +7,21 @@ const say = (text) => { $("#said").textContent = text; };
 const clock = (time) =>
   new Date(time).toLocaleString([], { weekday: "short", hour: "2-digit", minute: "2-digit" });
 
-/** The `data` of an answer; an Error with its message where it is a refusal. */
+/** Returns the `data` of a response, or throws an Error with its error message. */
 async function call(method, path, document) {
   const headers = { "X-API-Key": localStorage.getItem("key") ?? "" };
   if (document) headers["Content-Type"] = "application/json";
   const how = { method, headers, body: document && JSON.stringify(document) };
   const answer = await fetch(`api/v1/${path}`, how).catch(() => {
-    throw new Error("Chronos does not answer.");
+    throw new Error("Chronos is not responding.");
   });
   const { data, error } = await answer.json().catch(() => ({}));
   if (answer.status === 401) askForKey();
-  if (!answer.ok) throw new Error(error?.message ?? `Chronos answers ${answer.status}.`);
+  if (!answer.ok) throw new Error(error?.message ?? `Chronos returned HTTP ${answer.status}.`);
   return data;
 }
 
-/** Do what a button says, once, and show what came of it. */
+/** Runs a button's action once, and shows the result. */
 async function act(button, what) {
   button.disabled = true;
   say("");
@@ -126,7 +126,7 @@ function jobRow(job, pauses) {
 const worker = navigator.serviceWorker?.register("phone/worker.js", { scope: "phone" });
 worker?.catch((error) => say(error.message));
 
-/** This device's channel; `isOn` where the browser has not lost its subscription. */
+/** This device's channel. `isOn` is true while the browser still has its push subscription. */
 let here = { name: "", isKnown: false, isOn: false };
 
 async function lookHere() {
@@ -142,18 +142,18 @@ async function showNotify() {
   form.hidden = false;
   $("#channel").disabled = button.disabled = true;
   if (!isSecureContext) {
-    about.textContent = "They need HTTPS: open this page by https://, or on the node by localhost.";
+    about.textContent = "Notifications need HTTPS. Open this page with https://, or on the node as localhost.";
   } else if (!("PushManager" in window)) {
     about.textContent =
-      "This browser takes none. On an iPhone, add this page to the home screen and open it there.";
+      "This browser does not support notifications. On an iPhone, add this page to the home screen and open it there.";
   } else {
     await lookHere();
     $("#channel").value ||= here.name || `phone-${Math.random().toString(36).slice(2, 6)}`;
     $("#channel").readOnly = here.isOn;
     about.textContent = here.isOn
-      ? "This device hears of incidents."
-      : "Hear of incidents here, also while this page is closed.";
-    button.textContent = here.isOn ? "Notify me here no more" : "Notify me here";
+      ? "This device receives incident notifications."
+      : "Get notified of incidents, even while this page is closed.";
+    button.textContent = here.isOn ? "Turn off notifications" : "Notify me here";
     $("#channel").disabled = button.disabled = false;
   }
 }
@@ -170,9 +170,9 @@ $("#notify").addEventListener("submit", (event) => {
 });
 
 async function start(name) {
-  // First of all: browsers let a page ask only at once after a tap.
+  // This must come first: browsers allow the permission prompt only directly after a tap.
   if ((await Notification.requestPermission()) !== "granted") {
-    throw new Error("The browser's settings forbid notifications of this page.");
+    throw new Error("The browser's settings block notifications from this page.");
   }
   const { pushManager } = await navigator.serviceWorker.ready;
   await (await pushManager.getSubscription())?.unsubscribe(); // it has another key

@@ -1,10 +1,10 @@
-// Shows what the cluster says, and answers it: also while the page is closed.
+// The service worker, which shows notifications and handles their actions even if the page is closed.
 
 addEventListener("install", () => skipWaiting());
 addEventListener("activate", (event) => event.waitUntil(clients.claim()));
 addEventListener("push", (event) => event.waitUntil(show(event.data.json())));
 
-/** One notification for an incident; its end takes its place without a sound. */
+/** Shows one notification per incident. Its resolution replaces it silently. */
 function show(message) {
   const { id, title, text, answer, is_over: isOver } = message;
   const actions = [{ action: "open", title: "Open" }];
@@ -19,11 +19,11 @@ addEventListener("notificationclick", (event) => {
   event.waitUntil(action === "acknowledge" ? acknowledge(notification.data) : openPage());
 });
 
-/** By the signed link of the message, which needs no key. */
+/** Uses the message's signed link, which needs no API key. */
 async function acknowledge(message) {
   const answer = await fetch(`..${message.answer}`, { method: "POST" }).catch(() => null);
   if (!answer || answer.status >= 500) {
-    await show({ ...message, text: "Chronos was not reached, and nobody is noted. Try again." });
+    await show({ ...message, text: "Chronos could not be reached, so nothing was recorded. Try again." });
   }
 }
 

@@ -1,4 +1,4 @@
--- What detectors found unusual, and what people made of it.
+-- Detected anomalies, and users' feedback on them.
 
 CREATE TABLE findings (
     raft_index BIGINT,

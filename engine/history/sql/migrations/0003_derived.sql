@@ -1,7 +1,7 @@
--- What is derived from the rows and kept beside them, so that years of them need not be read for one
--- answer. Several rows of one key stand side by side until they are united.
+-- Derived tables, which let a query avoid reading years of rows. A key can have several rows until they are
+-- merged.
 
--- Up to which entry each derived table goes; insert-only, the largest idx counts.
+-- The last log entry in each derived table. Insert-only: the largest idx is current.
 CREATE TABLE derived (
     name VARCHAR,
     idx BIGINT
@@ -24,14 +24,14 @@ CREATE TABLE week_profiles (
     lateness_max DOUBLE
 );
 
--- Where the row of an execution stands, by a number made of its id: numbers are scanned far faster.
+-- The location of each run's row, keyed by a number derived from its ID, which is much faster to scan.
 CREATE TABLE places (
     id_hash UBIGINT,
     raft_index BIGINT,
     raft_pos INTEGER
 );
 
--- What began, by quarter of an hour since 1970, UTC.
+-- Started runs, by quarter hour since 1970 (UTC).
 CREATE TABLE load_quarters (
     quarter BIGINT,
     runs BIGINT,
@@ -39,8 +39,8 @@ CREATE TABLE load_quarters (
     skipped BIGINT
 );
 
--- How long it took and how late it was, by hour since 1970, UTC: how many values lie in each bucket.
--- A bucket is a quarter of a doubling: of x milliseconds, floor(4 * log2(x)).
+-- Histograms of duration and lateness, by hour since 1970 (UTC). The bucket of x milliseconds is floor(4 *
+-- log2(x)).
 CREATE TABLE load_hours (
     hour BIGINT,
     bucket INTEGER,

@@ -1,4 +1,4 @@
--- What replays send otherwise than their jobs.
+-- How the requests of replays differ from their jobs' definitions.
 
 CREATE TABLE replay_changes (
     raft_index BIGINT,

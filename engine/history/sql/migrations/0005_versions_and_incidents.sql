@@ -1,4 +1,4 @@
--- What people define besides jobs, as it was; and who was told of what went wrong, and who answered.
+-- Versions of resources other than jobs, and incidents with their notifications and responses.
 
 CREATE TABLE resource_versions (
     raft_index BIGINT,

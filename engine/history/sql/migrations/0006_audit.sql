@@ -1,5 +1,5 @@
--- What the audit knows besides, and what its proof is made of. Records of before begin the tree with
--- these defaults.
+-- Additional audit fields, and the data for audit proofs. Existing records enter the Merkle tree with these
+-- defaults.
 
 ALTER TABLE audit ADD COLUMN namespace VARCHAR DEFAULT '';
 ALTER TABLE audit ADD COLUMN ip_address VARCHAR DEFAULT '';
@@ -10,8 +10,8 @@ ALTER TABLE audit ADD COLUMN who_salt VARCHAR DEFAULT '';
 ALTER TABLE audit ADD COLUMN what_salt VARCHAR DEFAULT '';
 ALTER TABLE audit ADD COLUMN logged_at TIMESTAMP;
 
--- Hashes of full blocks of records, as they were when these were written, and where each block ends.
--- Local: every node makes its own.
+-- The hash of each full block of records when it was written, and where the block ends. Each node computes
+-- its own.
 CREATE TABLE audit_blocks (
     number BIGINT,
     raft_index BIGINT,
@@ -20,5 +20,5 @@ CREATE TABLE audit_blocks (
     hashes BLOB
 );
 
--- The exported files of the audit lack the new columns: they are written anew.
+-- Exported audit files lack the new columns, so they are exported again.
 INSERT INTO derived VALUES ('renew audit', 0);

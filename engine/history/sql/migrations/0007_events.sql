@@ -1,4 +1,4 @@
--- The events that triggers took, or looked at and left.
+-- The events that triggers accepted or ignored.
 
 CREATE TABLE events (
     raft_index BIGINT,

@@ -1,4 +1,4 @@
--- The steps of workflows: which run each was of, and what came of those that are no run of a job.
+-- Workflow steps: the run that each belongs to, and the outcomes of steps that are not job runs.
 CREATE TABLE workflow_steps (
     raft_index BIGINT,
     raft_pos INTEGER,

@@ -1,4 +1,4 @@
--- Events for subscriptions that no other table tells, and those that were given up.
+-- Subscription events that no other table records, and events whose delivery was abandoned.
 
 CREATE TABLE journal (
     raft_index BIGINT,

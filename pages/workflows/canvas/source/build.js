@@ -1,7 +1,6 @@
-// Makes app/static/NAME.js of the folder in which npm runs it, and beside it the licences of all that
-// is in it:
+// Bundles the current directory into app/static/NAME.js, and writes its libraries' licences next to it:
 //   npm ci --ignore-scripts && npm run build
-// The first line of the script has the digest of what it was made of; tests compare it.
+// The bundle's first line has a digest of its sources, which the tests check.
 import { createHash } from "node:crypto"
 import { existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs"
 import { createRequire } from "node:module"

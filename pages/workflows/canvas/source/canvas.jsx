@@ -1,4 +1,4 @@
-// The graph of steps: looked at, or edited by mouse and by keyboard.
+// The graph of steps, which can be viewed, or edited with the mouse and keyboard.
 import { memo, useCallback, useEffect, useRef } from "react"
 import {
   Background,
@@ -14,7 +14,7 @@ import {
 import { closed, useEdits, whenAfter } from "./edits.js"
 import { Tools } from "./tools.jsx"
 
-const MANY = 40 // steps, from which a small map helps
+const MANY = 40 // the number of steps from which the minimap is shown
 
 const Step = memo(({ data }) => (
   <div className={`step ${data.critical ? "critical" : ""}`} style={{ "--state": data.color }}>
@@ -52,7 +52,7 @@ const edgeOf = (one) => ({
   ariaLabel: `from ${one.source} to ${one.target}, when ${one.when}`,
 })
 
-// What is new of it, with what the component knows of it: whether it is selected, and how large.
+// Merge the new data with the component's own state: the selection and the measured size.
 const renewed = (old, fresh) => {
   const known = new Map(old.map((one) => [one.id, one]))
   return fresh.map((one) => {
@@ -62,8 +62,8 @@ const renewed = (old, fresh) => {
 }
 
 export function Canvas({ data, send, choose }) {
-  const picked = useRef("") // the step that is chosen
-  const told = useRef("") // and the one that Python knows
+  const picked = useRef("") // the selected step
+  const told = useRef("") // the selection last sent to Python
   const [graph, edit, say, isWaiting] = useEdits(data, (edits) => {
     told.current = picked.current
     send({ ...edits, chosen: told.current })
@@ -78,7 +78,7 @@ export function Canvas({ data, send, choose }) {
   const added = useRef("")
   const isOpen = !data.read_only
   const tell = useRef()
-  // Not while an edit is on its way: Streamlit would take the old text for one that was typed.
+  // Wait while an edit is pending, or Streamlit would treat the old text as user input.
   tell.current = () => {
     if (picked.current === told.current || (isOpen && isWaiting)) return
     if (isOpen) say()
@@ -87,7 +87,7 @@ export function Canvas({ data, send, choose }) {
   useEffect(() => tell.current())
 
   useEffect(() => {
-    const fresh = added.current // it is chosen, so that the next one follows it
+    const fresh = added.current // select it, so that the next step follows it
     added.current = ""
     setNodes((old) => {
       const all = renewed(old, graph.nodes.map(nodeOf))
@@ -142,7 +142,7 @@ export function Canvas({ data, send, choose }) {
     const act = sees[key] ?? (isOpen ? does[key] : undefined)
     if (!act) return
     event.preventDefault()
-    event.stopPropagation() // the page has keys of its own
+    event.stopPropagation() // the page has its own shortcuts
     act()
   }
   const onKeyUp = (event) => isOpen && event.key.startsWith("Arrow") && settle(flow.getNodes())

@@ -1,5 +1,5 @@
-// Edits of the graph as plain data. Python carries them out on the text, and the graph that it sends
-// back counts; until then the canvas shows what they will do.
+// Graph edits as plain data. Python applies them to the text, and returns the authoritative graph. Until
+// then, the canvas shows their expected result.
 import { useReducer, useRef } from "react"
 
 export const WIDTH = 200
@@ -48,12 +48,12 @@ export function applied(graph, edit) {
         ...graph,
         nodes: nodes.map((one) => (one.id === edit.id ? { ...one, title: edit.title } : one)),
       }
-    default: // undo, redo and arrange: only the text knows
+    default: // undo, redo and arrange depend on the text
       return graph
   }
 }
 
-// Where a new step finds room: right of the one that it follows, or below all.
+// The position of a new step: to the right of its predecessor, or below all steps.
 export function free({ nodes }, after) {
   const before = nodes.find((one) => one.id === after)
   const x = before ? before.x + WIDTH + GAP : Math.min(0, ...nodes.map((one) => one.x))
@@ -63,7 +63,7 @@ export function free({ nodes }, after) {
   return [x, y]
 }
 
-// Where no line can lead from a step: to itself, to what comes before it, and where one leads.
+// The steps that a step cannot connect to: itself, its ancestors and its existing successors.
 export function closed(edges, id) {
   const into = Map.groupBy(edges, (one) => one.target)
   const found = new Set([id])
@@ -72,7 +72,7 @@ export function closed(edges, id) {
   return found
 }
 
-// After a condition, its answers come first.
+// After a condition, its branches come first.
 export function whenAfter({ nodes, edges }, source) {
   if (nodes.find((one) => one.id === source)?.type !== "condition") return "success"
   const taken = edges.filter((one) => one.source === source).map((one) => one.when)
@@ -87,8 +87,8 @@ export function freshId({ nodes }, type) {
   return id
 }
 
-// The graph as it will be, and how to edit it. Each edit has a number and is sent until Python has
-// taken it: the browser keeps only the last of several calls.
+// The graph with pending edits applied, and a function to edit it. Edits are numbered and resent until Python
+// acknowledges them, because the browser keeps only the last of several calls.
 export function useEdits(data, send) {
   const [, redraw] = useReducer((count) => count + 1, 0)
   const kept = useRef({ waiting: [] })

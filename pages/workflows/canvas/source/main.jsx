@@ -1,4 +1,4 @@
-// What the component calls: once for each change of its data, and once when it is gone.
+// The entry point that the component calls whenever its data changes, and once when it is removed.
 import { createRoot } from "react-dom/client"
 import { ReactFlowProvider } from "@xyflow/react"
 import { Canvas } from "./canvas.jsx"

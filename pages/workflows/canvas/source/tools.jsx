@@ -1,4 +1,4 @@
-// The tools above the graph: all that the mouse can do there, for the keyboard too.
+// The toolbar, which makes every mouse action on the graph available from the keyboard.
 import { useState } from "react"
 import { closed, free, freshId, whenAfter } from "./edits.js"
 
