@@ -1,4 +1,9 @@
-"""The scoring of the Numenta Anomaly Benchmark (Lavin and Ahmad, ICMLA 2015)."""
+"""The scoring of the Numenta Anomaly Benchmark (Lavin and Ahmad, ICMLA 2015).
+
+Under `CHRONOS_TEST_DATA`, it reads `anomaly/series.jsonl.gz`: the 17 CloudWatch and 11 artificial
+series of that benchmark (MIT), one on each line, with the fields `name`, `timestamp`, `value` and
+`anomaly_windows`.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 ROOT = Path(__file__).parents[2]
-DATA = Path(os.environ.get("CHRONOS_TEST_DATA") or ROOT.parent / "shared" / "data")
+DATA = Path(os.environ.get("CHRONOS_TEST_DATA") or ROOT / "data/var/test-data")
 PROBATION = 0.15
 PROBATION_MAX = 750
 THRESHOLDS = 200

@@ -32,7 +32,7 @@ def traces() -> Iterator[Row]:
     if not FILE.exists():
         sys.stderr.write(
             f"traces: {FILE} is not there. Put azure_vmnoise_Redis.csv.gz (Azure Public Dataset) "
-            "into the folder traces/ of what CHRONOS_TEST_DATA names.\n"
+            "into the folder traces/ under CHRONOS_TEST_DATA.\n"
         )
         return
     machines = machine_runs()

@@ -1,6 +1,10 @@
 """Compares fire times with recordings made from the code of Debian's cron 3.0pl1-162.
 
 Every difference is intentional and listed here. `docs/scheduling/schedules.md` gives the reasons.
+
+The recordings cover cron expressions from public repositories, and were made by running Debian's
+parser and main loop on a virtual clock. They are not distributed with Chronos, and are read from
+the folder `cron` under `CHRONOS_TEST_DATA`.
 """
 
 from __future__ import annotations
@@ -20,7 +24,7 @@ from engine.timing.zones import find_zone
 
 SECOND_US = 1_000_000
 ROOT = Path(__file__).parents[2]
-DATA = Path(os.environ.get("CHRONOS_TEST_DATA") or ROOT.parent / "shared" / "data") / "cron"
+DATA = Path(os.environ.get("CHRONOS_TEST_DATA") or ROOT / "data/var/test-data") / "cron"
 pytestmark = pytest.mark.skipif(
     not DATA.is_dir(),
     reason="the recordings of Debian's cron are not here; set CHRONOS_TEST_DATA to the folder "
