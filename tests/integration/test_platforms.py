@@ -104,7 +104,7 @@ def test_a_command_does_not_outlive_its_timeout(chronos, tmp_path):
 
 
 def test_sql_runs_in_its_sandbox(chronos):
-    result = chronos.node.request("POST", "/api/v1/query", json={"sql": "SELECT 6 * 7"})
+    result = chronos.node.request("POST", "/api/v1/sql", json={"sql": "SELECT 6 * 7"})
     assert result["rows"] == [[42]]
 
 
