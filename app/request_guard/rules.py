@@ -222,4 +222,6 @@ async def check_user(request: Request, policy: Policy) -> Rejection | None:
     user = "an unidentified user" if uid is None else f"another user (uid {uid})"
     reason = f"is from {user}, and the node may run commands without authentication"
     hint = "set auth.type to api_key, or add the user to the node's auth.trusted_users"
+    if uid is None:
+        hint += ' (only "*", which trusts everyone, matches an unidentified user)'
     return Rejection(Problem("Connection", reason, hint))
