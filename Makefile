@@ -27,7 +27,7 @@ PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
 MKDOCS := $(PY) -m uv tool run --from mkdocs==1.6.1 --with mkdocs-material==9.8.1 \
 	--with pymdown-extensions==13.1 mkdocs
 
-.PHONY: run setup test test-extended test-all check docs cluster bench torture format clean
+.PHONY: run setup test test-extended test-all check generate docs cluster bench torture format clean
 
 run: $(RUN_STAMP)   ## the console with an embedded node: EXTRAS="kafka sql" adds extras, COMMANDS=host allows shell commands
 	@$(NODE_SETTINGS) $(RUN) -m streamlit run app
@@ -70,6 +70,9 @@ check: setup        ## format, lint, types, import contracts, conventions and li
 	@$(PY) -m mypy
 	@.venv/bin/lint-imports
 	@$(RUN) -m pytest --suite=check tests/tidy tests/docs
+
+generate: setup     ## the generated files: openapi.json, the SDK, command summaries and reference tables
+	@$(RUN) -m tests.generators
 
 docs: setup         ## the manual as a static site, in data/var/site
 	@$(MKDOCS) build --config-file docs/site/mkdocs.yml

@@ -28,7 +28,7 @@ from app.feature import Command, Feature, Heading, features
 SUMMARIES_FILE: Final = Path(__file__).with_name("summaries.json")
 """The first paragraph of each built-in command's help, so that `--help` need not import them.
 
-`python -m tests.kit.reference` generates it.
+`make generate` generates it.
 """
 SHARED_GROUPS: Final = {
     "config": (Heading.BUILD, "Manage secrets, connections, calendars and other configuration."),

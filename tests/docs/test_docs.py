@@ -10,8 +10,8 @@ from typer.main import get_command
 
 from app.cli import main, serve
 from app.config.load import config_model, setting_paths
-from tests.kit import reference
-from tests.kit.command_tables import visible_parameters
+from tests.generators import reference
+from tests.generators.command_tables import visible_parameters
 
 ROOT = Path(__file__).parents[2]
 FOLDERS = ("analytics", "app", "data", "docs", "engine", "pages", "tests")
@@ -88,7 +88,7 @@ def test_decision_numbers_are_unique() -> None:
 @pytest.mark.parametrize("name", reference.TABLES)
 def test_generated_tables_are_up_to_date(name: str) -> None:
     _, make = reference.TABLES[name]
-    assert reference.written(name) == make(), "run: python -m tests.kit.reference"
+    assert reference.written(name) == make(), "run: make generate"
 
 
 def test_every_visible_option_and_argument_has_help() -> None:

@@ -13,7 +13,7 @@ from functools import cache
 from app.api.router import flatten
 from app.feature import features
 from engine.model.kinds import KINDS
-from tests.kit import client_calls
+from tests.generators import client_calls
 from tests.kit.cluster import ROOT
 from tests.kit.releases import FOLDER
 

@@ -1,6 +1,6 @@
 """The documents of the REST API, as dictionaries with known keys.
 
-Written by `python -m tests.kit.client_calls`; change what declares it.
+Generated from the OpenAPI document by `make generate`. Do not edit.
 """
 
 from __future__ import annotations

@@ -39,7 +39,7 @@ def test_flags_without_a_command_default_to_serve() -> None:
 
 def test_the_checked_in_api_document_is_current() -> None:
     checked_in = OPENAPI.read_text(encoding="utf-8")
-    assert checked_in == openapi_text(), "run: chronos openapi --output docs/reference/openapi.json"
+    assert checked_in == openapi_text(), "run: make generate"
 
 
 def test_every_operation_has_a_description_and_every_ref_resolves() -> None:

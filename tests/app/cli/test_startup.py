@@ -16,8 +16,8 @@ from app.client import run_summary
 from engine.model.jobs.target_document import METHODS
 from engine.model.targets.shell_command import Line
 from tests.budgets.counts import PROBE
+from tests.generators.command_tables import client_summaries
 from tests.kit.cluster import ROOT
-from tests.kit.command_tables import client_summaries
 
 NEVER_NEEDED = {"click", "engine.model", "h2", "markdown_it", "msgspec", "pydantic", "pygments"}
 JOB = '{"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9"}}'
@@ -51,9 +51,7 @@ def test_everyday_commands_import_no_slow_library(served, run, tmp_path):
 
 def test_the_summaries_in_the_help_are_up_to_date():
     stored, current = json.loads(SUMMARIES_FILE.read_bytes()), client_summaries()
-    assert {name: stored.get(name) for name in current} == current, (
-        "run: python -m tests.kit.reference"
-    )
+    assert {name: stored.get(name) for name in current} == current, "run: make generate"
 
 
 def test_run_summaries_use_the_methods_of_the_job_model():

@@ -20,7 +20,7 @@ from chronos_client import (
     errors,
     types,
 )
-from tests.kit import client_calls
+from tests.generators import client_calls
 
 NODES = ["http://one", "http://two", "http://three"]
 Answers = Callable[[httpx.Request], httpx.Response]
@@ -195,4 +195,4 @@ def test_the_type_of_a_query_parameter_is_optional_only_in_requests() -> None:
 
 def test_generated_calls_match_the_api() -> None:
     for path, text in client_calls.modules():
-        assert path.read_text(encoding="utf-8") == text, "run: python -m tests.kit.reference"
+        assert path.read_text(encoding="utf-8") == text, "run: make generate"

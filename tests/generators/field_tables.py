@@ -8,8 +8,8 @@ from typing import Any, Final
 
 from engine.model.kinds import KINDS, Kind
 from engine.model.targets.workflow import CONFIGS, Node
-from tests.kit.client_calls import DOCUMENT
-from tests.kit.markdown import code_list, prose, table
+from tests.generators.client_calls import DOCUMENT
+from tests.generators.markdown import code_list, prose, table
 
 Schema = dict[str, Any]
 

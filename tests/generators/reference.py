@@ -1,8 +1,6 @@
 """Generates reference tables from the code.
 
-`python -m tests.kit.reference` writes each table into its page, between the comments that name it,
-and regenerates the summaries in `chronosctl --help` and the SDK's typed calls. The job fields and
-the typed calls are read from `docs/reference/openapi.json`, so regenerate that file first.
+`make generate` writes each table into its page, between the comments that name it.
 """
 
 from __future__ import annotations
@@ -15,8 +13,8 @@ from typing import Any, Final
 from app.features.mcp.server import TOOLS
 from app.node.metrics import GAUGES
 from engine.state.messages import COMMANDS
-from tests.kit import client_calls, command_tables, field_tables, placement_table
-from tests.kit.markdown import table
+from tests.generators import command_tables, field_tables, placement_table
+from tests.generators.markdown import table
 
 DOCS: Final = Path(__file__).parents[2] / "docs" / "reference"
 
@@ -96,10 +94,3 @@ def _parts(name: str) -> tuple[str, str, str]:
 def _first(kind: type[Any]) -> str:
     """Return the first paragraph of a class's docstring, on one line."""
     return " ".join(inspect.cleandoc(kind.__doc__).split("\n\n")[0].split())
-
-
-if __name__ == "__main__":
-    for name in TABLES:
-        write(name)
-    command_tables.write_summaries()
-    client_calls.write()

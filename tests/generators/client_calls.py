@@ -1,7 +1,6 @@
 """Generates the SDK's typed calls from the OpenAPI document.
 
-Run `python -m tests.kit.client_calls` to regenerate them; `tests.kit.reference` does so too. The
-calls that all resource kinds share are written by hand, in the SDK's `kinds.py`.
+The calls that all resource kinds share are written by hand, in the SDK's `kinds.py`.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ PLAIN: Final = {
     "boolean": "bool",
     "null": "None",
 }
-GENERATED_NOTICE: Final = "Written by `python -m tests.kit.client_calls`; change what declares it."
+GENERATED_NOTICE: Final = "Generated from the OpenAPI document by `make generate`. Do not edit."
 
 
 class Call(NamedTuple):
@@ -399,7 +398,3 @@ def write() -> None:
     """Write the generated modules."""
     for path, text in modules():
         path.write_text(text, encoding="utf-8")
-
-
-if __name__ == "__main__":
-    write()

@@ -14,7 +14,7 @@ from app.cli.main import SUMMARIES_FILE
 from app.cli.main import app as chronosctl
 from app.cli.serve import app as chronos
 from app.feature import builtin_features
-from tests.kit.markdown import code_list, prose, table
+from tests.generators.markdown import code_list, prose, table
 
 HEAD: Final = ("Command or option", "Description")
 OUTPUT_HELP: Final = "Output format."
