@@ -18,7 +18,7 @@ import typer
 from app.auth.oidc_failures import LOGIN_FAILURES
 from app.cli.session import print_notice, refuse
 from app.client.api import ApiClient
-from app.client.logins import question
+from app.client.sso import question
 
 LOGIN_TIMEOUT_S: Final = 300
 _RESULT_PAGE: Final = "<!doctype html><meta charset=utf-8><title>Chronos</title><p>{}</p>"

@@ -98,7 +98,7 @@ def import_lines(
     reading = replace(reading, seen=account.words)
     for numbers, documents in _batches(lines, plan, reading, account):
         if documents:
-            # Not `import_history`: scripts may pass the first release's client.
+            # Not `import_history`: scripts may pass the legacy client.
             body = {"label": label, "executions": documents, "dry_run": dry_run}
             response = client.request(
                 "POST", "/api/v1/history/import", document=body, key=new_request_id()

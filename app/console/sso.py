@@ -18,7 +18,7 @@ from starlette.routing import Route
 from app.auth.oidc_failures import LOGIN_FAILURES
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
-from app.client.logins import question
+from app.client.sso import question
 from app.config.environment import client_environment
 from app.console.cookie import is_https_request, set_session_cookie
 

@@ -5,7 +5,7 @@ in this package and leave the recordings in `tests/data/released` as they are.
 `tests/kit/compatibility.py` explains how two descriptions are compared.
 """
 
-from tests.kit.interface import cli, definitions, http, log, python
+from tests.kit.interface import cli, definitions, http, legacy_client, log, python
 
 PARTS = {
     "openapi": http.openapi,
@@ -19,6 +19,8 @@ PARTS = {
     "sql_functions": definitions.sql_functions,
     "kinds": definitions.resource_kinds,
     "functions": python.internal_client,
+    "client": legacy_client.signatures,
+    "client_calls": legacy_client.calls,
     "sdk": python.sdk,
     "extensions": python.extension_imports,
     "entry_points": python.entry_point_groups,

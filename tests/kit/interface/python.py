@@ -78,7 +78,7 @@ def sdk():
 
 
 def internal_client():
-    """`app.client`, which was the only Python client of the first release."""
+    """`app.client`, which the first two releases offered for scripts."""
     return {name: _module(name) for name in _submodules("app.client")}
 
 

@@ -14,7 +14,7 @@ PROSE = ("description", "summary", "title", "examples", "example", "tags")
 NAMED_ENTRIES = ("properties", "$defs", "schemas", "paths")
 """Mappings whose keys are chosen freely, so that a key such as `title` is not prose."""
 SKIPPED = ("functions",)
-"""Only the first release offered `app.client`; the SDK has replaced it."""
+"""Only the first two releases offered all of `app.client`. Later additions to it are internal."""
 
 
 def without_prose(value, is_schema, has_free_keys=False):

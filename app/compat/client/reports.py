@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final
 
-from app.client.transport import Json, Transport
+from .transport import Json, Transport
 
 PATIENCE_S: Final = 70.0
 """Request timeout for reports. A node allows a report up to a minute."""

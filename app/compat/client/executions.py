@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from app.client.transport import Json, Transport
+from .transport import Json, Transport
 
 
 class ExecutionCalls(Transport):
@@ -49,3 +49,7 @@ class ExecutionCalls(Transport):
         """Import finished runs from another system, and return counts and rejected rows."""
         body = {"label": label, "executions": executions, "dry_run": dry_run}
         return self._write("POST", "/api/v1/history/import", body, key=idempotency_key)
+
+    def execution_output(self, execution_id: str, after: str = "", wait: str = "0s") -> Json:
+        path = f"/api/v1/executions/{execution_id}/output"
+        return self._get(path, {"after": after, "wait": wait})

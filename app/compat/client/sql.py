@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Final, NamedTuple
 
-from app.client.transport import Json, Transport
+from .transport import Json, Transport
 
 MEDIA: Final = {
     "csv": "text/csv",

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any, cast
 
-from app.client.transport import Json, Transport
 from app.sdk.chronos_client.events import (
     RECONNECT_S,
     RECONNECTS,
     SILENCE_S,
     EventReader,
 )
+
+from .transport import Json, Transport
 
 __all__ = ["RECONNECTS", "RECONNECT_S", "SILENCE_S", "ViewCalls", "events_of"]
 
@@ -60,6 +61,14 @@ class ViewCalls(Transport):
         If events were lost, `{"kind": "gap", "text": ...}` is yielded in their place.
         """
         return cast("Iterator[Json]", self._api.follow_events(after=after, **filters))
+
+    def release(self, *, from_now: bool = False) -> Json:
+        """Take the node out of standby. `from_now` skips the fire times that have passed."""
+        return self._write("POST", "/api/v1/cluster/release", {"from_now": from_now})
+
+    def set_time_back(self) -> Json:
+        """Reset schedules to the cluster's time after a wrong clock moved them ahead."""
+        return self._write("POST", "/api/v1/cluster/set-time-back")
 
 
 def events_of(lines: Iterable[str]) -> Iterator[tuple[str, Json | None]]:

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from app.client.transport import Json, Transport
+from urllib.parse import quote
+
+from .transport import Json, Transport
 
 
 class SearchCalls(Transport):
@@ -11,3 +13,6 @@ class SearchCalls(Transport):
     def search(self, question: str, limit: int = 20) -> Json:
         """Run a search, and return `{results, total, filters, note}` with the best match first."""
         return self._get("/api/v1/search", {"q": question, "limit": limit})
+
+    def manual(self, name: str) -> Json:
+        return self._get(f"/api/v1/manual/{quote(name)}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from app.client.transport import Json, Transport
+from .transport import Json, Transport
 
 
 class TemplateCalls(Transport):

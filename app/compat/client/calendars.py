@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from app.client.transport import Json, Transport
+from .transport import Json, Transport
 
 
 class CalendarCalls(Transport):

@@ -5,8 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from app.client.documents import SET_BY_CHRONOS as SET_BY_CHRONOS
-from app.client.transport import Json, Transport
+from app.client.documents import SET_BY_CHRONOS
+
+from .transport import Json, Transport
+
+__all__ = ["SET_BY_CHRONOS", "JobCalls"]
 
 
 class JobCalls(Transport):
@@ -188,3 +191,72 @@ class JobCalls(Transport):
     def clear_demo(self, *, idempotency_key: str | None = None) -> Json:
         """Delete the demo jobs, and return `{deleted}`."""
         return self._write("DELETE", "/api/v1/demo", key=idempotency_key)
+
+    def act_on_jobs(
+        self, request: Json, *, dry_run: bool = False, idempotency_key: str | None = None
+    ) -> Json:
+        """Apply one action to many jobs, and return `{changed, skipped, undo}`."""
+        params = {"dry_run": "true"} if dry_run else {}
+        return self._write("POST", "/api/v1/bulk", request, params, key=idempotency_key)
+
+    def bulk_changes(self) -> Json:
+        return self._get("/api/v1/bulk")
+
+    def groups(self) -> Json:
+        return self._get("/api/v1/groups")
+
+    def apply_jobs(
+        self,
+        documents: list[Json],
+        *,
+        dry_run: bool = False,
+        detail: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Json:
+        params = {"dry_run": "true"} if dry_run else {}
+        if detail:
+            params["detail"] = "true"
+        body = {"jobs": documents}
+        return self._write("POST", "/api/v1/jobs/apply", body, params, key=idempotency_key)
+
+    def patch_job(
+        self,
+        ref: str,
+        patch: Json,
+        *,
+        if_match: str | None = None,
+        comment: str = "",
+        dry_run: bool = False,
+        idempotency_key: str | None = None,
+    ) -> Json:
+        headers = {"If-Match": if_match} if if_match else {}
+        params = {"comment": comment} if comment else {}
+        if dry_run:
+            params["dry_run"] = "true"
+        path = f"/api/v1/jobs/{ref}"
+        return self._write("PATCH", path, patch, params, key=idempotency_key, headers=headers)
+
+    def start_canary(self, ref: str, request: Json, *, idempotency_key: str | None = None) -> Json:
+        return self._write("POST", f"/api/v1/jobs/{ref}/canary", request, key=idempotency_key)
+
+    def canary(self, ref: str) -> Json:
+        return self._get(f"/api/v1/jobs/{ref}/canary")
+
+    def raise_canary(
+        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
+    ) -> Json:
+        """Advance a canary rollout to its next step."""
+        path = f"/api/v1/jobs/{ref}/canary/next"
+        return self._write("POST", path, {"reason": reason}, key=idempotency_key)
+
+    def promote_canary(
+        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
+    ) -> Json:
+        path = f"/api/v1/jobs/{ref}/canary/promote"
+        return self._write("POST", path, {"reason": reason}, key=idempotency_key)
+
+    def roll_back_canary(
+        self, ref: str, reason: str = "", *, idempotency_key: str | None = None
+    ) -> Json:
+        path = f"/api/v1/jobs/{ref}/canary/rollback"
+        return self._write("POST", path, {"reason": reason}, key=idempotency_key)

@@ -1,4 +1,4 @@
-"""Base class of the first release's client, which sends its requests through `ApiClient`."""
+"""Base class of the legacy client, which sends its requests through `ApiClient`."""
 
 from __future__ import annotations
 
