@@ -38,9 +38,22 @@ class ApiModel(BaseModel):
     model_config = ConfigDict(extra="allow", defer_build=True)
 
 
-@with_config(ConfigDict(extra="allow"))
+def _describe_fields(schema: dict[str, Any], model: type) -> None:
+    """Add the docstrings of a response model's fields to its JSON Schema."""
+    from app.api.field_docstrings import field_docstrings
+
+    docstrings = _with_both_names(field_docstrings(model), RENAMED_FIELDS.get(model, {}))
+    for name, field in schema["properties"].items():
+        if docstrings.get(name):
+            field.setdefault("description", docstrings[name])
+
+
+@with_config(ConfigDict(extra="allow", json_schema_extra=_describe_fields))
 class ResponseModel(TypedDict):
-    """Base class of the data in responses. Later versions of Chronos may add fields."""
+    """Base class of the data in responses. Later versions of Chronos may add fields.
+
+    A docstring below a field becomes its description in the OpenAPI document.
+    """
 
 
 RENAMED_FIELDS: Final[dict[Any, dict[str, str]]] = {}
@@ -135,12 +148,8 @@ class Error(ResponseModel):
     message: str
     details: list[Detail]
     violations: NotRequired[Annotated[list[Violation], Field(default=[])]]
-    manual: NotRequired[
-        Annotated[
-            str,
-            Field(description="The section of the manual that helps, as `PAGE#ANCHOR`, if any."),
-        ]
-    ]
+    manual: NotRequired[str]
+    """The section of the manual that helps, as `PAGE#ANCHOR`, if any."""
 
 
 class Envelope(ApiModel, Generic[D]):

@@ -6,7 +6,7 @@ The models of each resource kind are generated from its declaration.
 from __future__ import annotations
 
 from functools import cache
-from typing import Annotated, Any, Final, NamedTuple, cast
+from typing import Any, Final, NamedTuple, cast
 
 from pydantic import Field, create_model
 
@@ -29,31 +29,21 @@ class SsoBinding(ResponseModel):
 
     issuer: str
     subject: str
-    groups: Annotated[
-        list[str], Field(description="The groups from the user's last login that grant a role.")
-    ]
+    groups: list[str]
+    """The groups from the user's last login that grant a role."""
 
 
 class HoldProtection(ResponseModel):
     """What a legal hold protects, according to the responding node."""
 
-    state: Annotated[
-        str, Field(description="State of the legal hold: active, matches_nothing or unknown.")
-    ]
-    runs: Annotated[
-        int | None,
-        Field(
-            description=(
-                "Number of finished runs that the hold protects, including workflow steps. Null if "
-                "unknown."
-            )
-        ),
-    ]
-    unmatched: Annotated[
-        list[str],
-        Field(description="Entries of the hold that match nothing, such as `job shop/x`."),
-    ]
-    error: Annotated[str, Field(description="Why the state of the hold is unknown.")]
+    state: str
+    """State of the legal hold: active, matches_nothing or unknown."""
+    runs: int | None
+    """Number of finished runs that the hold protects, including workflow steps. Null if unknown."""
+    unmatched: list[str]
+    """Entries of the hold that match nothing, such as `job shop/x`."""
+    error: str
+    """Why the state of the hold is unknown."""
 
 
 COMPUTED_FIELDS: Final[dict[str, dict[str, Any]]] = {
@@ -129,17 +119,10 @@ class ResourceVersion(ResponseModel):
     """One version of a resource."""
 
     version: int
-    config: Annotated[
-        dict[str, Any],
-        Field(
-            description=(
-                "The resource's fields in this version, without defaults and with secrets redacted."
-            )
-        ),
-    ]
-    fields: Annotated[
-        list[str], Field(description="The fields that differ from the previous version.")
-    ]
+    config: dict[str, Any]
+    """The resource's fields in this version, without defaults and with secrets redacted."""
+    fields: list[str]
+    """The fields that differ from the previous version."""
     created_at: str
     created_by: str
     comment: str
@@ -158,45 +141,35 @@ class ResourceVersions(ResponseModel):
 
     versions: list[ResourceVersion]
     total: int
-    deleted: Annotated[
-        Deletion | None,
-        Field(description="Details of the deletion, if the resource has been deleted."),
-    ]
+    deleted: Deletion | None
+    """Details of the deletion, if the resource has been deleted."""
 
 
 class RolledBackResource(ResponseModel):
     """A resource after a rollback. The rollback creates a new version."""
 
     resource: dict[str, Any]
-    rolled_back_from: Annotated[
-        int, Field(description="The version before the rollback, or 0 if the resource was deleted.")
-    ]
+    rolled_back_from: int
+    """The version before the rollback, or 0 if the resource was deleted."""
     new_version: int
-    kept: Annotated[
-        list[str],
-        Field(
-            description=(
-                "Secret fields that had other values in the restored version, but keep their "
-                "current values."
-            )
-        ),
-    ]
+    kept: list[str]
+    """Secret fields that had other values in the restored version, but keep their
+    current values.
+    """
 
 
 class KindOfThing(ResponseModel):
     """A resource kind, with the number of resources of that kind."""
 
     name: str
-    plural: Annotated[
-        str, Field(description="Plural name of the kind, as used in /api/v1/<plural>.")
-    ]
+    plural: str
+    """Plural name of the kind, as used in /api/v1/<plural>."""
     about: str
-    is_global: Annotated[
-        bool,
-        Field(description="Whether resources of this kind are cluster-wide instead of namespaced."),
-    ]
+    is_global: bool
+    """Whether resources of this kind are cluster-wide instead of namespaced."""
     total: int
-    schema: Annotated[dict[str, Any], Field(description="JSON Schema of the kind's own fields.")]
+    schema: dict[str, Any]
+    """JSON Schema of the kind's own fields."""
 
 
 class UnknownKind(ResponseModel):

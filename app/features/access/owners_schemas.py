@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
@@ -12,35 +10,16 @@ from app.api.envelope import ApiModel, ResponseModel
 class OwnedResource(ResponseModel):
     """A job or resource that acts with its owner's permissions."""
 
-    resource: Annotated[
-        str,
-        Field(
-            description=(
-                "The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."
-            )
-        ),
-    ]
-    owner: Annotated[
-        str,
-        Field(
-            description=(
-                "The owner. Empty if an earlier release stored the resource and no owner has been "
-                "assigned yet."
-            )
-        ),
-    ]
-    permissions: Annotated[
-        list[str],
-        Field(description="The permissions that the owner needs, and in which namespaces."),
-    ]
-    suspended_reason: Annotated[
-        str,
-        Field(
-            description=(
-                "Why the resource is suspended. Empty unless the owner lacks a required permission."
-            )
-        ),
-    ]
+    resource: str
+    """The job or resource, as KIND/NAMESPACE/NAME, or KIND/NAME if it has no namespace."""
+    owner: str
+    """The owner. Empty if an earlier release stored the resource and no owner has been assigned
+    yet.
+    """
+    permissions: list[str]
+    """The permissions that the owner needs, and in which namespaces."""
+    suspended_reason: str
+    """Why the resource is suspended. Empty unless the owner lacks a required permission."""
 
 
 class OwnedResources(ResponseModel):

@@ -2,9 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, NotRequired
+from typing import NotRequired
 
-from pydantic import Field
 from typing_extensions import TypedDict
 
 from app.api.envelope import ApiModel, ResponseModel
@@ -30,7 +29,8 @@ class CanI(ResponseModel):
     """Whether the caller is allowed to perform an action."""
 
     allowed: bool
-    ask: Annotated[list[str], Field(description="Some of the users who can grant the permission.")]
+    ask: list[str]
+    """Some of the users who can grant the permission."""
 
 
 class WhoCan(ResponseModel):
@@ -61,10 +61,8 @@ class LoggedIn(ResponseModel):
     """A login session. There is no token if the request set another user's password."""
 
     user: str
-    token: Annotated[
-        str | None,
-        Field(description="Session token. Send it in the header Authorization: Bearer <token>."),
-    ]
+    token: str | None
+    """Session token. Send it in the header Authorization: Bearer <token>."""
     expires_at: str | None
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -189,14 +189,12 @@ class RankedRecommendations(ResponseModel):
     """Recommendations across jobs, ranked by the failed runs, then the time and retries saved."""
 
     recommendations: list[RankedRecommendation]
-    analyzed: Annotated[int, Field(description="Number of jobs that were analyzed in full.")]
-    truncated: Annotated[
-        bool, Field(description="Whether more jobs may have a recommendation than were analyzed.")
-    ]
-    applied: Annotated[
-        list[AppliedRecommendation],
-        Field(description="The latest 25 applied recommendations that can still be undone."),
-    ]
+    analyzed: int
+    """Number of jobs that were analyzed in full."""
+    truncated: bool
+    """Whether more jobs may have a recommendation than were analyzed."""
+    applied: list[AppliedRecommendation]
+    """The latest 25 applied recommendations that can still be undone."""
 
 
 class BalancePeak(ResponseModel):

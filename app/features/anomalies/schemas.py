@@ -22,29 +22,15 @@ class Finding(ResponseModel):
     job_name: str
     namespace: str
     imported: bool
-    timezone: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="", description="The job's time zone. Empty if the job no longer exists."
-            ),
-        ]
-    ]
+    timezone: NotRequired[Annotated[str, Field(default="")]]
+    """The job's time zone. Empty if the job no longer exists."""
     detector: str
     title: str
     explanation: str
-    type: NotRequired[
-        Annotated[
-            AnomalyType,
-            Field(
-                default="outlier",
-                description=(
-                    "What is unusual: a lasting slowdown or speedup, failures, irregular gaps "
-                    "between runs, or single outliers."
-                ),
-            ),
-        ]
-    ]
+    type: NotRequired[Annotated[AnomalyType, Field(default="outlier")]]
+    """What is unusual: a lasting slowdown or speedup, failures, irregular gaps between runs, or
+    single outliers.
+    """
     signal: Signal
     state: Literal["open", "acknowledged", "muted", "resolved"]
     first_at: str
@@ -59,16 +45,10 @@ class Finding(ResponseModel):
     evidence: str
     by: str
     note: str
-    feedback: NotRequired[
-        Annotated[
-            FeedbackName | None, Field(default=None, description="How a user judged the anomaly.")
-        ]
-    ]
-    repeats: NotRequired[
-        Annotated[
-            Repeats | None, Field(default=None, description="How often an expected event repeats.")
-        ]
-    ]
+    feedback: NotRequired[Annotated[FeedbackName | None, Field(default=None)]]
+    """How a user judged the anomaly."""
+    repeats: NotRequired[Annotated[Repeats | None, Field(default=None)]]
+    """How often an expected event repeats."""
 
 
 class AnomalyFeedback(ApiModel):
@@ -86,19 +66,15 @@ class AnomalyFeedback(ApiModel):
 class FeedbackSummary(ResponseModel):
     """How many of some anomalies users marked as false positives or as expected."""
 
-    name: Annotated[str, Field(description="The job as namespace/name, the detector, or `all`.")]
+    name: str
+    """The job as namespace/name, the detector, or `all`."""
     reported: int
     false_positives: int
     expected: int
-    precision: Annotated[
-        float | None,
-        Field(
-            description=(
-                "The fraction that is not marked as a false positive; null without anomalies. "
-                "Anomalies that nobody has reviewed count as correct."
-            )
-        ),
-    ]
+    precision: float | None
+    """The fraction that is not marked as a false positive; null without anomalies. Anomalies that
+    nobody has reviewed count as correct.
+    """
 
 
 class AnomalyPrecision(ResponseModel):
@@ -120,16 +96,12 @@ class Findings(ResponseModel):
 class Verdict(ResponseModel):
     """A summary of how many of a job's runs were outside the expected range."""
 
-    unusual: Annotated[int, Field(description="Number of runs outside the expected range.")]
-    latest: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of consecutive most recent runs that were outside the expected range."
-            )
-        ),
-    ]
-    words: Annotated[str, Field(description="A summary of the verdict.")]
+    unusual: int
+    """Number of runs outside the expected range."""
+    latest: int
+    """Number of consecutive most recent runs that were outside the expected range."""
+    words: str
+    """A summary of the verdict."""
 
 
 class Anomalies(ResponseModel):
@@ -142,11 +114,8 @@ class Anomalies(ResponseModel):
     job_name: str
     namespace: str
     imported: bool
-    timezone: NotRequired[
-        Annotated[
-            str, Field(default="", description="The job's time zone. Empty for an imported job.")
-        ]
-    ]
+    timezone: NotRequired[Annotated[str, Field(default="")]]
+    """The job's time zone. Empty for an imported job."""
     detector: str
     unit: str
     least: int

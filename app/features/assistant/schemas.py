@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal, NotRequired
+from typing import Any, Literal, NotRequired
 
 from pydantic import BaseModel, Field
 
@@ -39,33 +39,26 @@ class JobPlan(ResponseModel):
     """
 
     action: Literal["create", "update", "none"]
-    job: Annotated[str, Field(description="The job, as namespace/name.")]
+    job: str
+    """The job, as namespace/name."""
     job_id: str | None
-    version: Annotated[
-        int | None, Field(description="Current version of the job that would be updated.")
-    ]
+    version: int | None
+    """Current version of the job that would be updated."""
     document: dict[str, Any]
     allowed: bool
-    against: Annotated[list[Detail], Field(description="Reasons why the change would be refused.")]
-    violations: Annotated[
-        list[Violation], Field(description="Policy rules that forbid the change.")
-    ]
-    warnings: Annotated[
-        list[Violation], Field(description="Policy rules that warn about the change but allow it.")
-    ]
+    against: list[Detail]
+    """Reasons why the change would be refused."""
+    violations: list[Violation]
+    """Policy rules that forbid the change."""
+    warnings: list[Violation]
+    """Policy rules that warn about the change but allow it."""
     differences: list[JobFieldChange]
-    preview: Annotated[
-        Preview | None,
-        Field(description="When the job would run. Null if the change would be refused."),
-    ]
-    effect: Annotated[
-        EditEffect | None,
-        Field(description="How an update would change the job's fire times in the next day."),
-    ]
-    cost: Annotated[
-        PlannedCost | None,
-        Field(description="How an update would change the cost of the job's runs."),
-    ]
+    preview: Preview | None
+    """When the job would run. Null if the change would be refused."""
+    effect: EditEffect | None
+    """How an update would change the job's fire times in the next day."""
+    cost: PlannedCost | None
+    """How an update would change the cost of the job's runs."""
 
 
 class ToPlan(BaseModel):
@@ -81,11 +74,11 @@ class PartialSchedule(ResponseModel):
     The unused words may change its meaning, so show them to the user together with the schedule.
     """
 
-    schedule: Annotated[
-        str | None, Field(description="The schedule that the other words describe, if any.")
-    ]
+    schedule: str | None
+    """The schedule that the other words describe, if any."""
     timezone: str
-    unused: Annotated[list[str], Field(description="The parts of the sentence that were not used.")]
+    unused: list[str]
+    """The parts of the sentence that were not used."""
 
 
 class Parsed(ResponseModel):
@@ -94,78 +87,39 @@ class Parsed(ResponseModel):
     Nothing is saved. The caller can apply `plan` to make the change.
     """
 
-    about: Annotated[
-        Literal["job", "past", "failure"],
-        Field(
-            description=(
-                "What the sentence is about. Send questions about the past to /assistant/query, "
-                "and questions about why a job fails to /assistant/suggest-fix."
-            )
-        ),
-    ]
-    provider: Annotated[
-        str,
-        Field(description="What parsed the sentence: `grammar`, or the name of a language model."),
-    ]
-    confidence: Annotated[
-        float,
-        Field(
-            description=(
-                "1 if every word of the sentence was understood, 0.5 if a language model "
-                "interpreted it and the result needs review, otherwise 0."
-            )
-        ),
-    ]
-    schedule: Annotated[
-        str | None, Field(description="The job's schedule. Null if `message` has a question.")
-    ]
+    about: Literal["job", "past", "failure"]
+    """What the sentence is about. Send questions about the past to /assistant/query, and questions
+    about why a job fails to /assistant/suggest-fix.
+    """
+    provider: str
+    """What parsed the sentence: `grammar`, or the name of a language model."""
+    confidence: float
+    """1 if every word of the sentence was understood, 0.5 if a language model interpreted it and
+    the result needs review, otherwise 0.
+    """
+    schedule: str | None
+    """The job's schedule. Null if `message` has a question."""
     timezone: str
-    draft: Annotated[
-        dict[str, Any],
-        Field(description="A job document with the fields that the sentence specifies."),
-    ]
-    missing: Annotated[
-        list[str],
-        Field(
-            description=(
-                "Required parts of the job that the sentence leaves out: name, schedule or target."
-            )
-        ),
-    ]
-    message: Annotated[
-        str, Field(description="What is unclear in the sentence. Empty if nothing is.")
-    ]
-    choices: Annotated[
-        list[str],
-        Field(description="Phrases that resolve the ambiguity when appended to the input."),
-    ]
-    preview: Annotated[Preview | None, Field(description="When the described job would run.")]
-    plan: Annotated[
-        JobPlan | None,
-        Field(description="The plan for saving the job, if the sentence describes it completely."),
-    ]
-    notes: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                description=(
-                    "How ambiguous words were read, how requests for alerts are met, and what "
-                    "could not be checked in a language model's result."
-                )
-            ),
-        ]
-    ]
-    partial: NotRequired[
-        Annotated[
-            PartialSchedule | None,
-            Field(
-                description=(
-                    "Set if the description of a new job has unknown words. `schedule` and `plan` "
-                    "are then null."
-                )
-            ),
-        ]
-    ]
+    draft: dict[str, Any]
+    """A job document with the fields that the sentence specifies."""
+    missing: list[str]
+    """Required parts of the job that the sentence leaves out: name, schedule or target."""
+    message: str
+    """What is unclear in the sentence. Empty if nothing is."""
+    choices: list[str]
+    """Phrases that resolve the ambiguity when appended to the input."""
+    preview: Preview | None
+    """When the described job would run."""
+    plan: JobPlan | None
+    """The plan for saving the job, if the sentence describes it completely."""
+    notes: NotRequired[list[str]]
+    """How ambiguous words were read, how requests for alerts are met, and what could not be checked
+    in a language model's result.
+    """
+    partial: NotRequired[PartialSchedule | None]
+    """Set if the description of a new job has unknown words. `schedule` and `plan` are
+    then null.
+    """
 
 
 class ParseResult(ResponseModel):
@@ -208,11 +162,10 @@ class Repair(ResponseModel):
     category: str
     seen: int
     of: int
-    change: Annotated[
-        dict[str, Any] | None,
-        Field(description="A JSON merge patch that applies the fix to the job."),
-    ]
-    rollback_to: Annotated[int | None, Field(description="The job version to roll back to.")]
+    change: dict[str, Any] | None
+    """A JSON merge patch that applies the fix to the job."""
+    rollback_to: int | None
+    """The job version to roll back to."""
 
 
 class LatestFailure(ResponseModel):
@@ -228,8 +181,10 @@ class LaterSuccesses(ResponseModel):
     """The successful runs of a job since its latest failure."""
 
     count: int
-    execution_id: Annotated[str, Field(description="The latest of these runs.")]
-    ended_at: Annotated[str, Field(description="When that run ended.")]
+    execution_id: str
+    """The latest of these runs."""
+    ended_at: str
+    """When that run ended."""
 
 
 class FailureGroup(ResponseModel):
@@ -238,10 +193,10 @@ class FailureGroup(ResponseModel):
     error: str
     status_code: int
     count: int
-    execution_id: Annotated[str, Field(description="The latest run that failed in this way.")]
-    has_rule: Annotated[
-        bool, Field(description="Whether a troubleshooting rule recognizes this error.")
-    ]
+    execution_id: str
+    """The latest run that failed in this way."""
+    has_rule: bool
+    """Whether a troubleshooting rule recognizes this error."""
 
 
 class Repairs(ResponseModel):
@@ -255,23 +210,12 @@ class Repairs(ResponseModel):
     failures: int
     days: int
     latest: LatestFailure | None
-    succeeded_since: NotRequired[
-        Annotated[
-            LaterSuccesses | None,
-            Field(description="The runs that have succeeded since the latest failure, if any."),
-        ]
-    ]
-    errors: NotRequired[
-        Annotated[
-            list[FailureGroup],
-            Field(description="Up to five distinct errors of those failures, most recent first."),
-        ]
-    ]
-    level_shift: NotRequired[
-        Annotated[
-            str, Field(description="The latest lasting change in the job's durations, if any.")
-        ]
-    ]
+    succeeded_since: NotRequired[LaterSuccesses | None]
+    """The runs that have succeeded since the latest failure, if any."""
+    errors: NotRequired[list[FailureGroup]]
+    """Up to five distinct errors of those failures, most recent first."""
+    level_shift: NotRequired[str]
+    """The latest lasting change in the job's durations, if any."""
     suggestions: list[Repair]
 
 
@@ -329,9 +273,8 @@ class Suggested(ResponseModel):
     kind: str
     timezone: str
     days: int
-    fullest_minute: Annotated[
-        int, Field(description="Number of run starts in the busiest minute of the day.")
-    ]
+    fullest_minute: int
+    """Number of run starts in the busiest minute of the day."""
     suggestions: list[Suggestion]
 
 
@@ -350,34 +293,16 @@ class Statement(ResponseModel):
     The SQL has not been run, so the user can review and edit it first.
     """
 
-    provider: Annotated[
-        str,
-        Field(
-            description="Source of the SQL: `grammar`, `saved`, or the name of a language model."
-        ),
-    ]
+    provider: str
+    """Source of the SQL: `grammar`, `saved`, or the name of a language model."""
     sql: str
-    reading: Annotated[
-        str,
-        Field(
-            description=(
-                "How the question was understood, as an English sentence. Empty if there is no "
-                "SQL, or if a language model wrote it."
-            )
-        ),
-    ]
-    query: Annotated[
-        str,
-        Field(
-            description="Name of the saved query that the SQL comes from. Empty if there is none."
-        ),
-    ]
-    message: Annotated[
-        str, Field(description="What is unclear in the question. Empty if nothing is.")
-    ]
-    choices: Annotated[
-        list[str],
-        Field(
-            description="Phrases that resolve the ambiguity when substituted for the unclear words."
-        ),
-    ]
+    reading: str
+    """How the question was understood, as an English sentence. Empty if there is no SQL, or if a
+    language model wrote it.
+    """
+    query: str
+    """Name of the saved query that the SQL comes from. Empty if there is none."""
+    message: str
+    """What is unclear in the question. Empty if nothing is."""
+    choices: list[str]
+    """Phrases that resolve the ambiguity when substituted for the unclear words."""

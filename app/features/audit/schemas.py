@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Any
 
 from pydantic import Field
 
@@ -12,10 +12,8 @@ from app.api.envelope import ApiModel, ResponseModel
 class AuditChange(ResponseModel):
     """A field that an audited command changed. Secrets are redacted."""
 
-    of: Annotated[
-        str,
-        Field(description="The job or resource that the field belongs to, such as default/backup."),
-    ]
+    of: str
+    """The job or resource that the field belongs to, such as default/backup."""
     field: str
     before: Any
     after: Any
@@ -24,36 +22,25 @@ class AuditChange(ResponseModel):
 class AuditRecord(ResponseModel):
     """An audit log record of a change, a refused request or a read."""
 
-    id: Annotated[str, Field(description="Position of the record in the log.")]
+    id: str
+    """Position of the record in the log."""
     timestamp: str
-    user_id: Annotated[
-        str,
-        Field(
-            description="The user who acted, or their pseudonym if their personal data was erased."
-        ),
-    ]
-    person: Annotated[
-        str, Field(description="The pseudonym that represents the user in audit proofs.")
-    ]
+    user_id: str
+    """The user who acted, or their pseudonym if their personal data was erased."""
+    person: str
+    """The pseudonym that represents the user in audit proofs."""
     ip_address: str
     action: str
     resource: str
-    resource_name: Annotated[
-        str, Field(description="Name of the affected resource. For a job, this is its latest name.")
-    ]
-    namespace: Annotated[
-        str,
-        Field(
-            description=(
-                "Namespace of the action. Empty if it did not concern exactly one namespace."
-            )
-        ),
-    ]
+    resource_name: str
+    """Name of the affected resource. For a job, this is its latest name."""
+    namespace: str
+    """Namespace of the action. Empty if it did not concern exactly one namespace."""
     success: bool
-    error: Annotated[str, Field(description="Why the request was refused.")]
-    times: Annotated[
-        int, Field(description="Number of identical events that this record represents.")
-    ]
+    error: str
+    """Why the request was refused."""
+    times: int
+    """Number of identical events that this record represents."""
     changes: list[AuditChange]
     details: dict[str, Any]
 
@@ -75,12 +62,11 @@ class SignedHead(ResponseModel):
     size: int
     root: str
     signed_at: str
-    key: Annotated[str, Field(description="The Ed25519 public key that verifies the signature.")]
+    key: str
+    """The Ed25519 public key that verifies the signature."""
     fingerprint: str
-    signature: Annotated[
-        str,
-        Field(description="Signature over a TreeHeadSignature structure, as defined in RFC 6962."),
-    ]
+    signature: str
+    """Signature over a TreeHeadSignature structure, as defined in RFC 6962."""
 
 
 class AuditState(ResponseModel):
@@ -98,7 +84,8 @@ class InclusionProof(ResponseModel):
     """
 
     id: str
-    number: Annotated[int, Field(description="Zero-based index of the record in the tree.")]
+    number: int
+    """Zero-based index of the record in the tree."""
     size: int
     leaf: str
     path: list[str]
@@ -124,33 +111,24 @@ class ErasePerson(ApiModel):
 class PersonErased(ResponseModel):
     """The result of erasing a person's identity from the audit log."""
 
-    person: Annotated[str, Field(description="The pseudonym that replaces the person's name.")]
-    matched_records: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of audit records that contained the name of the person or of one of their "
-                "API keys."
-            )
-        ),
-    ]
-    matched_keys: Annotated[
-        list[str], Field(description="The person's deleted API keys, whose names were also erased.")
-    ]
-    remains: Annotated[
-        list[str], Field(description="Locations where the person's name may still appear.")
-    ]
+    person: str
+    """The pseudonym that replaces the person's name."""
+    matched_records: int
+    """Number of audit records that contained the name of the person or of one of their API keys."""
+    matched_keys: list[str]
+    """The person's deleted API keys, whose names were also erased."""
+    remains: list[str]
+    """Locations where the person's name may still appear."""
 
 
 class AuditVerdict(ResponseModel):
     """The result of verifying the audit log across the whole cluster."""
 
-    verified: Annotated[
-        bool | None,
-        Field(description="Whether the audit log passed verification. Null if unknown."),
-    ]
+    verified: bool | None
+    """Whether the audit log passed verification. Null if unknown."""
     reason: str
-    alarms: Annotated[list[str], Field(description="Audit alarms that have not been resolved yet.")]
+    alarms: list[str]
+    """Audit alarms that have not been resolved yet."""
 
 
 class ResolveAuditAlarm(ApiModel):

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, NotRequired
-
-from pydantic import Field
+from typing import NotRequired
 
 from app.api.envelope import ResponseModel, renamed
 
@@ -13,21 +11,14 @@ class CapacityPoint(ResponseModel):
     """The predicted need for workers in one interval, taken from its busiest minute."""
 
     at: str
-    workers: Annotated[
-        int, Field(description="Number of workers to request, within the configured limits.")
-    ]
-    mean: Annotated[
-        float, Field(description="Average number of workers needed, ignoring the limits.")
-    ]
-    low: Annotated[
-        float,
-        Field(
-            description=(
-                "Lower bound of the 90% prediction interval for the number of workers needed. "
-                "`high` is the upper bound."
-            )
-        ),
-    ]
+    workers: int
+    """Number of workers to request, within the configured limits."""
+    mean: float
+    """Average number of workers needed, ignoring the limits."""
+    low: float
+    """Lower bound of the 90% prediction interval for the number of workers needed. `high` is the
+    upper bound.
+    """
     high: float
 
 
@@ -38,9 +29,8 @@ class CapacityJob(ResponseModel):
     job_name: str
     namespace: str
     runs: int
-    busy_minutes: Annotated[
-        float, Field(description="Expected total duration of these runs, in minutes.")
-    ]
+    busy_minutes: float
+    """Expected total duration of these runs, in minutes."""
 
 
 class CapacityHour(ResponseModel):
@@ -61,33 +51,19 @@ class CapacityPlan(ResponseModel):
     step_minutes: int
     jobs: int
     runs: int
-    shifted: NotRequired[
-        Annotated[
-            int,
-            Field(
-                description=(
-                    "Number of jobs whose durations changed in the last 28 days. They are planned "
-                    "at their new level."
-                )
-            ),
-        ]
-    ]
-    unlearned: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of jobs, including those that the planned jobs depend on, with upcoming "
-                "runs but no finished run in the last 400 days. They are assumed to take as long "
-                "as the other jobs, or a minute if no job has run."
-            )
-        ),
-    ]
+    shifted: NotRequired[int]
+    """Number of jobs whose durations changed in the last 28 days. They are planned at their new
+    level.
+    """
+    unlearned: int
+    """Number of jobs, including those that the planned jobs depend on, with upcoming runs but no
+    finished run in the last 400 days. They are assumed to take as long as the other jobs, or a
+    minute if no job has run.
+    """
     most: int
     worker_hours: float
-    cost: Annotated[
-        float | None,
-        Field(description="Cost of the plan at the autoscaler's `price`. Null if it has no price."),
-    ]
+    cost: float | None
+    """Cost of the plan at the autoscaler's `price`. Null if it has no price."""
     points: list[CapacityPoint]
     hours: list[CapacityHour]
 
@@ -97,11 +73,12 @@ class CapacityResult(ResponseModel):
 
     worker_hours: float
     wait_mean_s: float
-    wait_p95_s: Annotated[
-        float, Field(description="Mean of the daily 95th percentiles of waiting time, in seconds.")
-    ]
-    late: Annotated[float, Field(description="Fraction of runs that waited longer than allowed.")]
-    changes: Annotated[int, Field(description="Number of times that the worker count changed.")]
+    wait_p95_s: float
+    """Mean of the daily 95th percentiles of waiting time, in seconds."""
+    late: float
+    """Fraction of runs that waited longer than allowed."""
+    changes: int
+    """Number of times that the worker count changed."""
 
 
 class CapacityDay(ResponseModel):
@@ -133,42 +110,21 @@ class ScalerStatus(ResponseModel):
     """The status of an autoscaler, including the number of workers that it requests."""
 
     scaler: str
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "State of the autoscaler: asked (the worker count is only published here), told "
-                "(Chronos applies the count), failing or off."
-            )
-        ),
-    ]
+    state: str
+    """State of the autoscaler: asked (the worker count is only published here), told (Chronos
+    applies the count), failing or off.
+    """
     strategy: str
-    workers: Annotated[
-        int, Field(description="Number of workers that the autoscaler currently requests.")
-    ]
+    workers: int
+    """Number of workers that the autoscaler currently requests."""
     planned: int
-    needed: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of workers needed for the runs that are currently running or waiting."
-            )
-        ),
-    ]
-    applied: Annotated[
-        int | None,
-        Field(
-            description=(
-                "The last worker count that was applied to the scaled system. Null if none was "
-                "sent."
-            )
-        ),
-    ]
+    needed: int
+    """Number of workers needed for the runs that are currently running or waiting."""
+    applied: int | None
+    """The last worker count that was applied to the scaled system. Null if none was sent."""
     applied_at: str | None
-    error: Annotated[
-        str,
-        Field(description="The error that prevents the worker count from being applied, if any."),
-    ]
+    error: str
+    """The error that prevents the worker count from being applied, if any."""
 
 
 @renamed()

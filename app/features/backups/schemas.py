@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel, renamed
 
 
@@ -14,36 +10,26 @@ class BackupStatus(ResponseModel):
     """The status of a backup, including the period that can be restored from it."""
 
     backup: str
-    state: Annotated[
-        str, Field(description="State of the backup: kept (up to date), failing, new or off.")
-    ]
-    since: Annotated[str | None, Field(description="Earliest point in time that can be restored.")]
-    through: Annotated[str | None, Field(description="Latest point in time that can be restored.")]
-    checked_at: Annotated[
-        str | None,
-        Field(
-            description=(
-                "When a snapshot was last test-restored and found to match the cluster's state."
-            )
-        ),
-    ]
+    state: str
+    """State of the backup: kept (up to date), failing, new or off."""
+    since: str | None
+    """Earliest point in time that can be restored."""
+    through: str | None
+    """Latest point in time that can be restored."""
+    checked_at: str | None
+    """When a snapshot was last test-restored and found to match the cluster's state."""
     size_bytes: int
-    error: Annotated[
-        str, Field(description="The error that has stopped the backup from progressing, if any.")
-    ]
+    error: str
+    """The error that has stopped the backup from progressing, if any."""
 
 
 class BackupFolders(ResponseModel):
     """The directories in which a node may store backups and cold storage."""
 
-    folders: Annotated[
-        list[str],
-        Field(description="The setting `cluster.backup_folders`, with symbolic links resolved."),
-    ]
-    on_data_disk: Annotated[
-        list[str],
-        Field(description="The folders that are on the same file system as the node's data."),
-    ]
+    folders: list[str]
+    """The setting `cluster.backup_folders`, with symbolic links resolved."""
+    on_data_disk: list[str]
+    """The folders that are on the same file system as the node's data."""
 
 
 @renamed()

@@ -15,58 +15,20 @@ class CalendarRequest(ResponseModel):
 
     name: str
     description: NotRequired[Annotated[str, Field(default="")]]
-    weekend: NotRequired[
-        Annotated[
-            list[str],
-            Field(default=[], description="Days of the week that are always closed, such as SAT."),
-        ]
-    ]
-    country: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."
-                ),
-            ),
-        ]
-    ]
-    subdivision: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "State or province of the country whose public holidays are also closed days."
-                ),
-            ),
-        ]
-    ]
-    dates: NotRequired[
-        Annotated[list[str], Field(default=[], description="Additional closed days, as ISO dates.")]
-    ]
-    open_dates: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description="Days that are open even if a weekend or holiday would close them.",
-            ),
-        ]
-    ]
-    ics: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "Closures in iCalendar format. All-day events close whole days, and timed "
-                    "events close time ranges."
-                ),
-            ),
-        ]
-    ]
+    weekend: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Days of the week that are always closed, such as SAT."""
+    country: NotRequired[Annotated[str, Field(default="")]]
+    """Country whose public holidays are closed days, as an ISO 3166 alpha-2 code."""
+    subdivision: NotRequired[Annotated[str, Field(default="")]]
+    """State or province of the country whose public holidays are also closed days."""
+    dates: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Additional closed days, as ISO dates."""
+    open_dates: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Days that are open even if a weekend or holiday would close them."""
+    ics: NotRequired[Annotated[str, Field(default="")]]
+    """Closures in iCalendar format. All-day events close whole days, and timed events close time
+    ranges.
+    """
 
 
 _ClosedDayFrom = TypedDict("_ClosedDayFrom", {"from": str})

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Any
 
 from pydantic import Field
 
@@ -77,10 +77,8 @@ class CanarySide(ResponseModel):
     runs: int
     failed: int
     success_rate: Interval | None
-    median_ms: Annotated[
-        Interval | None,
-        Field(description="Median duration of successful runs. Null if there are fewer than 6."),
-    ]
+    median_ms: Interval | None
+    """Median duration of successful runs. Null if there are fewer than 6."""
 
 
 @renamed(words="summary")
@@ -90,7 +88,8 @@ class Canary(ResponseModel):
     job_id: str
     percent: int
     steps: list[int]
-    step: Annotated[int, Field(description="The current step of the rollout, counted from 1.")]
+    step: int
+    """The current step of the rollout, counted from 1."""
     started_at: str
     after_runs: int
     after: str
@@ -99,4 +98,5 @@ class Canary(ResponseModel):
     before: CanarySide
     new: CanarySide
     is_worse: bool
-    words: Annotated[str, Field(description="A plain-language summary of the comparison so far.")]
+    words: str
+    """A plain-language summary of the comparison so far."""

@@ -2,42 +2,30 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel
 
 
 class TrialRuns(ResponseModel):
     """Outcomes of the runs that were due in one period of a chaos experiment."""
 
-    runs: Annotated[int, Field(description="Number of runs that succeeded or failed.")]
-    failed: Annotated[int, Field(description="Number of runs that failed permanently.")]
-    missed: Annotated[
-        int, Field(description="Number of fire times that the cluster did not process in time.")
-    ]
-    skipped: Annotated[
-        int,
-        Field(description="Number of runs that were skipped or cancelled. They count as failed."),
-    ]
-    unrecorded: Annotated[
-        int, Field(description="Number of fire times of which there is no record.")
-    ]
-    open: Annotated[int, Field(description="Number of runs that have not started or not finished.")]
-    excluded: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of fire times that a pause, policy or region placement prevented from "
-                "running."
-            )
-        ),
-    ]
-    retried: Annotated[int, Field(description="Number of runs that needed more than one attempt.")]
-    late_ms: Annotated[
-        float, Field(description="99th percentile of how late the runs started, in milliseconds.")
-    ]
+    runs: int
+    """Number of runs that succeeded or failed."""
+    failed: int
+    """Number of runs that failed permanently."""
+    missed: int
+    """Number of fire times that the cluster did not process in time."""
+    skipped: int
+    """Number of runs that were skipped or cancelled. They count as failed."""
+    unrecorded: int
+    """Number of fire times of which there is no record."""
+    open: int
+    """Number of runs that have not started or not finished."""
+    excluded: int
+    """Number of fire times that a pause, policy or region placement prevented from running."""
+    retried: int
+    """Number of runs that needed more than one attempt."""
+    late_ms: float
+    """99th percentile of how late the runs started, in milliseconds."""
 
 
 class TrialNote(ResponseModel):
@@ -51,28 +39,16 @@ class ExperimentStatus(ResponseModel):
     """The status of a chaos experiment's latest run."""
 
     experiment: str
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "State of the chaos experiment: new, begins (about to start), running, held "
-                "(passed), broken (a limit was exceeded), unknown (no verdict), stopped or off "
-                "(disabled)."
-            )
-        ),
-    ]
+    state: str
+    """State of the chaos experiment: new, begins (about to start), running, held (passed), broken
+    (a limit was exceeded), unknown (no verdict), stopped or off (disabled).
+    """
     begun_at: str | None
-    ends_at: Annotated[
-        str | None,
-        Field(
-            description="When the injected faults ended, or the latest time at which they will end."
-        ),
-    ]
+    ends_at: str | None
+    """When the injected faults ended, or the latest time at which they will end."""
     ended_at: str | None
-    before: Annotated[
-        TrialRuns,
-        Field(description="Outcomes of runs in an equally long period before the experiment."),
-    ]
+    before: TrialRuns
+    """Outcomes of runs in an equally long period before the experiment."""
     during: TrialRuns
     notes: list[TrialNote]
 
@@ -92,19 +68,16 @@ class TrialPoint(ResponseModel):
     failed: int
     missed: int
     skipped: int
-    late_ms: Annotated[
-        float, Field(description="The longest start delay among these runs, in milliseconds.")
-    ]
+    late_ms: float
+    """The longest start delay among these runs, in milliseconds."""
 
 
 class TrialFault(ResponseModel):
     """A fault that a chaos experiment injected, with its start and end times."""
 
     since: str | None
-    until: Annotated[
-        str | None,
-        Field(description="When the fault ended, or the latest time at which it will end."),
-    ]
+    until: str | None
+    """When the fault ended, or the latest time at which it will end."""
     text: str
 
 

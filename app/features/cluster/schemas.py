@@ -12,34 +12,16 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 class DispatchStatus(ResponseModel):
     """Counts of the attempts that this node is currently dispatching."""
 
-    in_flight: Annotated[
-        int, Field(description="Number of attempts that their targets are currently processing.")
-    ]
-    in_flight_max: Annotated[
-        int,
-        Field(
-            description=(
-                "Maximum number of attempts in flight. Further attempts queue, earliest fire time "
-                "first."
-            )
-        ),
-    ]
-    queued: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of attempts waiting for a concurrency slot of the node, their job or their "
-                "target."
-            )
-        ),
-    ]
-    longest_wait_s: Annotated[
-        float, Field(description="Longest wait among the queued attempts, in seconds.")
-    ]
-    unrecorded: Annotated[
-        int,
-        Field(description="Number of finished attempts whose results are not yet in the Raft log."),
-    ]
+    in_flight: int
+    """Number of attempts that their targets are currently processing."""
+    in_flight_max: int
+    """Maximum number of attempts in flight. Further attempts queue, earliest fire time first."""
+    queued: int
+    """Number of attempts waiting for a concurrency slot of the node, their job or their target."""
+    longest_wait_s: float
+    """Longest wait among the queued attempts, in seconds."""
+    unrecorded: int
+    """Number of finished attempts whose results are not yet in the Raft log."""
 
 
 @renamed(fault="error")
@@ -52,18 +34,12 @@ class HistoryStatus(ResponseModel):
     watermark: int
     lag_entries: int
     rows: int
-    bytes: NotRequired[
-        Annotated[int, Field(default=0, description="Size of the history files on disk, in bytes.")]
-    ]
-    oldest: NotRequired[
-        Annotated[str | None, Field(description="When the oldest run in the history was recorded.")]
-    ]
-    retention: NotRequired[
-        Annotated[
-            list[str],
-            Field(default=[], description="The retention rules for runs, described in words."),
-        ]
-    ]
+    bytes: NotRequired[Annotated[int, Field(default=0)]]
+    """Size of the history files on disk, in bytes."""
+    oldest: NotRequired[str | None]
+    """When the oldest run in the history was recorded."""
+    retention: NotRequired[Annotated[list[str], Field(default=[])]]
+    """The retention rules for runs, described in words."""
     backfilling: bool
     fault: str | None
 
@@ -83,159 +59,57 @@ class ClusterStatus(ResponseModel):
     is_leader: bool
     jobs_total: int
     running: int
-    pending: NotRequired[
-        Annotated[
-            int,
-            Field(default=0, description="Number of runs that are waiting for their next attempt."),
-        ]
-    ]
+    pending: NotRequired[Annotated[int, Field(default=0)]]
+    """Number of runs that are waiting for their next attempt."""
     next_runs: list[dict[str, Any]]
     node_id: str
     leader: str | None
     term: int
-    nodes: Annotated[
-        list[dict[str, Any]],
-        Field(
-            description=(
-                "The cluster's nodes, this node first. `clock_offset_us` is how far a node's "
-                "clock is ahead of the cluster's time, if this node knows. `clock_agrees` is "
-                "whether that offset is small enough for the node to lead. `version` is the "
-                "version that the node reported when it last started, or null if it has never "
-                "joined. `failing_tasks` lists its failing background tasks, each with `name`, "
-                "`state`, `restarts`, `error` and `failing_items`, and is null if the node is "
-                "unreachable or runs an older release."
-            )
-        ),
-    ]
-    history: Annotated[
-        HistoryStatus,
-        Field(description="How up to date this node's run history is with the Raft log."),
-    ]
+    nodes: list[dict[str, Any]]
+    """The cluster's nodes, this node first. `clock_offset_us` is how far a node's clock is ahead of
+    the cluster's time, if this node knows. `clock_agrees` is whether that offset is small enough
+    for the node to lead. `version` is the version that the node reported when it last started, or
+    null if it has never joined. `failing_tasks` lists its failing background tasks, each with
+    `name`, `state`, `restarts`, `error` and `failing_items`, and is null if the node is unreachable
+    or runs an older release.
+    """
+    history: HistoryStatus
+    """How up to date this node's run history is with the Raft log."""
     uptime_s: NotRequired[Annotated[float, Field(default=0.0)]]
     version: NotRequired[Annotated[str, Field(default="")]]
-    epoch: NotRequired[
-        Annotated[
-            int,
-            Field(default=0, description="Raft log index at which the current leader took over."),
-        ]
-    ]
-    leader_silence_s: NotRequired[
-        Annotated[
-            float,
-            Field(
-                default=0.0,
-                description=(
-                    "Seconds since this node last heard from the leader. 0 on the leader itself."
-                ),
-            ),
-        ]
-    ]
+    epoch: NotRequired[Annotated[int, Field(default=0)]]
+    """Raft log index at which the current leader took over."""
+    leader_silence_s: NotRequired[Annotated[float, Field(default=0.0)]]
+    """Seconds since this node last heard from the leader. 0 on the leader itself."""
     commit_index: NotRequired[Annotated[int, Field(default=0)]]
     applied_index: NotRequired[Annotated[int, Field(default=0)]]
     log_entries: NotRequired[Annotated[int, Field(default=0)]]
-    lease_valid: NotRequired[
-        Annotated[
-            bool,
-            Field(
-                default=False, description="Whether this node currently holds a valid leader lease."
-            ),
-        ]
-    ]
-    level: NotRequired[
-        Annotated[
-            int,
-            Field(default=0, description="Highest log format level that this node understands."),
-        ]
-    ]
-    cluster_level: NotRequired[
-        Annotated[
-            int, Field(default=0, description="Lowest log format level among the cluster's nodes.")
-        ]
-    ]
-    dispatch: NotRequired[
-        Annotated[
-            DispatchStatus | None,
-            Field(description="The attempts that this node is dispatching as leader."),
-        ]
-    ]
-    healthy: NotRequired[
-        Annotated[
-            bool,
-            Field(
-                default=True,
-                description="Whether this node can serve requests, as reported by /health.",
-            ),
-        ]
-    ]
-    held: NotRequired[
-        Annotated[
-            bool,
-            Field(
-                default=False,
-                description=(
-                    "Whether this node is on standby, and so runs no jobs until it is released."
-                ),
-            ),
-        ]
-    ]
-    alarms: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description=(
-                    "Problems on this node that need an operator's attention, one sentence each."
-                ),
-            ),
-        ]
-    ]
-    alarm_manual: NotRequired[
-        Annotated[
-            dict[str, str],
-            Field(
-                default={},
-                description=(
-                    "The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by "
-                    "the alarm's text."
-                ),
-            ),
-        ]
-    ]
-    traces: NotRequired[
-        Annotated[
-            TracesStatus | None,
-            Field(
-                description=(
-                    "Statistics of the run traces that this node exported. Null if trace export "
-                    "is off."
-                )
-            ),
-        ]
-    ]
-    planning_faults: NotRequired[
-        Annotated[
-            list[dict[str, str]],
-            Field(
-                default=[],
-                description=(
-                    "Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs "
-                    "are unaffected."
-                ),
-            ),
-        ]
-    ]
-    clock_steps: NotRequired[
-        Annotated[
-            list[dict[str, Any]],
-            Field(
-                default=[],
-                description=(
-                    "Clock jumps that occurred while this node was leader, with their time and "
-                    "size in seconds."
-                ),
-            ),
-        ]
-    ]
+    lease_valid: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether this node currently holds a valid leader lease."""
+    level: NotRequired[Annotated[int, Field(default=0)]]
+    """Highest log format level that this node understands."""
+    cluster_level: NotRequired[Annotated[int, Field(default=0)]]
+    """Lowest log format level among the cluster's nodes."""
+    dispatch: NotRequired[DispatchStatus | None]
+    """The attempts that this node is dispatching as leader."""
+    healthy: NotRequired[Annotated[bool, Field(default=True)]]
+    """Whether this node can serve requests, as reported by /health."""
+    held: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether this node is on standby, and so runs no jobs until it is released."""
+    alarms: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Problems on this node that need an operator's attention, one sentence each."""
+    alarm_manual: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    """The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by the
+    alarm's text.
+    """
+    traces: NotRequired[TracesStatus | None]
+    """Statistics of the run traces that this node exported. Null if trace export is off."""
+    planning_faults: NotRequired[Annotated[list[dict[str, str]], Field(default=[])]]
+    """Jobs that the leader cannot schedule because of a bug in Chronos. Other jobs are
+    unaffected.
+    """
+    clock_steps: NotRequired[Annotated[list[dict[str, Any]], Field(default=[])]]
+    """Clock jumps that occurred while this node was leader, with their time and size in seconds."""
 
 
 class Transfer(ApiModel):
@@ -261,12 +135,8 @@ class Released(ResponseModel):
     """The result of releasing a node from standby."""
 
     held: bool
-    cancelled: Annotated[
-        int,
-        Field(
-            description="Number of unfinished runs that were cancelled and will not be run again."
-        ),
-    ]
+    cancelled: int
+    """Number of unfinished runs that were cancelled and will not be run again."""
 
 
 class Transferred(ResponseModel):
@@ -279,7 +149,8 @@ class Transferred(ResponseModel):
 class SetBack(ResponseModel):
     """The result of setting the cluster's time back."""
 
-    seconds: Annotated[float, Field(description="Seconds by which the Raft log's time was ahead.")]
+    seconds: float
+    """Seconds by which the Raft log's time was ahead."""
 
 
 class Health(ResponseModel):
@@ -289,18 +160,10 @@ class Health(ResponseModel):
     """
 
     status: Literal["healthy"]
-    degraded: NotRequired[
-        Annotated[
-            bool,
-            Field(default=False, description="Whether a background task of this node is failing."),
-        ]
-    ]
-    failing_tasks: NotRequired[
-        Annotated[
-            list[str],
-            Field(default=[], description="Names of the background tasks that are failing."),
-        ]
-    ]
+    degraded: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether a background task of this node is failing."""
+    failing_tasks: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Names of the background tasks that are failing."""
     timestamp: str
     leader: str | None
     node_id: str

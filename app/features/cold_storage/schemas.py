@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel, renamed
 
 
@@ -14,21 +10,17 @@ class DepotStatus(ResponseModel):
     """The contents of a cold storage location (`depot`), as known to the responding node."""
 
     depot: str
-    state: Annotated[
-        str, Field(description="State of the cold storage: kept (working), empty, failing or off.")
-    ]
-    first_day: Annotated[
-        str | None, Field(description="The oldest day (UTC) whose attempts are in cold storage.")
-    ]
-    last_day: Annotated[
-        str | None, Field(description="The latest day (UTC) whose attempts are in cold storage.")
-    ]
+    state: str
+    """State of the cold storage: kept (working), empty, failing or off."""
+    first_day: str | None
+    """The oldest day (UTC) whose attempts are in cold storage."""
+    last_day: str | None
+    """The latest day (UTC) whose attempts are in cold storage."""
     days: int
     attempts: int
     size_bytes: int
-    error: Annotated[
-        str, Field(description="The error that prevents attempts from being archived, if any.")
-    ]
+    error: str
+    """The error that prevents attempts from being archived, if any."""
 
 
 @renamed()

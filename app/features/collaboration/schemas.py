@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
@@ -43,11 +41,5 @@ class Comments(ResponseModel):
 class Said(Comments):
     """The comments on a job, run or anomaly after a new one was added."""
 
-    not_reached: Annotated[
-        list[str],
-        Field(
-            description=(
-                "Mentioned names that were not notified because they have no notification channel."
-            )
-        ),
-    ]
+    not_reached: list[str]
+    """Mentioned names that were not notified because they have no notification channel."""

@@ -18,12 +18,8 @@ class FrameworkSummary(ResponseModel):
     passed: int
     failed: int
     unknown: int
-    manual: NotRequired[
-        Annotated[
-            int,
-            Field(default=0, description="How many of the unknown controls need manual evidence."),
-        ]
-    ]
+    manual: NotRequired[Annotated[int, Field(default=0)]]
+    """How many of the unknown controls need manual evidence."""
 
 
 class Frameworks(ResponseModel):
@@ -38,20 +34,11 @@ class ControlResult(ResponseModel):
     control_id: str
     control_name: str
     status: Literal["passed", "failed", "unknown"]
-    needs_manual_evidence: NotRequired[
-        Annotated[
-            bool,
-            Field(
-                default=False,
-                description=(
-                    "Whether the status is unknown only because Chronos cannot collect the "
-                    "evidence itself."
-                ),
-            ),
-        ]
-    ]
+    needs_manual_evidence: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether the status is unknown only because Chronos cannot collect the evidence itself."""
     evidence: str
-    remediation: Annotated[str, Field(description="How to fix a failed control.")]
+    remediation: str
+    """How to fix a failed control."""
     checks: list[str]
     evaluated_at: str
 

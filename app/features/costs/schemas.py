@@ -22,34 +22,16 @@ class CostSpan(ResponseModel):
 class CostBreakdown(ResponseModel):
     """The components of a cost, which add up to its total."""
 
-    compute: NotRequired[
-        Annotated[float, Field(default=0, description="Compute cost of each run's final attempt.")]
-    ]
+    compute: NotRequired[Annotated[float, Field(default=0)]]
+    """Compute cost of each run's final attempt."""
     invocations: NotRequired[Annotated[float, Field(default=0)]]
     egress: NotRequired[Annotated[float, Field(default=0)]]
-    retries: NotRequired[
-        Annotated[
-            float,
-            Field(
-                default=0, description="Total cost of the attempts before each run's final attempt."
-            ),
-        ]
-    ]
-    waiting: NotRequired[
-        Annotated[
-            float,
-            Field(
-                default=0,
-                description="Cost of the time that runs spent queued or waiting for a retry.",
-            ),
-        ]
-    ]
-    idle: NotRequired[
-        Annotated[
-            float,
-            Field(default=0, description="Cost of machines that were paid for but had no work."),
-        ]
-    ]
+    retries: NotRequired[Annotated[float, Field(default=0)]]
+    """Total cost of the attempts before each run's final attempt."""
+    waiting: NotRequired[Annotated[float, Field(default=0)]]
+    """Cost of the time that runs spent queued or waiting for a retry."""
+    idle: NotRequired[Annotated[float, Field(default=0)]]
+    """Cost of machines that were paid for but had no work."""
 
 
 class CostOfDay(ResponseModel):
@@ -83,12 +65,10 @@ class CostSummary(CostSpan):
     avg_cost_per_execution: float
     breakdown: CostBreakdown
     trend: CostTrend
-    unpriced_jobs: Annotated[
-        int, Field(description="Number of jobs that ran but have no price (`rate`) defined.")
-    ]
-    unpriced_executions: Annotated[
-        int, Field(description="Number of runs of jobs that have no price (`rate`) defined.")
-    ]
+    unpriced_jobs: int
+    """Number of jobs that ran but have no price (`rate`) defined."""
+    unpriced_executions: int
+    """Number of runs of jobs that have no price (`rate`) defined."""
 
 
 class ExecutionCost(ResponseModel):
@@ -101,10 +81,8 @@ class ExecutionCost(ResponseModel):
     job_id: str
     job_name: str
     currency: str
-    total_cost: Annotated[
-        float | None,
-        Field(description="Total cost of the run. Null if no price (`rate`) applies to its job."),
-    ]
+    total_cost: float | None
+    """Total cost of the run. Null if no price (`rate`) applies to its job."""
     rate: str
     breakdown: CostBreakdown
 
@@ -125,16 +103,10 @@ class JobCost(CostSpan):
 class CostCause(ResponseModel):
     """One cause of a change in a job's cost."""
 
-    kind: Annotated[
-        str,
-        Field(
-            description=(
-                "What changed the cost: runs (their number), duration, retries, waiting, "
-                "price, new (the job did not run before), gone (it no longer runs) or idle "
-                "(unused machines)."
-            )
-        ),
-    ]
+    kind: str
+    """What changed the cost: runs (their number), duration, retries, waiting, price, new (the job
+    did not run before), gone (it no longer runs) or idle (unused machines).
+    """
     change: float
     words: str
 
@@ -195,7 +167,8 @@ class PublishedPrice(ResponseModel):
 
     usd: float
     source: str
-    read: Annotated[str, Field(description="The date on which the price was read from its source.")]
+    read: str
+    """The date on which the price was read from its source."""
 
 
 class PricedService(ResponseModel):
@@ -204,15 +177,8 @@ class PricedService(ResponseModel):
     name: str
     title: str
     since: str
-    prices: Annotated[
-        dict[str, PublishedPrice],
-        Field(
-            description=(
-                "Prices for call, cpu_second, gib_second and gb_out, where the service charges "
-                "for them."
-            )
-        ),
-    ]
+    prices: dict[str, PublishedPrice]
+    """Prices for call, cpu_second, gib_second and gb_out, where the service charges for them."""
 
 
 class PriceBooks(ResponseModel):
@@ -244,22 +210,12 @@ class BudgetState(ResponseModel):
     end_date: str
     current_spend: float
     percent_used: float
-    forecast_spend: Annotated[
-        float, Field(description="Predicted spending at the end of the period.")
-    ]
-    exceeded_on: Annotated[
-        str | None,
-        Field(description="The day on which the budget was, or is predicted to be, exceeded."),
-    ]
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "State of the budget: kept (within budget), nearly spent, will be exceeded or "
-                "exceeded."
-            )
-        ),
-    ]
+    forecast_spend: float
+    """Predicted spending at the end of the period."""
+    exceeded_on: str | None
+    """The day on which the budget was, or is predicted to be, exceeded."""
+    state: str
+    """State of the budget: kept (within budget), nearly spent, will be exceeded or exceeded."""
     words: str
     filters: AttributionFilters
 
@@ -276,34 +232,18 @@ class BudgetStates(ResponseModel):
 class Saving(ResponseModel):
     """A recommendation for reducing a job's cost."""
 
-    kind: Annotated[
-        str,
-        Field(
-            description=(
-                "Type of saving: retries (retry less often), slot (run at a faster time of "
-                "day), size (lower the memory limit) or needless (disable a job that always "
-                "fails)."
-            )
-        ),
-    ]
+    kind: str
+    """Type of saving: retries (retry less often), slot (run at a faster time of day), size (lower
+    the memory limit) or needless (disable a job that always fails).
+    """
     job_id: str
     job_name: str
     namespace: str
-    saves: Annotated[
-        float,
-        Field(
-            description="The amount that the recommendation would have saved in the analyzed days."
-        ),
-    ]
+    saves: float
+    """The amount that the recommendation would have saved in the analyzed days."""
     words: str
-    tested: Annotated[
-        str,
-        Field(
-            description=(
-                "How the recommendation performed on past runs that were not used to derive it."
-            )
-        ),
-    ]
+    tested: str
+    """How the recommendation performed on past runs that were not used to derive it."""
 
 
 @renamed()
@@ -347,20 +287,13 @@ class Calibration(ResponseModel):
     end_date: str
     currency: str
     billed_cost: float
-    computed_cost: Annotated[
-        float, Field(description="The cost that Chronos computed, excluding the cost of waiting.")
-    ]
+    computed_cost: float
+    """The cost that Chronos computed, excluding the cost of waiting."""
     execution_count: int
-    discount: Annotated[
-        float, Field(description="The discount currently set on the price (`rate`), in percent.")
-    ]
-    suggested_discount: Annotated[
-        float | None,
-        Field(
-            description=(
-                "The discount that would make the computed cost match the bill. Null if they "
-                "already match or no discount would be enough."
-            )
-        ),
-    ]
+    discount: float
+    """The discount currently set on the price (`rate`), in percent."""
+    suggested_discount: float | None
+    """The discount that would make the computed cost match the bill. Null if they already match or
+    no discount would be enough.
+    """
     words: str

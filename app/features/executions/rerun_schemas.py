@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, NotRequired
-
-from pydantic import Field
+from typing import Any, NotRequired
 
 from app.api.envelope import ApiModel, ResponseModel
 
@@ -17,26 +15,13 @@ class ChangeDocument(ResponseModel):
 
     url: NotRequired[str | None]
     method: NotRequired[str | None]
-    headers: NotRequired[
-        Annotated[
-            dict[str, str] | None,
-            Field(description="All headers to send. The value `***` keeps a stored secret."),
-        ]
-    ]
+    headers: NotRequired[dict[str, str] | None]
+    """All headers to send. The value `***` keeps a stored secret."""
     body: NotRequired[str | None]
-    timeout: NotRequired[
-        Annotated[str | None, Field(description="Timeout of the replay, such as 30s.")]
-    ]
-    options: NotRequired[
-        Annotated[
-            dict[str, Any] | None,
-            Field(
-                description=(
-                    "Options of a protocol other than HTTP, such as the subject of a message."
-                )
-            ),
-        ]
-    ]
+    timeout: NotRequired[str | None]
+    """Timeout of the replay, such as 30s."""
+    options: NotRequired[dict[str, Any] | None]
+    """Options of a protocol other than HTTP, such as the subject of a message."""
 
 
 class ReplayRequest(ApiModel):
@@ -48,14 +33,8 @@ class ReplayRequest(ApiModel):
 class FieldChanged(ResponseModel):
     """A request field that differs between a run and its replay. Secrets are redacted."""
 
-    field: Annotated[
-        str,
-        Field(
-            description=(
-                "Name of the field: url, method, headers, body, timeout, or a protocol option."
-            )
-        ),
-    ]
+    field: str
+    """Name of the field: url, method, headers, body, timeout, or a protocol option."""
     before: Any
     after: Any
 

@@ -19,12 +19,8 @@ class CalledRequest(ResponseModel):
     method: str
     headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
     body: NotRequired[Annotated[str, Field(default="")]]
-    options: NotRequired[
-        Annotated[
-            dict[str, Any] | None,
-            Field(description="Additional options of the request, for protocols other than HTTP."),
-        ]
-    ]
+    options: NotRequired[dict[str, Any] | None]
+    """Additional options of the request, for protocols other than HTTP."""
 
 
 class Step(ResponseModel):
@@ -39,16 +35,12 @@ class Step(ResponseModel):
 class Injected(ResponseModel):
     """The effect of a chaos experiment on a run or attempt. Targets cannot set this."""
 
-    experiment: Annotated[str, Field(description="The chaos experiment, as namespace/name.")]
-    effect: Annotated[
-        Literal["failure", "delay"],
-        Field(
-            description=(
-                "`failure` if the run or attempt failed only because of the chaos experiment. "
-                "`delay` if the experiment changed its duration but not its outcome."
-            )
-        ),
-    ]
+    experiment: str
+    """The chaos experiment, as namespace/name."""
+    effect: Literal["failure", "delay"]
+    """`failure` if the run or attempt failed only because of the chaos experiment. `delay` if the
+    experiment changed its duration but not its outcome.
+    """
 
 
 class AttemptDetail(ResponseModel):
@@ -81,37 +73,15 @@ class Execution(ResponseModel):
     job_id: str
     job_name: str
     namespace: str
-    timezone: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description="The job's time zone at the time of the run. Empty for imported runs.",
-            ),
-        ]
-    ]
-    job_version: NotRequired[
-        Annotated[
-            int, Field(default=0, description="The job version that was run. 0 for imported runs.")
-        ]
-    ]
+    timezone: NotRequired[Annotated[str, Field(default="")]]
+    """The job's time zone at the time of the run. Empty for imported runs."""
+    job_version: NotRequired[Annotated[int, Field(default=0)]]
+    """The job version that was run. 0 for imported runs."""
     scheduled_time: str
-    scheduled_until: NotRequired[
-        Annotated[
-            str | None,
-            Field(
-                description=(
-                    "Last fire time covered, if this record represents a range of skipped fire "
-                    "times."
-                )
-            ),
-        ]
-    ]
-    fires: NotRequired[
-        Annotated[
-            int, Field(default=1, description="Number of fire times that this record represents.")
-        ]
-    ]
+    scheduled_until: NotRequired[str | None]
+    """Last fire time covered, if this record represents a range of skipped fire times."""
+    fires: NotRequired[Annotated[int, Field(default=1)]]
+    """Number of fire times that this record represents."""
     lateness_ms: NotRequired[float | None]
     started_at: str | None
     completed_at: str | None
@@ -126,12 +96,8 @@ class Execution(ResponseModel):
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
     request: CalledRequest | None
     replay_of: str
-    change: NotRequired[
-        Annotated[
-            ChangeDocument | None,
-            Field(description="The changes to the request, if this run is a modified replay."),
-        ]
-    ]
+    change: NotRequired[ChangeDocument | None]
+    """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
 
@@ -154,98 +120,44 @@ class Progress(ResponseModel):
 
     done: float
     total: float
-    share: Annotated[
-        float, Field(description="Fraction of the run's work that is done, from 0 to 1.")
-    ]
+    share: float
+    """Fraction of the run's work that is done, from 0 to 1."""
     note: str
-    ends_at: Annotated[
-        str | None,
-        Field(
-            description=(
-                "Estimated end time, based on the run's progress so far and the job's typical "
-                "duration."
-            )
-        ),
-    ]
+    ends_at: str | None
+    """Estimated end time, based on the run's progress so far and the job's typical duration."""
 
 
 class ExecutionDetail(Execution):
     """A run with its attempts and their recorded steps."""
 
     attempts_detail: list[AttemptDetail]
-    attempts_missing: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description="The reason why some of the run's attempts cannot be read, if any.",
-            ),
-        ]
-    ]
-    differences: NotRequired[
-        Annotated[
-            list[FieldChanged],
-            Field(
-                default=[],
-                description=(
-                    "For a modified replay, how its request differs from the original run's."
-                ),
-            ),
-        ]
-    ]
-    replays: NotRequired[
-        Annotated[
-            list[ReplayLink],
-            Field(default=[], description="Up to 50 replays of this run, oldest first."),
-        ]
-    ]
-    trace_url: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description="URL at which the run's trace can be viewed. Empty if it has no trace.",
-            ),
-        ]
-    ]
-    step_of: NotRequired[
-        Annotated[
-            StepOf | None, Field(description="The workflow run that this run is a step of, if any.")
-        ]
-    ]
-    progress: NotRequired[
-        Annotated[
-            Progress | None,
-            Field(description="Progress of the run, if it is still running and reports progress."),
-        ]
-    ]
+    attempts_missing: NotRequired[Annotated[str, Field(default="")]]
+    """The reason why some of the run's attempts cannot be read, if any."""
+    differences: NotRequired[Annotated[list[FieldChanged], Field(default=[])]]
+    """For a modified replay, how its request differs from the original run's."""
+    replays: NotRequired[Annotated[list[ReplayLink], Field(default=[])]]
+    """Up to 50 replays of this run, oldest first."""
+    trace_url: NotRequired[Annotated[str, Field(default="")]]
+    """URL at which the run's trace can be viewed. Empty if it has no trace."""
+    step_of: NotRequired[StepOf | None]
+    """The workflow run that this run is a step of, if any."""
+    progress: NotRequired[Progress | None]
+    """Progress of the run, if it is still running and reports progress."""
 
 
 class Output(ResponseModel):
     """Live output of a running command, available on the node that runs it."""
 
-    attempt: Annotated[
-        int,
-        Field(
-            description=(
-                "The attempt that wrote this output. 0 if this node has no output for the run."
-            )
-        ),
-    ]
+    attempt: int
+    """The attempt that wrote this output. 0 if this node has no output for the run."""
     text: str
-    next: Annotated[
-        str, Field(description="Cursor to send as `after` to get the output that follows.")
-    ]
-    missed: Annotated[
-        bool, Field(description="Whether some earlier output has already been discarded.")
-    ]
+    next: str
+    """Cursor to send as `after` to get the output that follows."""
+    missed: bool
+    """Whether some earlier output has already been discarded."""
     status: Status
-    node_id: Annotated[
-        str,
-        Field(
-            description="The node that runs or ran the command. Request the output from that node."
-        ),
-    ]
+    node_id: str
+    """The node that runs or ran the command. Request the output from that node."""
 
 
 class Executions(ResponseModel):
@@ -263,9 +175,5 @@ class Replayed(ResponseModel):
     original_execution_id: str
     message: str
     differences: NotRequired[Annotated[list[FieldChanged], Field(default=[])]]
-    request: NotRequired[
-        Annotated[
-            CalledRequest | None,
-            Field(description="For a dry run, the request that would be sent."),
-        ]
-    ]
+    request: NotRequired[CalledRequest | None]
+    """For a dry run, the request that would be sent."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -21,49 +21,34 @@ class FleetCluster(ResponseModel):
 
     cluster: str
     state: Literal["unreachable", "ailing", "new", "healthy"]
-    why: Annotated[list[str], Field(description="The problems that the cluster has.")]
-    since: Annotated[str | None, Field(description="When the cluster entered its current state.")]
-    seen_at: Annotated[str | None, Field(description="When the cluster last responded.")]
-    well_since: Annotated[
-        str | None,
-        Field(description="Since when the cluster has been healthy on its current version."),
-    ]
+    why: list[str]
+    """The problems that the cluster has."""
+    since: str | None
+    """When the cluster entered its current state."""
+    seen_at: str | None
+    """When the cluster last responded."""
+    well_since: str | None
+    """Since when the cluster has been healthy on its current version."""
     labels: dict[str, str]
     wave: int
-    proof: Annotated[
-        str,
-        Field(
-            description=(
-                "How long the cluster must stay healthy on a new version before the next wave is "
-                "upgraded."
-            )
-        ),
-    ]
-    console: Annotated[
-        str, Field(description="URL of the cluster's web console. Empty if it is not configured.")
-    ]
-    version: Annotated[
-        str | None,
-        Field(
-            description=(
-                "Version of the cluster's oldest node. This and the following fields are null "
-                "until the cluster first responds."
-            )
-        ),
-    ]
+    proof: str
+    """How long the cluster must stay healthy on a new version before the next wave is upgraded."""
+    console: str
+    """URL of the cluster's web console. Empty if it is not configured."""
+    version: str | None
+    """Version of the cluster's oldest node. This and the following fields are null until the
+    cluster first responds.
+    """
     nodes: int | None
     nodes_up: int | None
     jobs: int | None
     running: int | None
-    failed: Annotated[
-        int | None, Field(description="Number of runs that failed in the last 24 hours.")
-    ]
-    success_rate: Annotated[
-        float | None, Field(description="Success rate of the cluster's runs in the last 24 hours.")
-    ]
-    failing: Annotated[
-        list[str], Field(description="Jobs that are failing on the cluster, worst first.")
-    ]
+    failed: int | None
+    """Number of runs that failed in the last 24 hours."""
+    success_rate: float | None
+    """Success rate of the cluster's runs in the last 24 hours."""
+    failing: list[str]
+    """Jobs that are failing on the cluster, worst first."""
 
 
 class Fleet(ResponseModel):
@@ -79,15 +64,10 @@ class ClusterPart(ResponseModel):
     cluster: str
     wave: int
     version: str | None
-    state: Annotated[
-        UpgradeState,
-        Field(
-            description=(
-                "`next` means that the cluster can be upgraded now. `proving` means that it has "
-                "the new version and must stay healthy for a while."
-            )
-        ),
-    ]
+    state: UpgradeState
+    """`next` means that the cluster can be upgraded now. `proving` means that it has the new
+    version and must stay healthy for a while.
+    """
     why: str
 
 
@@ -96,14 +76,8 @@ class UpgradeOrder(ResponseModel):
 
     version: str
     next: list[str]
-    done: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether all clusters have the new version and have stayed healthy for long enough."
-            )
-        ),
-    ]
+    done: bool
+    """Whether all clusters have the new version and have stayed healthy for long enough."""
     clusters: list[ClusterPart]
 
 
@@ -111,7 +85,8 @@ class UpgradeOrder(ResponseModel):
 class Change(ResponseModel):
     """The change that a baseline would make to one job or resource."""
 
-    thing: Annotated[str, Field(description="The job or resource, as kind/namespace/name.")]
+    thing: str
+    """The job or resource, as kind/namespace/name."""
     result: ChangeResult
 
 
@@ -121,8 +96,10 @@ class ClusterPlan(ResponseModel):
 
     cluster: str
     changes: list[Change]
-    fault: Annotated[str, Field(description="Why the changes are unknown or would be refused.")]
-    refused: Annotated[bool, Field(description="Whether the push would fail on this cluster.")]
+    fault: str
+    """Why the changes are unknown or would be refused."""
+    refused: bool
+    """Whether the push would fail on this cluster."""
 
 
 @renamed()
@@ -130,15 +107,10 @@ class BaselinePlan(ResponseModel):
     """The changes that pushing a baseline would make, for each cluster."""
 
     baseline: str
-    version: Annotated[
-        int, Field(description="Version of the baseline. Send it with the push request.")
-    ]
-    plan_id: Annotated[
-        str,
-        Field(
-            description="An ID that identifies the baseline's content and its selected clusters."
-        ),
-    ]
+    version: int
+    """Version of the baseline. Send it with the push request."""
+    plan_id: str
+    """An ID that identifies the baseline's content and its selected clusters."""
     clusters: list[ClusterPlan]
 
 
@@ -162,36 +134,23 @@ class ClusterKeeps(ResponseModel):
     """Whether a cluster matches the last push of a baseline."""
 
     cluster: str
-    state: Annotated[
-        SyncState,
-        Field(
-            description=(
-                "`waiting` means that the cluster has not received the push yet, `unpushed` that "
-                "a push is needed, and `unknown` that the cluster could not be checked."
-            )
-        ),
-    ]
+    state: SyncState
+    """`waiting` means that the cluster has not received the push yet, `unpushed` that a push is
+    needed, and `unknown` that the cluster could not be checked.
+    """
     why: str
-    drifted: Annotated[
-        list[str], Field(description="The documents that differ from the baseline on the cluster.")
-    ]
-    checked_at: Annotated[
-        str | None,
-        Field(description="When the leader last compared the cluster with the baseline."),
-    ]
+    drifted: list[str]
+    """The documents that differ from the baseline on the cluster."""
+    checked_at: str | None
+    """When the leader last compared the cluster with the baseline."""
 
 
 class BaselineStatus(ResponseModel):
     """The status of a baseline on each cluster that it was last pushed to or now selects."""
 
     baseline: str
-    is_pushed: Annotated[
-        bool,
-        Field(
-            description="Whether the last push matches the baseline's current content and clusters."
-        ),
-    ]
-    pushed_version: Annotated[
-        int | None, Field(description="The version of the baseline that is being enforced.")
-    ]
+    is_pushed: bool
+    """Whether the last push matches the baseline's current content and clusters."""
+    pushed_version: int | None
+    """The version of the baseline that is being enforced."""
     clusters: list[ClusterKeeps]

@@ -37,18 +37,10 @@ class ModelCard(ResponseModel):
     verdict: Literal["shown", "baseline", "not_shown", "not_enough_data"]
     why: str
     metrics: dict[str, float]
-    withdrawn_at: NotRequired[
-        Annotated[
-            str | None,
-            Field(
-                default=None,
-                description=(
-                    "Since when a model that was in use has lost to its baseline. Only the latest "
-                    "version has this."
-                ),
-            ),
-        ]
-    ]
+    withdrawn_at: NotRequired[Annotated[str | None, Field(default=None)]]
+    """Since when a model that was in use has lost to its baseline. Only the latest version has
+    this.
+    """
 
 
 class ModelDetail(ModelCard):
@@ -126,17 +118,16 @@ class ForecastAccuracy(ResponseModel):
 
     kind: Literal["load_runs", "load_busy", "duration"]
     unit: str
-    method: Annotated[str, Field(description="How the past forecasts were computed.")]
-    tested: Annotated[int, Field(description="The number of runs or hours that had a forecast.")]
-    coverage: Annotated[
-        float | None,
-        Field(description="The fraction of them that was within the 90% interval."),
-    ]
-    mean_error: Annotated[float | None, Field(description="The mean absolute error, in `unit`.")]
-    points: Annotated[
-        list[PastForecastPoint],
-        Field(description="The forecasts, oldest first. Of over 1,500, an even sample is listed."),
-    ]
+    method: str
+    """How the past forecasts were computed."""
+    tested: int
+    """The number of runs or hours that had a forecast."""
+    coverage: float | None
+    """The fraction of them that was within the 90% interval."""
+    mean_error: float | None
+    """The mean absolute error, in `unit`."""
+    points: list[PastForecastPoint]
+    """The forecasts, oldest first. Of over 1,500, an even sample is listed."""
 
 
 class RiskReason(ResponseModel):
@@ -214,15 +205,8 @@ class BatchJobEnd(ForecastJob):
     p90: str
     fires: int
     stage: NotRequired[BatchStage]
-    runs: NotRequired[
-        Annotated[
-            list[BatchRun],
-            Field(
-                default=[],
-                description="The job's last 50 runs, except those that are likely to be skipped.",
-            ),
-        ]
-    ]
+    runs: NotRequired[Annotated[list[BatchRun], Field(default=[])]]
+    """The job's last 50 runs, except those that are likely to be skipped."""
 
 
 class BatchDecider(ForecastJob):
@@ -253,17 +237,14 @@ class BatchForecast(ResponseModel):
     since: str
     until: str
     by: str | None
-    p5: NotRequired[
-        Annotated[str | None, Field(description="Start of the 90% interval of the finish time.")]
-    ]
+    p5: NotRequired[str | None]
+    """Start of the 90% interval of the finish time."""
     p50: str | None
     p90: str | None
-    p95: NotRequired[
-        Annotated[str | None, Field(description="End of the 90% interval of the finish time.")]
-    ]
-    finished: NotRequired[
-        Annotated[bool, Field(description="Whether no run is left, so that `p50` is the real end.")]
-    ]
+    p95: NotRequired[str | None]
+    """End of the 90% interval of the finish time."""
+    finished: NotRequired[bool]
+    """Whether no run is left, so that `p50` is the real end."""
     by_share: float | None
     jobs: int
     fires: int
@@ -272,16 +253,10 @@ class BatchForecast(ResponseModel):
     unknown: list[ForecastJob]
     level_shifts: NotRequired[list[BatchLevelShift]]
     warnings: NotRequired[list[BatchWarning]]
-    ends: Annotated[
-        list[BatchJobEnd],
-        Field(description="The forecast for each job in the batch, ordered by start time."),
-    ]
-    all_day: Annotated[
-        list[ForecastJob],
-        Field(
-            description="Jobs that are excluded from the batch because they run throughout the day."
-        ),
-    ]
+    ends: list[BatchJobEnd]
+    """The forecast for each job in the batch, ordered by start time."""
+    all_day: list[ForecastJob]
+    """Jobs that are excluded from the batch because they run throughout the day."""
     why: str
 
 

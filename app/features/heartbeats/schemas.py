@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel
 
 
@@ -13,4 +9,5 @@ class HeartbeatPinged(ResponseModel):
     """Confirmation that a heartbeat ping was recorded."""
 
     job_id: str
-    created: Annotated[bool, Field(description="Whether this ping created the job.")]
+    created: bool
+    """Whether this ping created the job."""

@@ -14,22 +14,14 @@ class ImportSystem(ResponseModel):
 
     system: str
     title: str
-    things: Annotated[
-        str, Field(description="The type of object that is imported, such as CronJobs.")
-    ]
-    export: Annotated[
-        list[str], Field(description="Commands that produce the export file in the source system.")
-    ]
-    runs_by: Annotated[
-        Literal["connection", "command", ""],
-        Field(
-            description=(
-                "What determines where imported jobs run: `connection` (a connection), `command` "
-                "(a node, host or connection for commands), or empty if each imported item "
-                "specifies it."
-            )
-        ),
-    ]
+    things: str
+    """The type of object that is imported, such as CronJobs."""
+    export: list[str]
+    """Commands that produce the export file in the source system."""
+    runs_by: Literal["connection", "command", ""]
+    """What determines where imported jobs run: `connection` (a connection), `command` (a node, host
+    or connection for commands), or empty if each imported item specifies it.
+    """
 
 
 class ImportSystems(ResponseModel):
@@ -41,9 +33,8 @@ class ImportSystems(ResponseModel):
 class FieldChange(ResponseModel):
     """A field whose value in the import file differs from its value in the existing job."""
 
-    field: Annotated[
-        str, Field(description="Path of the field in the job document, such as `webhook.url`.")
-    ]
+    field: str
+    """Path of the field in the job document, such as `webhook.url`."""
     here: Any
     there: Any
 
@@ -53,98 +44,59 @@ class ImportedThing(ResponseModel):
 
     name: str
     schedule: str
-    outcome: Annotated[
-        Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"],
-        Field(
-            description=(
-                "`equal` and `differs` items become new jobs. `known`, `changed`, `conflict` and "
-                "`gone` refer to existing jobs: unchanged, changed in the source since the last "
-                "import, in conflict with local edits, or missing from the file (which does not "
-                "delete the job)."
-            )
-        ),
-    ]
-    job: Annotated[
-        str | None, Field(description="The job that the item is imported as, as `namespace/name`.")
-    ]
-    differs: Annotated[
-        list[str], Field(description="How the job's behavior differs from the original's.")
-    ]
-    changes: Annotated[
-        list[FieldChange],
-        Field(description="The field changes that the import file makes to the existing job."),
-    ]
-    conflicts: Annotated[
-        list[FieldChange],
-        Field(
-            description=(
-                "Fields that changed both in the file and in Chronos. The job keeps its own "
-                "value unless `overwrite` is set."
-            )
-        ),
-    ]
-    notes: Annotated[
-        list[str], Field(description="Additional things to know or do after the import.")
-    ]
-    reason: Annotated[str, Field(description="Why the item cannot be imported.")]
-    hint: Annotated[str, Field(description="What to do if the item cannot be imported.")]
-    next: Annotated[
-        list[str],
-        Field(
-            description=(
-                "The next fire times of the imported job. Empty if they are not known yet, as for "
-                "a new job with an `@every` schedule, whose times derive from its ID."
-            )
-        ),
-    ]
-    next_there: Annotated[
-        list[str],
-        Field(
-            description=(
-                "The next fire times of the original item, by the rules of its scheduler. "
-                "Empty if the importer does not compute them."
-            )
-        ),
-    ]
+    outcome: Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
+    """`equal` and `differs` items become new jobs. `known`, `changed`, `conflict` and `gone` refer
+    to existing jobs: unchanged, changed in the source since the last import, in conflict with local
+    edits, or missing from the file (which does not delete the job).
+    """
+    job: str | None
+    """The job that the item is imported as, as `namespace/name`."""
+    differs: list[str]
+    """How the job's behavior differs from the original's."""
+    changes: list[FieldChange]
+    """The field changes that the import file makes to the existing job."""
+    conflicts: list[FieldChange]
+    """Fields that changed both in the file and in Chronos. The job keeps its own value unless
+    `overwrite` is set.
+    """
+    notes: list[str]
+    """Additional things to know or do after the import."""
+    reason: str
+    """Why the item cannot be imported."""
+    hint: str
+    """What to do if the item cannot be imported."""
+    next: list[str]
+    """The next fire times of the imported job. Empty if they are not known yet, as for a new job
+    with an `@every` schedule, whose times derive from its ID.
+    """
+    next_there: list[str]
+    """The next fire times of the original item, by the rules of its scheduler. Empty if the
+    importer does not compute them.
+    """
 
 
 class MissingConnection(ResponseModel):
     """A connection that imported jobs need, and that does not exist yet."""
 
-    connection: Annotated[str, Field(description="The connection, as `namespace/name`.")]
-    fields: Annotated[
-        dict[str, str],
-        Field(description="The connection's fields that the export determines, such as `url`."),
-    ]
+    connection: str
+    """The connection, as `namespace/name`."""
+    fields: dict[str, str]
+    """The connection's fields that the export determines, such as `url`."""
 
 
 class ImportReport(ResponseModel):
     """The result of an import, for each item in the file."""
 
     system: str
-    created: Annotated[
-        int,
-        Field(
-            description="Number of jobs created. All are created atomically, in one Raft log entry."
-        ),
-    ]
-    updated: Annotated[
-        int, Field(description="Number of existing jobs updated with changes from the file.")
-    ]
+    created: int
+    """Number of jobs created. All are created atomically, in one Raft log entry."""
+    updated: int
+    """Number of existing jobs updated with changes from the file."""
     counts: dict[str, int]
-    remarks: Annotated[list[str], Field(description="Notes that apply to all imported items.")]
+    remarks: list[str]
+    """Notes that apply to all imported items."""
     items: list[ImportedThing]
-    missing_connections: NotRequired[
-        Annotated[
-            list[MissingConnection],
-            Field(default=[], description="The connections to create before the import."),
-        ]
-    ]
-    command_jobs: NotRequired[
-        Annotated[
-            int,
-            Field(
-                default=0, description="Number of new jobs that run commands on a node or worker."
-            ),
-        ]
-    ]
+    missing_connections: NotRequired[Annotated[list[MissingConnection], Field(default=[])]]
+    """The connections to create before the import."""
+    command_jobs: NotRequired[Annotated[int, Field(default=0)]]
+    """Number of new jobs that run commands on a node or worker."""

@@ -15,187 +15,84 @@ from app.features.pauses.schemas import Pause
 class RetryPolicy(ResponseModel):
     """How a job retries failed attempts. Intervals are durations such as "1s"."""
 
-    max_attempts: NotRequired[
-        Annotated[
-            int,
-            Field(
-                default=3, description="The number of attempts, including the first, from 1 to 200."
-            ),
-        ]
-    ]
-    initial_interval: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="1s",
-                description=(
-                    "The backoff after the first failure. Jitter shortens each backoff by up to "
-                    "half."
-                ),
-            ),
-        ]
-    ]
-    max_interval: NotRequired[
-        Annotated[str, Field(default="1m", description="The longest backoff, up to 24h.")]
-    ]
-    multiplier: NotRequired[
-        Annotated[
-            float,
-            Field(
-                default=2.0,
-                description=(
-                    "The factor by which the backoff grows after each failure, from 1 to 10."
-                ),
-            ),
-        ]
-    ]
+    max_attempts: NotRequired[Annotated[int, Field(default=3)]]
+    """The number of attempts, including the first, from 1 to 200."""
+    initial_interval: NotRequired[Annotated[str, Field(default="1s")]]
+    """The backoff after the first failure. Jitter shortens each backoff by up to half."""
+    max_interval: NotRequired[Annotated[str, Field(default="1m")]]
+    """The longest backoff, up to 24h."""
+    multiplier: NotRequired[Annotated[float, Field(default=2.0)]]
+    """The factor by which the backoff grows after each failure, from 1 to 10."""
 
 
 class Dependencies(ResponseModel):
     """The other jobs that a job's runs wait for."""
 
-    depends_on: Annotated[
-        list[str], Field(description="The jobs to wait for, each by name or as namespace/name.")
-    ]
+    depends_on: list[str]
+    """The jobs to wait for, each by name or as namespace/name."""
     condition: NotRequired[
         Annotated[
             Literal["all_success", "all_complete", "any_success", "any_complete"],
-            Field(
-                default="all_success",
-                description="Whether all or any of the jobs must succeed, or only finish.",
-            ),
+            Field(default="all_success"),
         ]
     ]
-    timeout: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="24h",
-                description="A run is skipped after waiting this long for its dependencies.",
-            ),
-        ]
-    ]
+    """Whether all or any of the jobs must succeed, or only finish."""
+    timeout: NotRequired[Annotated[str, Field(default="24h")]]
+    """A run is skipped after waiting this long for its dependencies."""
 
 
 class RegionConfig(ResponseModel):
     """The regions in which a job may run. Unset fields come from the job's placement."""
 
-    data_residency: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description=(
-                    "Run only in these countries, such as DE. The countries of the job's placement "
-                    "also apply."
-                ),
-            ),
-        ]
-    ]
+    data_residency: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Run only in these countries, such as DE. The countries of the job's placement also apply."""
     routing: NotRequired[
-        Annotated[
-            Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None,
-            Field(description="Strategy for choosing the region in which the job runs."),
-        ]
+        Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"] | None
     ]
-    regions: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description="Use only these regions of the job's placement, in this order.",
-            ),
-        ]
-    ]
-    latitude: NotRequired[
-        Annotated[
-            float | None,
-            Field(description="Latitude of the job's data or callers, for nearest routing."),
-        ]
-    ]
-    longitude: NotRequired[
-        Annotated[
-            float | None,
-            Field(description="Longitude of the job's data or callers, for nearest routing."),
-        ]
-    ]
+    """Strategy for choosing the region in which the job runs."""
+    regions: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Use only these regions of the job's placement, in this order."""
+    latitude: NotRequired[float | None]
+    """Latitude of the job's data or callers, for nearest routing."""
+    longitude: NotRequired[float | None]
+    """Longitude of the job's data or callers, for nearest routing."""
 
 
 class JobDocument(ResponseModel):
     """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
-    name: Annotated[str, Field(description="The job's name, unique within its namespace.")]
-    namespace: NotRequired[
-        Annotated[
-            str, Field(default="default", description="The namespace that the job belongs to.")
-        ]
-    ]
-    description: NotRequired[
-        Annotated[str, Field(default="", description="A free-text description.")]
-    ]
-    schedule: Annotated[
-        str,
-        Field(
-            description=(
-                "A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at "
-                "<time>, or @manually. Separate multiple cron expressions with semicolons."
-            )
-        ),
-    ]
-    timezone: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="UTC", description="The IANA time zone in which the schedule is evaluated."
-            ),
-        ]
-    ]
+    name: str
+    """The job's name, unique within its namespace."""
+    namespace: NotRequired[Annotated[str, Field(default="default")]]
+    """The namespace that the job belongs to."""
+    description: NotRequired[Annotated[str, Field(default="")]]
+    """A free-text description."""
+    schedule: str
+    """A cron expression with 5 or 6 fields, a shortcut such as @daily, @every 90s, @at <time>, or
+    @manually. Separate multiple cron expressions with semicolons.
+    """
+    timezone: NotRequired[Annotated[str, Field(default="UTC")]]
+    """The IANA time zone in which the schedule is evaluated."""
     dialect: NotRequired[
         Annotated[
-            Literal["debian", "quartz", "robfig", "kubernetes", "aws"],
-            Field(
-                default="debian", description="The cron dialect in which the schedule is written."
-            ),
+            Literal["debian", "quartz", "robfig", "kubernetes", "aws"], Field(default="debian")
         ]
     ]
-    dst: NotRequired[
-        Annotated[
-            Literal["debian", "skip", "shift", "both"],
-            Field(
-                default="debian",
-                description="How to handle fire times affected by a daylight saving time change.",
-            ),
-        ]
-    ]
-    starts_at: NotRequired[
-        Annotated[
-            str | None, Field(description="The job does not fire before this time (RFC 3339).")
-        ]
-    ]
-    ends_at: NotRequired[
-        Annotated[
-            str | None, Field(description="The job does not fire at or after this time (RFC 3339).")
-        ]
-    ]
-    calendar: NotRequired[
-        Annotated[
-            str,
-            Field(default="", description="Name of the business calendar that the job follows."),
-        ]
-    ]
-    on_closed: NotRequired[
-        Annotated[
-            Literal["skip", "next", "previous"],
-            Field(
-                default="skip",
-                description=(
-                    "What happens to a fire time at which the job's calendar is closed: it is "
-                    "skipped, or moved to the next or previous open time."
-                ),
-            ),
-        ]
-    ]
-    webhook: NotRequired[Annotated[Webhook | None, Field(description="The HTTP request to send.")]]
+    """The cron dialect in which the schedule is written."""
+    dst: NotRequired[Annotated[Literal["debian", "skip", "shift", "both"], Field(default="debian")]]
+    """How to handle fire times affected by a daylight saving time change."""
+    starts_at: NotRequired[str | None]
+    """The job does not fire before this time (RFC 3339)."""
+    ends_at: NotRequired[str | None]
+    """The job does not fire at or after this time (RFC 3339)."""
+    calendar: NotRequired[Annotated[str, Field(default="")]]
+    """Name of the business calendar that the job follows."""
+    on_closed: NotRequired[Annotated[Literal["skip", "next", "previous"], Field(default="skip")]]
+    """What happens to a fire time at which the job's calendar is closed: it is skipped, or moved to
+    the next or previous open time.
+    """
+    webhook: NotRequired[Webhook | None]
+    """The HTTP request to send."""
     dispatch: NotRequired[
         Annotated[
             # the model is built at run time from the protocols
@@ -216,159 +113,60 @@ class JobDocument(ResponseModel):
                     "initial_interval": "1s",
                     "max_interval": "1m",
                     "multiplier": 2.0,
-                },
-                description="How failed attempts are retried.",
+                }
             ),
         ]
     ]
-    timeout: NotRequired[
-        Annotated[str, Field(default="5m", description="The time limit of each attempt.")]
-    ]
+    """How failed attempts are retried."""
+    timeout: NotRequired[Annotated[str, Field(default="5m")]]
+    """The time limit of each attempt."""
     concurrency: NotRequired[
-        Annotated[
-            Literal["allow", "forbid", "replace", "queue"],
-            Field(
-                default="forbid",
-                description=(
-                    "What happens to a new run while an earlier one is unfinished. allow: it "
-                    "starts. forbid: it is skipped. replace: it cancels the earlier run. queue: it "
-                    "waits."
-                ),
-            ),
-        ]
+        Annotated[Literal["allow", "forbid", "replace", "queue"], Field(default="forbid")]
     ]
+    """What happens to a new run while an earlier one is unfinished. allow: it starts. forbid: it is
+    skipped. replace: it cancels the earlier run. queue: it waits.
+    """
     guarantee: NotRequired[
         Annotated[
-            Literal["at_least_once", "at_most_once", "effect_once"],
-            Field(
-                default="at_least_once",
-                description=(
-                    "What happens if it is unknown whether an attempt took effect. at_least_once: "
-                    "it is repeated. at_most_once: the run ends as unknown. effect_once: it is "
-                    "repeated only if `webhook.status_url` reports that the target has not seen "
-                    "it."
-                ),
-            ),
+            Literal["at_least_once", "at_most_once", "effect_once"], Field(default="at_least_once")
         ]
     ]
+    """What happens if it is unknown whether an attempt took effect. at_least_once: it is repeated.
+    at_most_once: the run ends as unknown. effect_once: it is repeated only if `webhook.status_url`
+    reports that the target has not seen it.
+    """
     missed_run_policy: NotRequired[
-        Annotated[
-            Literal["ignore", "execute_one", "execute_all"],
-            Field(
-                default="execute_one",
-                description="Whether to run none, the latest or all of the missed fire times.",
-            ),
-        ]
+        Annotated[Literal["ignore", "execute_one", "execute_all"], Field(default="execute_one")]
     ]
-    catch_up_window: NotRequired[
-        Annotated[
-            str | None,
-            Field(
-                description=(
-                    "Missed fire times older than this duration are not caught up. Unlimited by "
-                    "default."
-                )
-            ),
-        ]
-    ]
-    tags: NotRequired[
-        Annotated[
-            dict[str, str],
-            Field(
-                default={}, description="Key-value pairs by which jobs are selected and grouped."
-            ),
-        ]
-    ]
-    semaphores: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description=(
-                    "Semaphores from which each run takes a permit, each by name or as "
-                    "namespace/name."
-                ),
-            ),
-        ]
-    ]
-    on_full: NotRequired[
-        Annotated[
-            Literal["wait", "skip"],
-            Field(
-                default="wait",
-                description=(
-                    "Whether a run waits or is skipped if a semaphore or quota has no free slot."
-                ),
-            ),
-        ]
-    ]
-    after_last_run: NotRequired[
-        Annotated[
-            Literal["keep", "delete"],
-            Field(
-                default="keep",
-                description=(
-                    "Whether to keep or delete the job once it has no future fire times or "
-                    "unfinished runs."
-                ),
-            ),
-        ]
-    ]
+    """Whether to run none, the latest or all of the missed fire times."""
+    catch_up_window: NotRequired[str | None]
+    """Missed fire times older than this duration are not caught up. Unlimited by default."""
+    tags: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    """Key-value pairs by which jobs are selected and grouped."""
+    semaphores: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Semaphores from which each run takes a permit, each by name or as namespace/name."""
+    on_full: NotRequired[Annotated[Literal["wait", "skip"], Field(default="wait")]]
+    """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
+    after_last_run: NotRequired[Annotated[Literal["keep", "delete"], Field(default="keep")]]
+    """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     anomaly_sensitivity: NotRequired[
-        Annotated[
-            Literal["off", "low", "normal", "high"],
-            Field(
-                default="normal",
-                description="How readily unusual durations and failures are reported as anomalies.",
-            ),
-        ]
+        Annotated[Literal["off", "low", "normal", "high"], Field(default="normal")]
     ]
-    dependencies: NotRequired[
-        Annotated[
-            Dependencies | None,
-            Field(
-                description=(
-                    "Jobs whose runs for the corresponding fire time must finish first. A plain "
-                    "list of names is also accepted."
-                )
-            ),
-        ]
-    ]
-    region_config: NotRequired[
-        Annotated[
-            RegionConfig | None,
-            Field(
-                description="The regions in which the job may run, if several clusters share jobs."
-            ),
-        ]
-    ]
-    window: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="0s",
-                description=(
-                    "Start window (jitter): the job may start up to this long after its fire time."
-                ),
-            ),
-        ]
-    ]
-    window_start: NotRequired[
-        Annotated[
-            Literal["drawn", "fixed"],
-            Field(
-                default="drawn",
-                description=(
-                    "When in its window the job starts: at a random moment for each fire time "
-                    "(drawn), or at the fire time unless `chronosctl insight recommend balance` "
-                    "moves it (fixed)."
-                ),
-            ),
-        ]
-    ]
-    enabled: NotRequired[
-        Annotated[bool, Field(default=False, description="Whether the job runs on its schedule.")]
-    ]
+    """How readily unusual durations and failures are reported as anomalies."""
+    dependencies: NotRequired[Dependencies | None]
+    """Jobs whose runs for the corresponding fire time must finish first. A plain list of names is
+    also accepted.
+    """
+    region_config: NotRequired[RegionConfig | None]
+    """The regions in which the job may run, if several clusters share jobs."""
+    window: NotRequired[Annotated[str, Field(default="0s")]]
+    """Start window (jitter): the job may start up to this long after its fire time."""
+    window_start: NotRequired[Annotated[Literal["drawn", "fixed"], Field(default="drawn")]]
+    """When in its window the job starts: at a random moment for each fire time (drawn), or at the
+    fire time unless `chronosctl insight recommend balance` moves it (fixed).
+    """
+    enabled: NotRequired[Annotated[bool, Field(default=False)]]
+    """Whether the job runs on its schedule."""
 
 
 class Trial(ResponseModel):
@@ -392,30 +190,12 @@ class Job(JobDocument):
     last_status: NotRequired[Status | None]
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
-    ping: NotRequired[
-        Annotated[
-            str | None,
-            Field(
-                description=(
-                    "The ping URL of a heartbeat job. Null unless you may run or edit the job."
-                )
-            ),
-        ]
-    ]
-    waited_for_by: NotRequired[
-        Annotated[list[str], Field(default=[], description="The jobs that depend on this job.")]
-    ]
-    suspended_reason: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "Why the job is suspended. Set while its owner lacks a required permission."
-                ),
-            ),
-        ]
-    ]
+    ping: NotRequired[str | None]
+    """The ping URL of a heartbeat job. Null unless you may run or edit the job."""
+    waited_for_by: NotRequired[Annotated[list[str], Field(default=[])]]
+    """The jobs that depend on this job."""
+    suspended_reason: NotRequired[Annotated[str, Field(default="")]]
+    """Why the job is suspended. Set while its owner lacks a required permission."""
 
 
 class RecentRun(ResponseModel):
@@ -434,11 +214,8 @@ class ListedJob(Job):
     """
 
     words: NotRequired[str | None]
-    recent_runs: NotRequired[
-        Annotated[
-            list[RecentRun], Field(default=[], description="The job's latest runs, oldest first.")
-        ]
-    ]
+    recent_runs: NotRequired[Annotated[list[RecentRun], Field(default=[])]]
+    """The job's latest runs, oldest first."""
 
 
 class Jobs(ResponseModel):
@@ -471,14 +248,8 @@ class Fire(ResponseModel):
     utc: str
     local: str
     start: str | None
-    held: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="", description="The pause or policy that will prevent this run, if any."
-            ),
-        ]
-    ]
+    held: NotRequired[Annotated[str, Field(default="")]]
+    """The pause or policy that will prevent this run, if any."""
 
 
 class ClockChange(ResponseModel):
@@ -495,7 +266,8 @@ class ClockChange(ResponseModel):
     times: int
     examples: list[str]
     effect: Literal["none", "not_run", "at_the_end", "later", "once", "twice"]
-    words: Annotated[str, Field(description="How the clock change affects the job, in words.")]
+    words: str
+    """How the clock change affects the job, in words."""
 
 
 class Timing(ResponseModel):
@@ -507,7 +279,8 @@ class Timing(ResponseModel):
     dst: str
     calendar: str
     on_closed: str
-    words: Annotated[str, Field(description="The schedule, described in words.")]
+    words: str
+    """The schedule, described in words."""
     next: list[Fire]
     clock_change: ClockChange | None
 
@@ -523,7 +296,8 @@ class EditEffect(ResponseModel):
     added: int
     removed_times: list[str]
     added_times: list[str]
-    words: Annotated[str, Field(description="A summary of how the fire times change.")]
+    words: str
+    """A summary of how the fire times change."""
 
 
 class EditedJob(Job):
@@ -532,12 +306,8 @@ class EditedJob(Job):
     For a dry run, this is the job as it would be, with its fire times and how they would change.
     """
 
-    words: NotRequired[
-        Annotated[
-            str | None,
-            Field(description="The job's schedule described in words. Only set for a dry run."),
-        ]
-    ]
+    words: NotRequired[str | None]
+    """The job's schedule described in words. Only set for a dry run."""
     next: NotRequired[list[Fire] | None]
     clock_change: NotRequired[ClockChange | None]
     effect: NotRequired[EditEffect | None]

@@ -19,164 +19,84 @@ class WebhookAuth(ResponseModel):
     Secrets are returned as "***". Writing "***" keeps the stored value.
     """
 
-    type: Annotated[
-        Literal["basic", "bearer", "api_key"], Field(description="The authentication method.")
-    ]
-    username: NotRequired[
-        Annotated[str, Field(default="", description="The user name, for `basic`.")]
-    ]
-    password: NotRequired[
-        Annotated[str, Field(default="", description="The password, for `basic`.")]
-    ]
-    token: NotRequired[Annotated[str, Field(default="", description="The token, for `bearer`.")]]
-    api_key: NotRequired[Annotated[str, Field(default="", description="The key, for `api_key`.")]]
-    header: NotRequired[
-        Annotated[
-            str, Field(default="X-API-Key", description="The header in which `api_key` is sent.")
-        ]
-    ]
+    type: Literal["basic", "bearer", "api_key"]
+    """The authentication method."""
+    username: NotRequired[Annotated[str, Field(default="")]]
+    """The user name, for `basic`."""
+    password: NotRequired[Annotated[str, Field(default="")]]
+    """The password, for `basic`."""
+    token: NotRequired[Annotated[str, Field(default="")]]
+    """The token, for `bearer`."""
+    api_key: NotRequired[Annotated[str, Field(default="")]]
+    """The key, for `api_key`."""
+    header: NotRequired[Annotated[str, Field(default="X-API-Key")]]
+    """The header in which `api_key` is sent."""
 
 
 class Acceptance(ResponseModel):
     """Time limits for a target that responded with 202 and continues in the background."""
 
-    timeout: NotRequired[
-        Annotated[str, Field(default="1h", description="The total time that the target may take.")]
-    ]
-    silence: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="0s",
-                description="The longest time between the target's reports. 0s means no limit.",
-            ),
-        ]
-    ]
+    timeout: NotRequired[Annotated[str, Field(default="1h")]]
+    """The total time that the target may take."""
+    silence: NotRequired[Annotated[str, Field(default="0s")]]
+    """The longest time between the target's reports. 0s means no limit."""
 
 
 class Webhook(ResponseModel):
     """The HTTP request that a job sends."""
 
-    url: Annotated[str, Field(description="The URL to call.")]
+    url: str
+    """The URL to call."""
     method: NotRequired[
-        Annotated[
-            Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"],
-            Field(default="GET", description="The HTTP method."),
-        ]
+        Annotated[Literal["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"], Field(default="GET")]
     ]
-    headers: NotRequired[
-        Annotated[dict[str, str], Field(default={}, description="The request headers.")]
-    ]
-    body: NotRequired[
-        Annotated[
-            str, Field(default="", max_length=BODY_BYTES_MAX, description="The request body.")
-        ]
-    ]
-    auth: NotRequired[Annotated[WebhookAuth | None, Field(description="The credentials to send.")]]
-    success_codes: NotRequired[
-        Annotated[
-            list[int | str],
-            Field(
-                default=[],
-                description=(
-                    'Status codes and ranges that count as success, such as "200-204". Defaults to '
-                    '"200-299".'
-                ),
-            ),
-        ]
-    ]
-    status_url: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "For the effect_once guarantee, a URL that contains {execution_id}. It must "
-                    "return 2xx if the target has seen that run, and 404 or 410 if not."
-                ),
-            ),
-        ]
-    ]
+    """The HTTP method."""
+    headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    """The request headers."""
+    body: NotRequired[Annotated[str, Field(default="", max_length=BODY_BYTES_MAX)]]
+    """The request body."""
+    auth: NotRequired[WebhookAuth | None]
+    """The credentials to send."""
+    success_codes: NotRequired[Annotated[list[int | str], Field(default=[])]]
+    """Status codes and ranges that count as success, such as "200-204". Defaults to "200-299"."""
+    status_url: NotRequired[Annotated[str, Field(default="")]]
+    """For the effect_once guarantee, a URL that contains {execution_id}. It must return 2xx if the
+    target has seen that run, and 404 or 410 if not.
+    """
     cloudevent: NotRequired[Annotated[dict[str, str] | None, Field(description=CLOUDEVENT)]]
     connection: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "Connection that provides the server address and credentials. If set, url is a "
-                    "path on that server."
-                ),
-                json_schema_extra=reference_schema("connection"),
-            ),
-        ]
+        Annotated[str, Field(default="", json_schema_extra=reference_schema("connection"))]
     ]
-    retry_codes: NotRequired[
-        Annotated[
-            list[int | str],
-            Field(
-                default=[],
-                description=(
-                    "Status codes and ranges that cause a retry. By default, all failures are "
-                    "retried if the job sets `retry_policy`, and otherwise only temporary errors."
-                ),
-            ),
-        ]
-    ]
-    follow_redirects: NotRequired[
-        Annotated[
-            bool | None,
-            Field(description="Whether to follow HTTP redirects. Null uses the node's setting."),
-        ]
-    ]
-    signing_keys: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                default=[],
-                description=(
-                    "Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."
-                ),
-            ),
-        ]
-    ]
-    accepted: NotRequired[
-        Annotated[
-            Acceptance | None,
-            Field(description="If set, a 202 response means that the target has not finished yet."),
-        ]
-    ]
+    """Connection that provides the server address and credentials. If set, url is a path on that
+    server.
+    """
+    retry_codes: NotRequired[Annotated[list[int | str], Field(default=[])]]
+    """Status codes and ranges that cause a retry. By default, all failures are retried if the job
+    sets `retry_policy`, and otherwise only temporary errors.
+    """
+    follow_redirects: NotRequired[bool | None]
+    """Whether to follow HTTP redirects. Null uses the node's setting."""
+    signing_keys: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."""
+    accepted: NotRequired[Acceptance | None]
+    """If set, a 202 response means that the target has not finished yet."""
 
 
 class ReportToWrite(ResponseModel):
     """A report that a job generates, covering the period before its fire time."""
 
-    kind: Annotated[
-        str,
-        Field(description="Type of report, such as weekly. GET /api/v1/reports lists the types."),
-    ]
-    span: NotRequired[
-        Annotated[
-            str, Field(default="7d", description="Length of the period that the report covers.")
-        ]
-    ]
-    namespace: NotRequired[
-        Annotated[str, Field(default="", description="Report only on jobs in this namespace.")]
-    ]
-    job: NotRequired[
-        Annotated[
-            str, Field(default="", description="Report only on this job, given as namespace/name.")
-        ]
-    ]
-    tags: NotRequired[
-        Annotated[
-            dict[str, str],
-            Field(default={}, description="Report only on jobs that have all of these tags."),
-        ]
-    ]
-    slo: NotRequired[
-        Annotated[float, Field(default=0.99, description="Target fraction of successful runs.")]
-    ]
+    kind: str
+    """Type of report, such as weekly. GET /api/v1/reports lists the types."""
+    span: NotRequired[Annotated[str, Field(default="7d")]]
+    """Length of the period that the report covers."""
+    namespace: NotRequired[Annotated[str, Field(default="")]]
+    """Report only on jobs in this namespace."""
+    job: NotRequired[Annotated[str, Field(default="")]]
+    """Report only on this job, given as namespace/name."""
+    tags: NotRequired[Annotated[dict[str, str], Field(default={})]]
+    """Report only on jobs that have all of these tags."""
+    slo: NotRequired[Annotated[float, Field(default=0.99)]]
+    """Target fraction of successful runs."""
 
 
 _OPTIONS: Final[dict[str, Any]] = {

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Annotated
 
 from fastapi import Depends, Query
-from pydantic import Field
 from starlette.requests import Request
 
 from app.api.deps import confirm_read, find_job, node_services, services_of
@@ -27,19 +26,18 @@ router = ApiRouter(
 class Recipient(ResponseModel):
     """A channel that is notified when a job fails."""
 
-    channel: Annotated[str, Field(description="The channel, as namespace/name.")]
-    after: Annotated[
-        int, Field(description="The number of consecutive failures after which it is notified.")
-    ]
+    channel: str
+    """The channel, as namespace/name."""
+    after: int
+    """The number of consecutive failures after which it is notified."""
 
 
 class Recipients(ResponseModel):
     """The channels that are notified when a job fails."""
 
     recipients: list[Recipient]
-    hidden: Annotated[
-        int, Field(description="The number of further channels, which the caller may not read.")
-    ]
+    hidden: int
+    """The number of further channels, which the caller may not read."""
 
 
 @router.get("/recipients", responses=errors(400, 404))

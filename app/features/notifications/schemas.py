@@ -14,13 +14,15 @@ class SentMessage(ResponseModel):
     """A notification about an incident that was sent to a channel."""
 
     id: str
-    channel: Annotated[str, Field(description="The channel, as namespace/name.")]
+    channel: str
+    """The channel, as namespace/name."""
     event: Literal["opened", "updated", "reminder", "escalated", "resolved"]
     state: Literal["waiting", "delivered", "undelivered"]
     made_at: str
     delivered_at: str | None
     attempts: int
-    error: Annotated[str, Field(description="Why the last delivery attempt failed.")]
+    error: str
+    """Why the last delivery attempt failed."""
 
 
 class IncidentSummary(ResponseModel):
@@ -31,9 +33,8 @@ class IncidentSummary(ResponseModel):
     state: Literal["open", "acknowledged", "resolved"]
     title: str
     cause: str
-    jobs: Annotated[
-        list[str], Field(description="The first of the affected jobs, each as namespace/name.")
-    ]
+    jobs: list[str]
+    """The first of the affected jobs, each as namespace/name."""
     jobs_total: int
     execution_id: str
     opened_at: str
@@ -47,11 +48,8 @@ class IncidentSummary(ResponseModel):
 class Incident(IncidentSummary):
     """An incident: one problem, together with all of the jobs that it affects."""
 
-    recovered: NotRequired[
-        Annotated[
-            list[str], Field(default=[], description="The entries of `jobs` that have recovered.")
-        ]
-    ]
+    recovered: NotRequired[Annotated[list[str], Field(default=[])]]
+    """The entries of `jobs` that have recovered."""
     messages: list[SentMessage]
 
 

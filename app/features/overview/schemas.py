@@ -17,16 +17,16 @@ class FailingJob(ResponseModel):
     job_name: str
     namespace: str
     status: Literal["failing"]
-    count: Annotated[int, Field(description="The number of consecutive failed runs.")]
-    last_at: Annotated[str, Field(description="When the latest failed run ended.")]
-    execution_id: Annotated[
-        str, Field(description="The latest failed run. Empty if it is not in this node's history.")
-    ]
-    reason: Annotated[str, Field(description="The error of that run.")]
-    error_line: Annotated[
-        str,
-        Field(description="The line of that run's output that most likely explains the error."),
-    ]
+    count: int
+    """The number of consecutive failed runs."""
+    last_at: str
+    """When the latest failed run ended."""
+    execution_id: str
+    """The latest failed run. Empty if it is not in this node's history."""
+    reason: str
+    """The error of that run."""
+    error_line: str
+    """The line of that run's output that most likely explains the error."""
 
 
 class Overview(ResponseModel):
@@ -41,20 +41,10 @@ class Overview(ResponseModel):
     lateness_ms: dict[str, float | None]
     series: list[dict[str, Any]]
     attention: list[dict[str, Any]]
-    failing: NotRequired[
-        Annotated[
-            list[FailingJob],
-            Field(
-                default=[],
-                description=(
-                    "Up to 8 jobs that are failing now, regardless of the window, latest first."
-                ),
-            ),
-        ]
-    ]
-    failing_total: NotRequired[
-        Annotated[int, Field(default=0, description="The number of jobs that are failing now.")]
-    ]
+    failing: NotRequired[Annotated[list[FailingJob], Field(default=[])]]
+    """Up to 8 jobs that are failing now, regardless of the window, latest first."""
+    failing_total: NotRequired[Annotated[int, Field(default=0)]]
+    """The number of jobs that are failing now."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int

@@ -2,28 +2,17 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel, renamed
 
 
 class PluginModule(ResponseModel):
     """A WebAssembly plugin module that was uploaded."""
 
-    module: Annotated[
-        str, Field(description="SHA-256 digest of the module, which plugins use to refer to it.")
-    ]
+    module: str
+    """SHA-256 digest of the module, which plugins use to refer to it."""
     size: int
-    hooks: Annotated[
-        list[str],
-        Field(
-            description=(
-                "The hooks that the module implements: validate, before, request, answer or after."
-            )
-        ),
-    ]
+    hooks: list[str]
+    """The hooks that the module implements: validate, before, request, answer or after."""
 
 
 class PluginCalls(ResponseModel):
@@ -46,27 +35,20 @@ class PluginState(ResponseModel):
     """The status of a plugin across all nodes that responded."""
 
     name: str
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "State of the plugin: on, off, not ready, or resting (suspended after errors)."
-            )
-        ),
-    ]
+    state: str
+    """State of the plugin: on, off, not ready, or resting (suspended after errors)."""
     version: int
     hooks: list[str]
     module: str
     size: int
     ready_on: list[str]
     calls: dict[str, PluginCalls]
-    counts: Annotated[
-        dict[str, float], Field(description="Counter metrics that the plugin reports.")
-    ]
-    gauges: Annotated[dict[str, float], Field(description="Gauge metrics that the plugin reports.")]
-    memory: Annotated[
-        int, Field(description="Peak memory use of any instance of the plugin, in bytes.")
-    ]
+    counts: dict[str, float]
+    """Counter metrics that the plugin reports."""
+    gauges: dict[str, float]
+    """Gauge metrics that the plugin reports."""
+    memory: int
+    """Peak memory use of any instance of the plugin, in bytes."""
     fault: str
     fault_at: str | None
     rests_until: str | None
@@ -79,10 +61,10 @@ class InstalledExtension(ResponseModel):
     adds: str
     package: str
     version: str
-    nodes: Annotated[list[str], Field(description="The nodes on which the extension is available.")]
-    problem: Annotated[
-        str, Field(description="Why the extension is unavailable on some or all nodes.")
-    ]
+    nodes: list[str]
+    """The nodes on which the extension is available."""
+    problem: str
+    """Why the extension is unavailable on some or all nodes."""
 
 
 @renamed(lacking="unavailable_reason")
@@ -91,7 +73,6 @@ class PluginStates(ResponseModel):
 
     plugins: list[PluginState]
     total: int
-    lacking: Annotated[
-        str, Field(description="Why plugins cannot run on this node. Empty if they can.")
-    ]
+    lacking: str
+    """Why plugins cannot run on this node. Empty if they can."""
     installed: list[InstalledExtension]

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
-
-from pydantic import Field
+from typing import Any, Literal
 
 from app.api.envelope import Detail, ResponseModel, Violation, renamed
 
@@ -29,7 +27,8 @@ class RuleAdvice(ResponseModel):
 
     rule: str
     says: Literal["never", "always", "contradicts"]
-    other: Annotated[str, Field(description="The other rule that this rule contradicts.")]
+    other: str
+    """The other rule that this rule contradicts."""
 
 
 class UnknownField(ResponseModel):
@@ -45,30 +44,18 @@ class PolicyPreview(ResponseModel):
 
     policy: str
     type: str
-    words: Annotated[str, Field(description='A summary, such as "denies 14 of 3,102 jobs".')]
+    words: str
+    """A summary, such as "denies 14 of 3,102 jobs"."""
     total: int
     denied: int
     excepted: int
     rules: list[RuleCount]
-    first: Annotated[
-        list[BrokenThing],
-        Field(
-            description=(
-                "The first jobs or resources that violate a rule, including those with a policy "
-                "exception."
-            )
-        ),
-    ]
+    first: list[BrokenThing]
+    """The first jobs or resources that violate a rule, including those with a policy exception."""
     advice: list[RuleAdvice]
     unknown_fields: list[UnknownField]
-    tests: Annotated[
-        list[Detail],
-        Field(
-            description=(
-                "The policy's own tests that fail. A policy with failing tests cannot be saved."
-            )
-        ),
-    ]
+    tests: list[Detail]
+    """The policy's own tests that fail. A policy with failing tests cannot be saved."""
 
 
 class PolicyShelf(ResponseModel):

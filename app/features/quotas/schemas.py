@@ -2,10 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
-from pydantic import Field
-
 from app.api.envelope import ResponseModel
 
 
@@ -15,42 +11,21 @@ class NamespaceUse(ResponseModel):
     name: str
     title: str
     owner: str
-    is_described: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether the namespace is explicitly defined, instead of existing only because it "
-                "has jobs."
-            )
-        ),
-    ]
+    is_described: bool
+    """Whether the namespace is explicitly defined, instead of existing only because it has jobs."""
     weight: float
     quotas: dict[str, int]
     jobs: int
-    running: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of runs that have started and not finished, including those being retried."
-            )
-        ),
-    ]
-    waiting: Annotated[int, Field(description="Number of runs waiting for a quota or a semaphore.")]
-    begun_this_minute: Annotated[
-        int,
-        Field(
-            description="Number of runs started in this minute. Only counted if a quota limits it."
-        ),
-    ]
-    history_bytes: Annotated[
-        int | None,
-        Field(
-            description=(
-                "Size of the namespace's history on this node. Measured hourly, and only if a "
-                "quota limits it."
-            )
-        ),
-    ]
+    running: int
+    """Number of runs that have started and not finished, including those being retried."""
+    waiting: int
+    """Number of runs waiting for a quota or a semaphore."""
+    begun_this_minute: int
+    """Number of runs started in this minute. Only counted if a quota limits it."""
+    history_bytes: int | None
+    """Size of the namespace's history on this node. Measured hourly, and only if a
+    quota limits it.
+    """
 
 
 class NamespacesUse(ResponseModel):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -12,20 +12,16 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 class RegionEdits(ResponseModel):
     """The edits that this region recorded after a given entry of its Raft log."""
 
-    now_us: Annotated[
-        int, Field(description="This region's current time, in microseconds since 1970.")
-    ]
-    upto: Annotated[int, Field(description="Cursor to send as `after` in the next request.")]
-    more: Annotated[bool, Field(description="Whether more edits are already available.")]
-    edits: Annotated[
-        list[list[Any]],
-        Field(
-            description=(
-                "One entry per job or resource: its key, the edits that it consists of, and a "
-                "generation number."
-            )
-        ),
-    ]
+    now_us: int
+    """This region's current time, in microseconds since 1970."""
+    upto: int
+    """Cursor to send as `after` in the next request."""
+    more: bool
+    """Whether more edits are already available."""
+    edits: list[list[Any]]
+    """One entry per job or resource: its key, the edits that it consists of, and a generation
+    number.
+    """
     conflicts: list[dict[str, Any]]
 
 
@@ -42,35 +38,21 @@ class RegionConflict(ResponseModel):
     """An edit that was overruled by a concurrent edit made in another region."""
 
     conflict: str
-    thing: Annotated[
-        str, Field(description="Key of the affected job or resource, such as job/default/backup.")
-    ]
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "State of the conflict: open (a user must resolve it), settled (resolved "
-                "automatically) or decided (resolved by a user)."
-            )
-        ),
-    ]
-    region: Annotated[str, Field(description="The region in which the overruled edit was made.")]
+    thing: str
+    """Key of the affected job or resource, such as job/default/backup."""
+    state: str
+    """State of the conflict: open (a user must resolve it), settled (resolved automatically) or
+    decided (resolved by a user).
+    """
+    region: str
+    """The region in which the overruled edit was made."""
     edited_at: str | None
-    edit: Annotated[
-        dict[str, Any] | None,
-        Field(
-            description=(
-                "The document according to the overruled edit. Null if that edit deleted it."
-            )
-        ),
-    ]
-    present: Annotated[
-        dict[str, Any] | None, Field(description="The document as it currently is in this region.")
-    ]
-    fields: Annotated[
-        list[DifferingField],
-        Field(description="The fields that differ, if both versions of the document exist."),
-    ]
+    edit: dict[str, Any] | None
+    """The document according to the overruled edit. Null if that edit deleted it."""
+    present: dict[str, Any] | None
+    """The document as it currently is in this region."""
+    fields: list[DifferingField]
+    """The fields that differ, if both versions of the document exist."""
 
 
 @renamed(faults="errors")
@@ -80,15 +62,8 @@ class RegionConflicts(ResponseModel):
     conflicts: list[RegionConflict]
     total: int
     open: int
-    faults: Annotated[
-        dict[str, str],
-        Field(
-            description=(
-                "Why a job or resource is not the same in all regions, by key. At most 1,000 "
-                "entries."
-            )
-        ),
-    ]
+    faults: dict[str, str]
+    """Why a job or resource is not the same in all regions, by key. At most 1,000 entries."""
 
 
 class Decision(ApiModel):
@@ -119,15 +94,7 @@ class Things(ApiModel):
 class SharedDocuments(ResponseModel):
     """The current documents of shared jobs and resources in this region."""
 
-    documents: Annotated[
-        list[list[Any]],
-        Field(
-            description=(
-                "One entry per job or resource: its key, its edits and document, and a generation "
-                "number."
-            )
-        ),
-    ]
-    unknown: Annotated[
-        list[str], Field(description="Requested keys that this region does not currently share.")
-    ]
+    documents: list[list[Any]]
+    """One entry per job or resource: its key, its edits and document, and a generation number."""
+    unknown: list[str]
+    """Requested keys that this region does not currently share."""

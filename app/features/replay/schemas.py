@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -19,14 +19,8 @@ class ReplayStep(Step):
     number: int
     attempt: int
     elapsed_ms: float
-    state: Annotated[
-        dict[str, Any],
-        Field(
-            description=(
-                "The run's state after this step. `request` and `response` hold step numbers."
-            )
-        ),
-    ]
+    state: dict[str, Any]
+    """The run's state after this step. `request` and `response` hold step numbers."""
 
 
 class ReplayRecording(ResponseModel):
@@ -45,12 +39,8 @@ class ReplayStepShort(ResponseModel):
     attempt: int
     kind: str
     offset_ms: float
-    failed: Annotated[
-        bool,
-        Field(
-            description="Whether the step records an error or a response with status 400 or higher."
-        ),
-    ]
+    failed: bool
+    """Whether the step records an error or a response with status 400 or higher."""
 
 
 class ReplayChange(ResponseModel):
@@ -97,14 +87,8 @@ class ReplayPlace(ResponseModel):
     """The full state of a replay session at its cursor."""
 
     execution: dict[str, Any]
-    recording: Annotated[
-        str | None,
-        Field(
-            description=(
-                "Recording name to use in later requests instead of sending the session again."
-            )
-        ),
-    ]
+    recording: str | None
+    """Recording name to use in later requests instead of sending the session again."""
     cursor: int
     total: int
     status: Literal["initialized", "running", "paused", "at_breakpoint", "completed"]

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal, NotRequired
-
-from pydantic import Field
+from typing import Literal, NotRequired
 
 from app.api.envelope import ResponseModel
 
@@ -23,12 +21,10 @@ class SearchResult(ResponseModel):
     page: str
     params: dict[str, str]
     score: float
-    scheduled_time: NotRequired[
-        Annotated[str, Field(description="A run's scheduled time, which `detail` shows in UTC.")]
-    ]
-    timezone: NotRequired[
-        Annotated[str, Field(description="The time zone of a run's job, or empty if unknown.")]
-    ]
+    scheduled_time: NotRequired[str]
+    """A run's scheduled time, which `detail` shows in UTC."""
+    timezone: NotRequired[str]
+    """The time zone of a run's job, or empty if unknown."""
 
 
 class SearchFilter(ResponseModel):
@@ -36,37 +32,27 @@ class SearchFilter(ResponseModel):
 
     key: FilterKey
     value: str
-    text: Annotated[str, Field(description="The filter in human-readable form.")]
-    without: Annotated[str, Field(description="The search query with this filter removed.")]
+    text: str
+    """The filter in human-readable form."""
+    without: str
+    """The search query with this filter removed."""
 
 
 class Found(ResponseModel):
     """The best search results, best first."""
 
     results: list[SearchResult]
-    total: Annotated[
-        int,
-        Field(
-            description=(
-                "The number of matches. It includes all matching runs, but is a lower bound if "
-                "other results exceed the limit."
-            )
-        ),
-    ]
-    truncated: Annotated[bool, Field(description="Whether more results match than are returned.")]
-    hints: Annotated[
-        list[str],
-        Field(description="Messages about omitted results and filters that were not understood."),
-    ]
+    total: int
+    """The number of matches. It includes all matching runs, but is a lower bound if other results
+    exceed the limit.
+    """
+    truncated: bool
+    """Whether more results match than are returned."""
+    hints: list[str]
+    """Messages about omitted results and filters that were not understood."""
     filters: list[SearchFilter]
-    note: Annotated[
-        str,
-        Field(
-            description=(
-                "Why part of the search was skipped, such as semantic matching or some of the jobs."
-            )
-        ),
-    ]
+    note: str
+    """Why part of the search was skipped, such as semantic matching or some of the jobs."""
 
 
 class ManualPage(ResponseModel):

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Annotated
-
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel, renamed
@@ -39,9 +37,8 @@ class VaultAnswer(ResponseModel):
     vault: str
     node: str
     took_ms: float
-    fault: Annotated[
-        str, Field(description="Why the node cannot use the vault. Empty if the login succeeded.")
-    ]
+    fault: str
+    """Why the node cannot use the vault. Empty if the login succeeded."""
 
 
 @renamed()

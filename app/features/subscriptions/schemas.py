@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Any
 
 from pydantic import Field
 
@@ -17,9 +17,8 @@ class GivenUp(ResponseModel):
     source: str
     type: str
     attempts: int
-    status_code: Annotated[
-        int, Field(description="HTTP status of the last response, or 0 if there was none.")
-    ]
+    status_code: int
+    """HTTP status of the last response, or 0 if there was none."""
     error: str
     event: dict[str, Any]
 
@@ -28,19 +27,18 @@ class GivenUp(ResponseModel):
 class SubscriptionState(ResponseModel):
     """The delivery status of an event subscription."""
 
-    subscription: Annotated[str, Field(description="The subscription, as namespace/name.")]
-    state: Annotated[
-        str, Field(description="State of the subscription: delivered, behind, failing or off.")
-    ]
-    waits_since: Annotated[
-        str | None, Field(description="Time of the oldest event that is waiting to be delivered.")
-    ]
-    lag_s: Annotated[float, Field(description="Age of the oldest waiting event, in seconds.")]
-    error: Annotated[str, Field(description="Why events cannot currently be delivered.")]
-    redelivering: Annotated[
-        bool,
-        Field(description="Whether events whose delivery was abandoned are being redelivered."),
-    ]
+    subscription: str
+    """The subscription, as namespace/name."""
+    state: str
+    """State of the subscription: delivered, behind, failing or off."""
+    waits_since: str | None
+    """Time of the oldest event that is waiting to be delivered."""
+    lag_s: float
+    """Age of the oldest waiting event, in seconds."""
+    error: str
+    """Why events cannot currently be delivered."""
+    redelivering: bool
+    """Whether events whose delivery was abandoned are being redelivered."""
 
 
 @renamed()

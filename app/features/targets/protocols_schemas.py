@@ -15,34 +15,24 @@ class ProtocolOfJobs(ResponseModel):
     name: str
     title: str
     about: str
-    method: Annotated[
-        str, Field(description="The value that the run history shows in place of an HTTP method.")
-    ]
-    schemes: Annotated[
-        list[str],
-        Field(description="URL schemes that the protocol accepts in URLs and connections."),
-    ]
-    lacks: Annotated[
-        str,
-        Field(
-            description=(
-                "The library that this node is missing for the protocol, and how to install it."
-            )
-        ),
-    ]
-    schema: Annotated[dict[str, Any], Field(description="JSON Schema of the protocol's options.")]
+    method: str
+    """The value that the run history shows in place of an HTTP method."""
+    schemes: list[str]
+    """URL schemes that the protocol accepts in URLs and connections."""
+    lacks: str
+    """The library that this node is missing for the protocol, and how to install it."""
+    schema: dict[str, Any]
+    """JSON Schema of the protocol's options."""
 
 
 class Protocols(ResponseModel):
     """The protocols that this node supports in addition to HTTP and reports."""
 
     protocols: list[ProtocolOfJobs]
-    command_modes: Annotated[
-        list[str], Field(description="The modes in which this node may run commands itself.")
-    ]
-    has_container_engine: Annotated[
-        bool, Field(description="Whether this node may run containers on its own machine.")
-    ]
+    command_modes: list[str]
+    """The modes in which this node may run commands itself."""
+    has_container_engine: bool
+    """Whether this node may run containers on its own machine."""
 
 
 class WorkingConnection(ResponseModel):
@@ -51,12 +41,5 @@ class WorkingConnection(ResponseModel):
     connection: str
     node: str
     took_ms: float
-    warning: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description="A warning, set if the login to the server could not be checked.",
-            ),
-        ]
-    ]
+    warning: NotRequired[Annotated[str, Field(default="")]]
+    """A warning, set if the login to the server could not be checked."""

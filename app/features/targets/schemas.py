@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from typing import Literal
 
 from pydantic import Field
 
@@ -28,45 +28,29 @@ class SwitchRequest(ApiModel):
 class TargetUse(ResponseModel):
     """The status of a target. Calls, errors and durations cover the last 15 minutes."""
 
-    target: Annotated[
-        str, Field(description="Name of the target: a host and port, a server, or a connection.")
-    ]
-    state: Annotated[
-        Literal["closed", "open", "half-open"],
-        Field(
-            description=(
-                "State of the circuit breaker. While it is open, runs wait. While it is "
-                "half-open, a few runs probe the target."
-            )
-        ),
-    ]
+    target: str
+    """Name of the target: a host and port, a server, or a connection."""
+    state: Literal["closed", "open", "half-open"]
+    """State of the circuit breaker. While it is open, runs wait. While it is half-open, a few runs
+    probe the target.
+    """
     reason: str
-    by: Annotated[
-        str,
-        Field(description="Who switched the circuit breaker. Empty if it switched automatically."),
-    ]
+    by: str
+    """Who switched the circuit breaker. Empty if it switched automatically."""
     since: str | None
     until: str | None
-    calls: Annotated[int, Field(description="Number of finished attempts.")]
+    calls: int
+    """Number of finished attempts."""
     failed: int
     error_rate: float | None
-    p50_ms: Annotated[
-        float | None, Field(description="Median duration in milliseconds, accurate to within 10%.")
-    ]
+    p50_ms: float | None
+    """Median duration in milliseconds, accurate to within 10%."""
     p99_ms: float | None
     running: int
-    waiting: Annotated[
-        int, Field(description="Number of runs waiting until the target accepts them.")
-    ]
-    jobs: Annotated[
-        list[str],
-        Field(
-            description=(
-                "Some of the jobs that call the target, or all of them if a single target was "
-                "requested."
-            )
-        ),
-    ]
+    waiting: int
+    """Number of runs waiting until the target accepts them."""
+    jobs: list[str]
+    """Some of the jobs that call the target, or all of them if a single target was requested."""
     jobs_total: int
 
 

@@ -40,44 +40,22 @@ _BOUND: Final = "Limit on the value of an integer or duration, or on the length 
 class TemplateVariable(ResponseModel):
     """A variable in a job template, and the values that it accepts."""
 
-    type: NotRequired[
-        Annotated[
-            _Type,
-            Field(
-                default="string",
-                description=(
-                    "Type of the variable. A string has at most 4,096 characters. A url has its "
-                    "trailing slash removed. A secret is a single line and is never displayed."
-                ),
-            ),
-        ]
-    ]
+    type: NotRequired[Annotated[_Type, Field(default="string")]]
+    """Type of the variable. A string has at most 4,096 characters. A url has its trailing slash
+    removed. A secret is a single line and is never displayed.
+    """
     title: NotRequired[Annotated[str, Field(default="")]]
     description: NotRequired[Annotated[str, Field(default="")]]
     required: NotRequired[Annotated[bool, Field(default=False)]]
-    default: NotRequired[
-        Annotated[
-            Any,
-            Field(
-                description="Default value. Without one, an optional variable is empty, 0 or false."
-            ),
-        ]
-    ]
+    default: NotRequired[Any]
+    """Default value. Without one, an optional variable is empty, 0 or false."""
     example: NotRequired[Any]
-    pattern: NotRequired[
-        Annotated[
-            str,
-            Field(default="", description="A regular expression that the whole value must match."),
-        ]
-    ]
+    pattern: NotRequired[Annotated[str, Field(default="")]]
+    """A regular expression that the whole value must match."""
     min: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
     max: NotRequired[Annotated[int | str | None, Field(description=_BOUND)]]
-    choices: NotRequired[
-        Annotated[
-            list[str | int],
-            Field(default=[], description="The allowed values. Required for an enum."),
-        ]
-    ]
+    choices: NotRequired[Annotated[list[str | int], Field(default=[])]]
+    """The allowed values. Required for an enum."""
 
 
 class TemplateDocument(ResponseModel):
@@ -87,55 +65,27 @@ class TemplateDocument(ResponseModel):
     """
 
     category: Annotated[str, Field(description=f"One of {', '.join(CATEGORIES)}.")]
-    name: Annotated[
-        str,
-        Field(
-            description=(
-                "Name of the template, in lowercase letters, digits and hyphens. Also the default "
-                "name of its jobs."
-            )
-        ),
-    ]
-    version: Annotated[
-        str,
-        Field(
-            description=(
-                'Version with three numbers, such as "1.0.0", in quotes. A published version '
-                "cannot be changed."
-            )
-        ),
-    ]
+    name: str
+    """Name of the template, in lowercase letters, digits and hyphens. Also the default name of its
+    jobs.
+    """
+    version: str
+    """Version with three numbers, such as "1.0.0", in quotes. A published version cannot be
+    changed.
+    """
     title: str
     description: NotRequired[Annotated[str, Field(default="")]]
-    icon: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="extension", description="Name of the template's icon in Material Symbols."
-            ),
-        ]
-    ]
+    icon: NotRequired[Annotated[str, Field(default="extension")]]
+    """Name of the template's icon in Material Symbols."""
     tags: NotRequired[Annotated[list[str], Field(default=[])]]
-    changes: NotRequired[
-        Annotated[
-            str, Field(default="", description="Release notes for this version of the template.")
-        ]
-    ]
-    documentation: NotRequired[
-        Annotated[
-            str, Field(default="", description="An https:// URL of the template's documentation.")
-        ]
-    ]
-    variables: NotRequired[
-        Annotated[
-            dict[str, TemplateVariable],
-            Field(default={}, description="The template's variables by name, at most 40."),
-        ]
-    ]
-    job: Annotated[
-        dict[str, Any],
-        Field(description="A job document whose strings can contain {{variable}} placeholders."),
-    ]
+    changes: NotRequired[Annotated[str, Field(default="")]]
+    """Release notes for this version of the template."""
+    documentation: NotRequired[Annotated[str, Field(default="")]]
+    """An https:// URL of the template's documentation."""
+    variables: NotRequired[Annotated[dict[str, TemplateVariable], Field(default={})]]
+    """The template's variables by name, at most 40."""
+    job: dict[str, Any]
+    """A job document whose strings can contain {{variable}} placeholders."""
 
 
 class TemplateVersion(ResponseModel):
@@ -169,7 +119,8 @@ class TemplatePreview(ResponseModel):
     """The job that a template would create, with secrets redacted, and its next fire times."""
 
     job: dict[str, Any]
-    words: Annotated[str, Field(description="The schedule, described in words.")]
+    words: str
+    """The schedule, described in words."""
     next: list[Fire]
     name_taken: bool
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any
+from typing import Any
 
 from pydantic import Field
 
@@ -29,14 +29,14 @@ class SentEvent(ApiModel):
 class Result(ResponseModel):
     """How one trigger that listens for an event's type handled the event."""
 
-    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
-    execution_id: Annotated[
-        str, Field(description="The run that the event starts. Empty if it starts none.")
-    ]
-    repeated: Annotated[
-        bool, Field(description="Whether the trigger had already accepted this event.")
-    ]
-    reason: Annotated[str, Field(description="Why the event did not start a run.")]
+    trigger: str
+    """The trigger, as namespace/name."""
+    execution_id: str
+    """The run that the event starts. Empty if it starts none."""
+    repeated: bool
+    """Whether the trigger had already accepted this event."""
+    reason: str
+    """Why the event did not start a run."""
 
 
 class EventResults(ResponseModel):
@@ -63,25 +63,18 @@ class TriggerEvent(ResponseModel):
     id: str
     source: str
     type: str
-    key: Annotated[
-        str, Field(description="The correlation key that groups this event with others.")
-    ]
-    execution_id: Annotated[
-        str, Field(description="The run that the event started. Empty if the event was ignored.")
-    ]
-    state: Annotated[
-        str,
-        Field(
-            description=(
-                "The status of the event's run, `waiting` before the run exists, or `left` if the "
-                "event was ignored."
-            )
-        ),
-    ]
-    reason: Annotated[str, Field(description="Why the trigger ignored the event.")]
-    event: Annotated[
-        dict[str, Any], Field(description="The event itself. Its data is omitted if it is large.")
-    ]
+    key: str
+    """The correlation key that groups this event with others."""
+    execution_id: str
+    """The run that the event started. Empty if the event was ignored."""
+    state: str
+    """The status of the event's run, `waiting` before the run exists, or `left` if the event was
+    ignored.
+    """
+    reason: str
+    """Why the trigger ignored the event."""
+    event: dict[str, Any]
+    """The event itself. Its data is omitted if it is large."""
 
 
 class TriggerEvents(ResponseModel):
@@ -94,7 +87,8 @@ class TriggerEvents(ResponseModel):
 class LoggedEvent(TriggerEvent):
     """An event, and the trigger that accepted or ignored it."""
 
-    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
+    trigger: str
+    """The trigger, as namespace/name."""
 
 
 class EventLog(ResponseModel):
@@ -108,27 +102,16 @@ class EventLog(ResponseModel):
 class TriggerSource(ResponseModel):
     """The status of a trigger's event source."""
 
-    trigger: Annotated[str, Field(description="The trigger, as namespace/name.")]
-    up: Annotated[
-        bool | None,
-        Field(
-            description=(
-                "Whether the trigger's server can be read. Null if the trigger reads from no "
-                "server."
-            )
-        ),
-    ]
-    fault: Annotated[str, Field(description="Why the trigger's server cannot be read.")]
-    lag: Annotated[
-        int | None,
-        Field(description="Number of messages waiting on the server, if the server reports it."),
-    ]
-    silent: Annotated[
-        str,
-        Field(
-            description="The trigger's `silence` duration, if no event has arrived for that long."
-        ),
-    ]
+    trigger: str
+    """The trigger, as namespace/name."""
+    up: bool | None
+    """Whether the trigger's server can be read. Null if the trigger reads from no server."""
+    fault: str
+    """Why the trigger's server cannot be read."""
+    lag: int | None
+    """Number of messages waiting on the server, if the server reports it."""
+    silent: str
+    """The trigger's `silence` duration, if no event has arrived for that long."""
 
 
 @renamed()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -15,41 +15,30 @@ class CaptureSummary(ResponseModel):
 
     id: str
     at: str
-    node_id: Annotated[
-        str, Field(description="The node that received and stores the captured request.")
-    ]
-    bin: Annotated[str, Field(description="The request bin, as namespace/name.")]
+    node_id: str
+    """The node that received and stores the captured request."""
+    bin: str
+    """The request bin, as namespace/name."""
     method: str
-    path: Annotated[
-        str, Field(description="The part of the URL that followed the request bin's address.")
-    ]
+    path: str
+    """The part of the URL that followed the request bin's address."""
     content_type: str
-    size: Annotated[int, Field(description="Size of the request body, in bytes.")]
-    client: Annotated[str, Field(description="IP address of the client that sent the request.")]
-    status: Annotated[
-        int | None,
-        Field(
-            description="HTTP status that the request bin returned. Null if it sent no response."
-        ),
-    ]
-    signed: Annotated[
-        bool | None,
-        Field(
-            description=(
-                "Whether the request has a valid signature. Null if the request bin has no secret."
-            )
-        ),
-    ]
+    size: int
+    """Size of the request body, in bytes."""
+    client: str
+    """IP address of the client that sent the request."""
+    status: int | None
+    """HTTP status that the request bin returned. Null if it sent no response."""
+    signed: bool | None
+    """Whether the request has a valid signature. Null if the request bin has no secret."""
 
 
 class Captures(ResponseModel):
     """A list of requests captured by a request bin."""
 
     captures: list[CaptureSummary]
-    missing: Annotated[
-        list[str],
-        Field(description="Nodes that did not respond and may hold more captured requests."),
-    ]
+    missing: list[str]
+    """Nodes that did not respond and may hold more captured requests."""
 
 
 class CaptureDocument(CaptureSummary):
@@ -58,23 +47,16 @@ class CaptureDocument(CaptureSummary):
     Credentials are shown as `***` unless `revealed` is set.
     """
 
-    http: Annotated[str, Field(description="HTTP version of the request.")]
-    headers: Annotated[
-        list[tuple[str, str]],
-        Field(description="Request headers in their original order, including repeated ones."),
-    ]
-    body: Annotated[str | None, Field(description="The request body. Null if it is not text.")]
-    body_base64: Annotated[
-        str | None, Field(description="The request body in Base64, if it is not text.")
-    ]
-    cut: Annotated[
-        bool,
-        Field(
-            description=(
-                "Whether the body was truncated here. The raw bytes are available under /raw."
-            )
-        ),
-    ]
+    http: str
+    """HTTP version of the request."""
+    headers: list[tuple[str, str]]
+    """Request headers in their original order, including repeated ones."""
+    body: str | None
+    """The request body. Null if it is not text."""
+    body_base64: str | None
+    """The request body in Base64, if it is not text."""
+    cut: bool
+    """Whether the body was truncated here. The raw bytes are available under /raw."""
 
 
 class SendRequest(ApiModel):
@@ -117,11 +99,11 @@ class TestResponse(ResponseModel):
     """The result of a test HTTP request. Durations are in nanoseconds."""
 
     id: str
-    status_code: Annotated[
-        int, Field(description="HTTP status of the response, or 0 if there was no response.")
-    ]
+    status_code: int
+    """HTTP status of the response, or 0 if there was no response."""
     headers: dict[str, str]
-    body: Annotated[str, Field(description="The first 4 KiB of the response body.")]
+    body: str
+    """The first 4 KiB of the response body."""
     body_size: int
     content_type: str
     duration: int
@@ -132,9 +114,8 @@ class TestResponse(ResponseModel):
     success: bool
     error: str
     timestamp: str
-    request_echo: Annotated[
-        dict[str, Any], Field(description="The request that was sent, with credentials redacted.")
-    ]
+    request_echo: dict[str, Any]
+    """The request that was sent, with credentials redacted."""
 
 
 class DiagnosisRequest(ApiModel):
@@ -176,13 +157,10 @@ class SignatureDiagnosis(ResponseModel):
     title: str
     signed: bool
     reasons: list[DiagnosisReason]
-    expected: Annotated[
-        str | None,
-        Field(description="The correct signature for the request, if you supplied the secret."),
-    ]
-    age_s: Annotated[
-        int | None, Field(description="Age of the signature when the request arrived, in seconds.")
-    ]
+    expected: str | None
+    """The correct signature for the request, if you supplied the secret."""
+    age_s: int | None
+    """Age of the signature when the request arrived, in seconds."""
 
 
 class CaptureDifference(ResponseModel):
@@ -205,22 +183,10 @@ class TurnedCapture(ResponseModel):
     """A captured request converted to another form, such as a job document."""
 
     text: str
-    document: Annotated[
-        dict[str, Any] | None,
-        Field(
-            description=(
-                "The result as a document that can be applied, if the requested form is a document."
-            )
-        ),
-    ]
-    left_out: Annotated[
-        list[str],
-        Field(
-            description=(
-                "Headers that were omitted because they hold credentials. Add them yourself."
-            )
-        ),
-    ]
+    document: dict[str, Any] | None
+    """The result as a document that can be applied, if the requested form is a document."""
+    left_out: list[str]
+    """Headers that were omitted because they hold credentials. Add them yourself."""
 
 
 class JobToAsk(ApiModel):

@@ -25,31 +25,17 @@ class Worker(ResponseModel):
 
     name: str
     labels: dict[str, str]
-    state: Annotated[
-        Literal["ready", "silent"],
-        Field(
-            description=(
-                "`silent` means that the worker has not been heard from for 30 seconds, and its "
-                "attempts are considered lost."
-            )
-        ),
-    ]
+    state: Literal["ready", "silent"]
+    """`silent` means that the worker has not been heard from for 30 seconds, and its attempts are
+    considered lost.
+    """
     version: str
-    places: Annotated[
-        int, Field(description="Number of commands that the worker can run concurrently.")
-    ]
-    running: Annotated[
-        int,
-        Field(
-            description=(
-                "Number of commands that the worker is running, including those you may not see."
-            )
-        ),
-    ]
-    runs: Annotated[
-        list[WorkerRun],
-        Field(description="The first of the worker's current runs that you are allowed to see."),
-    ]
+    places: int
+    """Number of commands that the worker can run concurrently."""
+    running: int
+    """Number of commands that the worker is running, including those you may not see."""
+    runs: list[WorkerRun]
+    """The first of the worker's current runs that you are allowed to see."""
     since: str | None
     last_heard: str | None
 
@@ -83,9 +69,8 @@ class Registered(ResponseModel):
     """Confirmation that a process is registered as a worker."""
 
     name: str
-    silence_s: Annotated[
-        float, Field(description="Seconds without contact after which the worker loses its runs.")
-    ]
+    silence_s: float
+    """Seconds without contact after which the worker loses its runs."""
 
 
 class ClaimDocument(ApiModel):
@@ -113,25 +98,16 @@ class HandedOver(ResponseModel):
     """The response to a worker's claim: which commands to start and which to stop."""
 
     index: int
-    turn: Annotated[int, Field(description="Sequence number to use for the next claim.")]
+    turn: int
+    """Sequence number to use for the next claim."""
     orders: list[dict[str, Any]]
     stop: list[list[Any]]
-    fenced: Annotated[
-        list[list[Any]],
-        Field(
-            description=(
-                "Attempts that another worker could repeat, which must be terminated before "
-                "their lease expires. They are taken from `orders`, or from `holds` if `most` "
-                "and `wait_s` are 0."
-            )
-        ),
-    ]
-    lease_s: Annotated[
-        float,
-        Field(
-            description="Seconds from the request until the lease of the `fenced` attempts expires."
-        ),
-    ]
+    fenced: list[list[Any]]
+    """Attempts that another worker could repeat, which must be terminated before their lease
+    expires. They are taken from `orders`, or from `holds` if `most` and `wait_s` are 0.
+    """
+    lease_s: float
+    """Seconds from the request until the lease of the `fenced` attempts expires."""
 
 
 class WorkerReport(ApiModel):

@@ -41,54 +41,20 @@ class WorkflowDocument(JobDocument):
             ),
         ]
     ]
-    timeout: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="24h",
-                description="Timeout for the whole workflow run, including delays and approvals.",
-            ),
-        ]
-    ]
-    inputs: NotRequired[
-        Annotated[
-            dict[str, Any],
-            Field(
-                default={}, description="The inputs that a run accepts, with their default values."
-            ),
-        ]
-    ]
-    variables: NotRequired[
-        Annotated[
-            dict[str, Any],
-            Field(default={}, description="Variables that are available to all steps."),
-        ]
-    ]
+    timeout: NotRequired[Annotated[str, Field(default="24h")]]
+    """Timeout for the whole workflow run, including delays and approvals."""
+    inputs: NotRequired[Annotated[dict[str, Any], Field(default={})]]
+    """The inputs that a run accepts, with their default values."""
+    variables: NotRequired[Annotated[dict[str, Any], Field(default={})]]
+    """Variables that are available to all steps."""
     nodes: dict[str, Node]
-    edges: NotRequired[
-        Annotated[
-            list[Edge | str],
-            Field(
-                default=[],
-                description=(
-                    "The order of the steps. An edge can also be written as text, such as: "
-                    "extract -> load: failure"
-                ),
-            ),
-        ]
-    ]
+    edges: NotRequired[Annotated[list[Edge | str], Field(default=[])]]
+    """The order of the steps. An edge can also be written as text, such as: extract -> load:
+    failure
+    """
     cleanup_timeout: NotRequired[Annotated[str, Field(default="", description=CLEANUP_TIMEOUT)]]
-    source: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description=(
-                    "The workflow's source text including comments, as saved by the editor."
-                ),
-            ),
-        ]
-    ]
+    source: NotRequired[Annotated[str, Field(default="")]]
+    """The workflow's source text including comments, as saved by the editor."""
 
 
 class Workflow(Job):
@@ -141,14 +107,8 @@ class ItemCounts(ResponseModel):
     running: int
     succeeded: int
     failed: int
-    reused: NotRequired[
-        Annotated[
-            int,
-            Field(
-                default=0, description="Number of successful entries reused from an earlier run."
-            ),
-        ]
-    ]
+    reused: NotRequired[Annotated[int, Field(default=0)]]
+    """Number of successful entries reused from an earlier run."""
 
 
 class WorkerResult(ResponseModel):
@@ -158,14 +118,8 @@ class WorkerResult(ResponseModel):
     status: Status | Literal["reused"]
     execution_id: str
     error: str
-    output: Annotated[
-        str,
-        Field(
-            description=(
-                "The last 1,000 characters of the output. The step's execution has the full log."
-            )
-        ),
-    ]
+    output: str
+    """The last 1,000 characters of the output. The step's execution has the full log."""
 
 
 class NodeState(ResponseModel):
@@ -174,23 +128,16 @@ class NodeState(ResponseModel):
     status: NodeStatus
     started_at: NotRequired[str | None]
     ended_at: NotRequired[str | None]
-    due_at: NotRequired[
-        Annotated[str | None, Field(description="When a waiting step continues automatically.")]
-    ]
+    due_at: NotRequired[str | None]
+    """When a waiting step continues automatically."""
     execution_id: NotRequired[Annotated[str, Field(default="")]]
     attempts: NotRequired[Annotated[int, Field(default=0)]]
     output: NotRequired[Any]
     error: NotRequired[Annotated[str, Field(default="")]]
     answered_by: NotRequired[Annotated[str, Field(default="")]]
     items: NotRequired[ItemCounts | None]
-    workers: NotRequired[
-        Annotated[
-            list[WorkerResult],
-            Field(
-                default=[], description="Results per worker. Only set for a step with every_worker."
-            ),
-        ]
-    ]
+    workers: NotRequired[Annotated[list[WorkerResult], Field(default=[])]]
+    """Results per worker. Only set for a step with every_worker."""
 
 
 class Resume(ResponseModel):
@@ -215,26 +162,10 @@ class WorkflowRun(ResponseModel):
     ended_at: str | None
     error: str
     replay_of: str
-    resumed_as: NotRequired[
-        Annotated[
-            list[Resume],
-            Field(
-                default=[],
-                description=(
-                    "The runs that resumed this one, oldest first. Omitted in lists of runs."
-                ),
-            ),
-        ]
-    ]
-    cleaning_up: NotRequired[
-        Annotated[
-            str,
-            Field(
-                default="",
-                description="Why an unfinished run is now running only its cleanup steps.",
-            ),
-        ]
-    ]
+    resumed_as: NotRequired[Annotated[list[Resume], Field(default=[])]]
+    """The runs that resumed this one, oldest first. Omitted in lists of runs."""
+    cleaning_up: NotRequired[Annotated[str, Field(default="")]]
+    """Why an unfinished run is now running only its cleanup steps."""
     inputs: NotRequired[Annotated[dict[str, Any], Field(default={})]]
     node_states: NotRequired[Annotated[dict[str, NodeState], Field(default={})]]
 
@@ -253,51 +184,26 @@ class StepPlan(ResponseModel):
     begins: str
     ends: str
     usual_ms: float | None
-    spare_ms: Annotated[
-        float,
-        Field(
-            description=(
-                "Slack: how much longer the step can take without delaying the workflow, in "
-                "milliseconds."
-            )
-        ),
-    ]
+    spare_ms: float
+    """Slack: how much longer the step can take without delaying the workflow, in milliseconds."""
     critical: bool
 
 
 class DoneBy(ResponseModel):
     """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
 
-    late_ms: Annotated[
-        float,
-        Field(
-            description=(
-                "Milliseconds by which the run would miss the deadline, or 0 if it would meet it."
-            )
-        ),
-    ]
-    begin_by: Annotated[
-        str,
-        Field(description="Latest start time at which the unchanged workflow meets the deadline."),
-    ]
-    alone: Annotated[
-        dict[str, float],
-        Field(
-            description=(
-                "Steps that could each meet the deadline alone by being faster, with their "
-                "maximum duration in milliseconds."
-            )
-        ),
-    ]
-    share: Annotated[
-        float | None,
-        Field(
-            description=(
-                "Fraction of their current duration that all steps may take to meet the "
-                "deadline. Null if no speedup is enough."
-            )
-        ),
-    ]
+    late_ms: float
+    """Milliseconds by which the run would miss the deadline, or 0 if it would meet it."""
+    begin_by: str
+    """Latest start time at which the unchanged workflow meets the deadline."""
+    alone: dict[str, float]
+    """Steps that could each meet the deadline alone by being faster, with their maximum duration in
+    milliseconds.
+    """
+    share: float | None
+    """Fraction of their current duration that all steps may take to meet the deadline. Null if no
+    speedup is enough.
+    """
 
 
 class WorkflowPlan(ResponseModel):
@@ -305,25 +211,14 @@ class WorkflowPlan(ResponseModel):
 
     begins: str
     ends: str
-    critical: Annotated[
-        list[str],
-        Field(description="The critical path: the steps that determine the end time, in order."),
-    ]
-    unknown: Annotated[
-        list[str],
-        Field(description="Steps with no recent successful run, assumed to take no time."),
-    ]
+    critical: list[str]
+    """The critical path: the steps that determine the end time, in order."""
+    unknown: list[str]
+    """Steps with no recent successful run, assumed to take no time."""
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None
-    warnings: NotRequired[
-        Annotated[
-            list[str],
-            Field(
-                description=(
-                    "The pauses, policies and dependencies that will block the run or a step. "
-                    "The predicted times ignore them."
-                )
-            ),
-        ]
-    ]
+    warnings: NotRequired[list[str]]
+    """The pauses, policies and dependencies that will block the run or a step. The predicted times
+    ignore them.
+    """
