@@ -140,7 +140,7 @@ EDITS = [
 
 @pytest.mark.parametrize(("part", "path", "value", "message"), EDITS, ids=[e[3] for e in EDITS])
 def test_breaking_edit_is_detected(part, path, value, message):
-    old, new = recorded("0.1.0-chronos-cron", part), recorded("300809ae", part)
+    old, new = recorded("0.1.0-chronos-cron", part), recorded("0.1.0-chronos-cron", part)
     parent = new
     for key in path[:-1]:
         parent = parent[key]
