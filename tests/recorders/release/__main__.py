@@ -2,7 +2,7 @@
 
 CHECKOUT is a checkout of the release on which `make setup` has run. Its code runs in its own
 environment, and the results go to `tests/data/released/NAME` of this checkout. NAME defaults to the
-release's version.
+release's version. Then add its README and tutorial to `tests/docs/released_walkthroughs.yaml`.
 """
 
 import os
@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 from tests.kit.cluster import ROOT
+from tests.recorders.release import manual
 
 
 def version_of(checkout):
@@ -22,6 +23,7 @@ def version_of(checkout):
 def record(checkout, name=None):
     folder = ROOT / "tests" / "data" / "released" / (name or version_of(checkout))
     (folder / "data").mkdir(parents=True, exist_ok=True)
+    manual.record(checkout, folder / "manual")
     # `tests` is a namespace package: test modules that the release lacks come from this checkout.
     paths = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk", ROOT)))
     environment = {k: v for k, v in os.environ.items() if not k.startswith("CHRONOS_")}
