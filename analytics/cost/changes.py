@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 
 from analytics.charts.units import milliseconds
 from analytics.cost.ledger import Ledger, total_of
-from analytics.reports.wording import count_with_noun
+from engine.core.english import counted
 from engine.history.queries.costs import CostSums, JobVersionUsage
 
 IDLE: Final = "machines without work"
@@ -78,7 +78,7 @@ def _split_cost_change(now: CostSums, before: CostSums) -> Iterator[CostChangeCa
     """Split a job's cost change into causes that add up to it exactly."""
     if not before.runs or not now.runs:
         description = (
-            f"ran {count_with_noun(now.runs, 'time')}, and not at all before"
+            f"ran {counted(now.runs, 'time')}, and not at all before"
             if now.runs
             else "no longer ran"
         )
@@ -93,7 +93,7 @@ def _split_cost_change(now: CostSums, before: CostSums) -> Iterator[CostChangeCa
     remainder = now.total - before.total - runs - longer - retries - waiting
     took, took_before = (sums.busy_ms / sums.runs for sums in (now, before))
     for kind, amount, description in (
-        ("runs", runs, f"ran {count_with_noun(now.runs, 'time')} instead of {before.runs:,}"),
+        ("runs", runs, f"ran {counted(now.runs, 'time')} instead of {before.runs:,}"),
         (
             "duration",
             longer,
@@ -103,7 +103,7 @@ def _split_cost_change(now: CostSums, before: CostSums) -> Iterator[CostChangeCa
             "retries",
             retries,
             (
-                f"was retried {count_with_noun(now.attempts - now.runs, 'time')} instead of "
+                f"was retried {counted(now.attempts - now.runs, 'time')} instead of "
                 f"{before.attempts - before.runs:,}"
             ),
         ),

@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
 from analytics.stats.windows import rolling_median
+from engine.core.english import WEEKDAYS
 from engine.core.ids import Instant
 
 Floats = NDArray[np.float64]
@@ -27,7 +28,7 @@ LATE_MS: Final = 5_000.0
 """Start delay above which a run is late. The overview uses the same threshold."""
 RECENT: Final = 20
 IN_A_ROW_MAX: Final = 5
-_DAYS: Final = ("Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday")
+_DAYS: Final = tuple(day.title() for day in WEEKDAYS)
 
 PRIOR_RUNS: Final = 10
 """Strength of the prior, in runs, that pulls an hour's or weekday's rate to the overall rate."""

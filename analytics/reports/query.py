@@ -10,7 +10,7 @@ import msgspec
 from analytics.charts.query_options import ChartOptions
 from analytics.reports.document import Cell, Column, Report, Section, table
 from analytics.reports.query_chart import query_charts
-from analytics.reports.wording import count_with_noun
+from engine.core.english import counted
 
 EXACT_INTEGER_MAX: Final = 2**53
 """Larger integers are written as text, because a spreadsheet would round them."""
@@ -41,7 +41,7 @@ def query_report(
         Column(column["name"], column["name"], "text" if _has_text(rows, index) else "exact")
         for index, column in enumerate(result.columns)
     )
-    count = count_with_noun(len(rows), "row")
+    count = counted(len(rows), "row")
     summary, table_title = f"The query returned {count}.", count
     if result.truncated:
         title, table_title = f"{title} (truncated)", f"The first {count}"

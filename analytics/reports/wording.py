@@ -64,12 +64,3 @@ def comparison_note(now: float | None, before: float | None, unit: Unit) -> str:
     if now is None or before is None:
         return "no previous period to compare with"
     return f"{format_cell(before, unit)} in the previous period"
-
-
-def count_with_noun(number: int, noun: str) -> str:
-    """Format a count with a noun in the singular or plural.
-
-    >>> count_with_noun(1, "run"), count_with_noun(2000, "run")
-    ('1 run', '2,000 runs')
-    """
-    return f"{number:,} {noun}" if number == 1 else f"{number:,} {noun}s"

@@ -14,6 +14,7 @@ from typing import Final
 
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import format_duration
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import Denial, describe_hold
@@ -187,7 +188,7 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
         return case.explanation(verdict, message, decision.id)
     late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)
-    attempts = f"{decision.attempts} attempt{'s' if decision.attempts != 1 else ''}"
+    attempts = counted(decision.attempts, "attempt")
     why_ended = decision.reason or decision.error
     message = f"Ran{late}, {attempts} on {decision.node or 'no node'}: {decision.status}"
     return case.explanation(

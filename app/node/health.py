@@ -11,6 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
+from engine.core.english import counted
 from engine.core.ids import Instant
 from engine.core.system.files import flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
@@ -155,7 +156,7 @@ def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
     """
     runs = sum(missing.runs for missing in view.missed_workers(now_us))
     if runs:
-        subject = "1 run waits" if runs == 1 else f"{runs:,} runs wait"
+        subject = counted(runs, "run waits", "runs wait")
         yield f"{subject} for a worker that is not connected: see chronosctl cluster worker list"
 
 
@@ -164,7 +165,7 @@ def silent_worker_alarms(view: View) -> Iterator[str]:
     silent = [worker.name for worker in view.workers() if worker.is_lost]
     runs = runs_by_worker(view.open_executions() if silent else ())
     for name in [name for name in silent if runs[name]][:WORKER_ALARMS_MAX]:
-        count = "1 run" if len(runs[name]) == 1 else f"{len(runs[name]):,} runs"
+        count = counted(len(runs[name]), "run")
         yield (
             f"the worker {name} is not responding and still has {count}: restart the worker, or "
             "cancel its runs; see chronosctl cluster worker list"

@@ -11,11 +11,12 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
+from engine.core.english import CRON_WEEKDAYS
 from engine.core.ids import Instant
 from engine.timing.closures import Closures
 
 NAME: Final = re.compile(r"[a-z0-9][a-z0-9_-]{0,63}")
-WEEKDAYS: Final = ("SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT")
+WEEKDAYS: Final = tuple(day[:3].upper() for day in CRON_WEEKDAYS)
 _EPOCH: Final = date(1970, 1, 1)
 
 

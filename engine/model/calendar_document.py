@@ -8,6 +8,7 @@ from datetime import date
 from typing import Any, Final
 
 from engine.core.clock import rfc3339
+from engine.core.english import CRON_WEEKDAYS
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import NAME, WEEKDAYS, Calendar, iso_date
 from engine.model.jobs.job import Document
@@ -18,10 +19,7 @@ DATES_MAX: Final = 2_000
 _READ_ONLY: Final = ("closed", "spans", "through", "version", "updated_at", "updated_by", "jobs")
 _COUNTRY: Final = re.compile(r"[A-Z]{2}")
 _SUBDIVISION: Final = re.compile(r"[\w .'-]{1,64}")
-_DAYS: Final = (
-    *WEEKDAYS,
-    *("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"),
-)
+_DAYS: Final = (*WEEKDAYS, *CRON_WEEKDAYS)
 _DATES: Final = tuple(
     re.compile(rf"\s*{day}(?:[ T]0?0:00(?::00(?:\.0+)?)?)?\s*")
     for day in (

@@ -12,6 +12,7 @@ from typing import Final
 
 import msgspec
 
+from engine.core.english import counted
 from engine.proof.merkle import leaf_hash
 
 VERSION: Final = "chronos audit 1"
@@ -81,7 +82,7 @@ def count_records(count: int) -> str:
     >>> count_records(1), count_records(2000)
     ('1 record', '2,000 records')
     """
-    return f"{count:,} record{'' if count == 1 else 's'}"
+    return counted(count, "record")
 
 
 def record_range(first: int, last: int) -> str:

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Final
 
+from engine.core.english import counted
 from engine.timing.fields import (
     DAY,
     DESCRIPTORS,
@@ -135,7 +136,7 @@ def fields_of(dialect: Dialect, text: str) -> list[tuple[Unit, str]]:
     parts = text.split()
     layout = grammar.layouts.get(len(parts))
     if layout is None:
-        raise ValueError(f"has {len(parts)} field{'s' if len(parts) != 1 else ''}")
+        raise ValueError(f"has {counted(len(parts), 'field')}")
     return list(zip(layout, parts, strict=True))
 
 

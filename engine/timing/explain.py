@@ -11,6 +11,7 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from engine.core.clock import to_datetime
+from engine.core.english import CRON_WEEKDAYS
 from engine.timing.dialects import canonical, fields_of
 from engine.timing.fields import (
     DAY,
@@ -39,9 +40,7 @@ _MONTHS: Final = (
     *("January", "February", "March", "April", "May", "June"),
     *("July", "August", "September", "October", "November", "December"),
 )
-_WEEKDAYS: Final = (
-    *("Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"),
-)
+_WEEKDAYS: Final = tuple(day.title() for day in CRON_WEEKDAYS)
 _NUMBERS: Final = ("first", "second", "third", "fourth", "fifth")
 _TIMES_MAX: Final = 6  # a longer list of clock times is unreadable
 

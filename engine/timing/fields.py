@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Final
 
+from engine.core.english import CRON_WEEKDAYS
 from engine.timing.months import KINDS, kind_shape
 
 
@@ -30,7 +31,7 @@ MONTH_WORDS: Final = (
     *("jan", "feb", "mar", "apr", "may", "jun"),
     *("jul", "aug", "sep", "oct", "nov", "dec"),
 )
-WEEKDAY_WORDS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
+WEEKDAY_WORDS: Final = tuple(day[:3] for day in CRON_WEEKDAYS)
 SECOND: Final = Unit("second", 0, 59)
 MINUTE: Final = Unit("minute", 0, 59)
 HOUR: Final = Unit("hour", 0, 23)

@@ -12,13 +12,13 @@ from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
 from engine.core.clock import from_datetime, to_datetime
+from engine.core.english import SHORT_WEEKDAYS
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.timing.fields import MONTH_WORDS
 
 HINT: Final = 'such as "02:00", "yesterday 02:00", "2026-12-18 02:00" or "2 h ago"'
 _NAMED: Final = {"yesterday": -1, "today": 0, "tomorrow": 1}
-_WEEKDAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _MONTHS: Final = "|".join(MONTH_WORDS)
 _UNITS: Final = {"s": 1, "m": 60, "h": 3_600, "d": 86_400, "w": 604_800}
 _RELATIVE: Final = re.compile(
@@ -29,7 +29,7 @@ _RELATIVE: Final = re.compile(
 _ABSOLUTE: Final = re.compile(
     rf"""(?: (?P<named>{"|".join(_NAMED)})
            | (?P<iso>\d{{4}}-\d\d-\d\d)
-           | (?P<weekday>(?:{"|".join(_WEEKDAYS)})[a-z]*)?[, ]*
+           | (?P<weekday>(?:{"|".join(SHORT_WEEKDAYS)})[a-z]*)?[, ]*
              (?:(?: (?P<day>\d{{1,2}})[ ](?P<month>(?:{_MONTHS})[a-z]*)
                   | (?P<month_first>(?:{_MONTHS})[a-z]*)[ ](?P<day_after>\d{{1,2}})(?!:))
                 (?:,?[ ](?P<year>\d{{4}}))?)?
@@ -127,7 +127,7 @@ def _day(match: re.Match[str], today: date) -> date:
         return today + timedelta(days=_NAMED[match["named"].lower()])
     if match["iso"]:
         return date.fromisoformat(match["iso"])
-    weekday = _WEEKDAYS.index(match["weekday"][:3].lower()) if match["weekday"] else None
+    weekday = SHORT_WEEKDAYS.index(match["weekday"][:3].lower()) if match["weekday"] else None
     number, month = match["day"] or match["day_after"], match["month"] or match["month_first"]
     if number is None:
         return today if weekday is None else today - timedelta((today.weekday() - weekday) % 7)

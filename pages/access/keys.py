@@ -10,12 +10,13 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.groups import group_choice
 from app.console.widgets.layout import card, confirm_button, empty_state
 from app.console.widgets.row_selection import url_row_selection
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
+from engine.core.english import counted
 from pages.access.roles import role_choice
 
 if TYPE_CHECKING:

@@ -11,9 +11,10 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from pages.access.access_form import PASSWORDS_NEED_LOGINS, set_new_password
 
 if TYPE_CHECKING:

@@ -9,9 +9,9 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import counted
 from app.console.widgets.layout import card, empty_state
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -12,8 +12,9 @@ from analytics.charts import figures
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
+from engine.core.english import counted
 from pages.advice.actions import sentence
 
 if TYPE_CHECKING:

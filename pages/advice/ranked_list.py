@@ -12,8 +12,9 @@ from analytics.charts.units import milliseconds
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, first_job
+from engine.core.english import counted
 from pages.advice import evidence
 from pages.advice.actions import apply_button, sentence, undo_button
 from pages.advice.balancing import move_button, undoable_batches
@@ -137,7 +138,7 @@ def _gain_text(gain: types.RecommendationGain) -> str:
     amounts = (
         (gain["failures"], counted(failures, "failed run")),
         (gain["time_ms"], f"{time} of run time"),
-        (gain["retries"], f"{retries:,} {'retry' if retries == 1 else 'retries'}"),
+        (gain["retries"], counted(retries, "retry", "retries")),
     )
     saved = " and ".join(f":green[**{text}**]" for amount, text in amounts if amount > 0)
     added = " and ".join(f":orange[**{text}**]" for amount, text in amounts if amount < 0)

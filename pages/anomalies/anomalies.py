@@ -17,8 +17,9 @@ from app.console.widgets import descriptions
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore, explore_runs
-from app.console.widgets.format import clock, counted, percent, plain
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, header
+from engine.core.english import counted
 from pages.anomalies import feedback, hours
 from pages.anomalies.feedback import CHOSEN
 

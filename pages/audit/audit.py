@@ -16,12 +16,13 @@ from app.console.saving import save_resource
 from app.console.session import Console
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
-from app.console.widgets.format import clock, counted, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
 from app.features.audit.client import describe_protection, export_lines
 from engine.core.clock import SystemClock, to_datetime
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -13,9 +13,10 @@ from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted, percent, plain
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, header
 from app.console.widgets.resource_form import edit_link, status_actions
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -12,11 +12,12 @@ from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

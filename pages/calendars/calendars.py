@@ -10,11 +10,12 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.upload import uploaded_text
 from app.formats.text import declared_charset
 from engine.core.clock import SystemClock, to_datetime
+from engine.core.english import SHORT_WEEKDAYS, counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -26,7 +27,7 @@ PAGE = Page(
     "Settings",
     keywords="calendars holidays weekend ics business days",
 )
-WEEKDAYS: Final = ("MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN")
+WEEKDAYS: Final = tuple(day.upper() for day in SHORT_WEEKDAYS)
 BLANK: Final[types.CalendarRequest] = {
     "name": "",
     "description": "",

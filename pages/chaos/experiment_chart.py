@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from analytics.charts.clock import moment
 from analytics.charts.colors import BAND, GREY, GRID, STATUS_COLOR
 from analytics.charts.units import milliseconds
-from app.console.widgets.format import counted
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -13,8 +13,9 @@ import streamlit as st
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, manual_link, plain
+from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -15,10 +15,11 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 from pages.costs.bill import compare_bill
 
 if TYPE_CHECKING:

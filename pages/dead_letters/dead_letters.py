@@ -10,10 +10,11 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, localize_timestamps, plain
+from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

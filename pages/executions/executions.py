@@ -10,11 +10,12 @@ import streamlit as st
 from analytics.charts.units import duration
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import cause, counted, format_time_range
+from app.console.widgets.format import cause, format_time_range
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import empty_state, header, tall
 from app.console.widgets.moments import HELP, read_moment
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

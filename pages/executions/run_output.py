@@ -10,8 +10,9 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.client.run_summary import answer_words, is_call, runs_a_command
 from app.console.session import Console
-from app.console.widgets.format import counted, injected, plain
+from app.console.widgets.format import injected, plain
 from app.features.executions.output import LOG_METHODS, output_lines
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

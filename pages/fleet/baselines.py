@@ -11,8 +11,9 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

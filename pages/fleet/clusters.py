@@ -11,9 +11,10 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_error
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, unreachable
 from app.console.widgets.row_selection import url_row_selection
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -9,7 +9,8 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
+from engine.core.english import counted
 
 COLORS: Final = {"next": "blue", "proving": "yellow", "waits": "gray", "done": "green"}
 LABELS: Final = {

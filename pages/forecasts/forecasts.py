@@ -16,10 +16,11 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted, percent, plain
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 from pages.forecasts.accuracy import past_forecasts
 
 if TYPE_CHECKING:

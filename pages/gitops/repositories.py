@@ -10,10 +10,11 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
+from engine.core.english import counted
 from pages.gitops.plan_view import SHORT, show_ignored, show_lines, show_plan
 from pages.gitops.repository_form import repository_form
 

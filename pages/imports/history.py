@@ -15,10 +15,11 @@ from app.client.history_import import Account, import_lines, label_of
 from app.client.past_runs import Reading, own_words, settled, to_document, zone_note, zone_of
 from app.client.sheets import Sheet, form_of
 from app.console.session import Console, show_error
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from app.console.widgets.upload import encoding_choice, show_file_problems
 from app.formats.spelled import Order, Sign
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 
 if TYPE_CHECKING:

@@ -11,9 +11,10 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
-from app.console.widgets.format import counted, manual_link, plain
+from app.console.widgets.format import manual_link, plain
 from app.console.widgets.layout import card
 from app.console.widgets.upload import show_file_problems
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 from pages.imports.crontab_preview import forget_existing_jobs
 from pages.imports.job_options import NODE, JobOptions

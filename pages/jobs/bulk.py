@@ -13,8 +13,9 @@ import streamlit as st
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.pauses import length_and_note
+from engine.core.english import counted
 from engine.model.jobs.tags import split_tag
 
 if TYPE_CHECKING:

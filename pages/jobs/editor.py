@@ -13,12 +13,13 @@ from app.console.drafts import Draft, draft_of, merge_concurrent_edits
 from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import header
 from app.console.widgets.target import (
     error_belongs_to,
     target,
 )
+from engine.core.english import counted
 from engine.model.jobs.job import COMMAND_PROTOCOLS, HEARTBEAT
 from engine.model.targets import PROTOCOLS
 from pages.jobs.job_alerts import alert_channels_card, save_job_alert_rule

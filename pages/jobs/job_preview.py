@@ -9,8 +9,9 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.console.session import Console
-from app.console.widgets.format import counted, fire_times, manual_link, plain
+from app.console.widgets.format import fire_times, manual_link, plain
 from app.console.widgets.layout import card
+from engine.core.english import counted
 from pages.jobs.plans import show_plan
 
 

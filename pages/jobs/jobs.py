@@ -10,9 +10,10 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 from pages.jobs.bulk import ACTIONS, confirm_bulk_action, last_action, undoable_changes
 from pages.jobs.enable_switch import apply_clicked_switch, switch_column, switch_label
 from pages.jobs.run_bars import RUNS, run_bars

@@ -16,7 +16,6 @@ from app.console.widgets.format import (
     ago,
     cause,
     clock,
-    counted,
     localize_timestamps,
     percent,
     plain,
@@ -25,6 +24,7 @@ from app.console.widgets.format import (
 from app.console.widgets.layout import card
 from app.console.widgets.started_by import started_by
 from app.features.executions.output import error_line
+from engine.core.english import counted
 from pages.jobs.definition import protocol_of, target_card
 from pages.jobs.dependencies import dependency_links
 from pages.jobs.duration_chart import SELECTION, duration_chart

@@ -10,7 +10,8 @@ import streamlit as st
 from app.client.saving import apply_plan
 from app.console.session import Console
 from app.console.widgets.differences import differences_table
-from app.console.widgets.format import counted, fire_times, plain
+from app.console.widgets.format import fire_times, plain
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

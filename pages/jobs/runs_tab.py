@@ -10,8 +10,9 @@ import streamlit as st
 from analytics.charts.units import duration
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import cause, clock, counted
+from app.console.widgets.format import cause, clock
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from pages.jobs.definition import protocol_of
 
 if TYPE_CHECKING:

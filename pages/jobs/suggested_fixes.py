@@ -9,8 +9,9 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
+from engine.core.english import counted
 from pages.jobs.plans import confirm_plan
 
 if TYPE_CHECKING:

@@ -10,9 +10,10 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import ago, counted
+from app.console.widgets.format import ago
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from pages.jobs.jobs import COLORS, STATUSES, latest_run
 
 if TYPE_CHECKING:

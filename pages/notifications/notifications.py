@@ -12,10 +12,11 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import OPEN_PARAM, ResourceForm
 from app.console.widgets.row_selection import url_row_selection
+from engine.core.english import counted
 from pages.notifications.channel_form import channel_form
 
 if TYPE_CHECKING:

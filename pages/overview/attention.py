@@ -12,8 +12,9 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import ago, counted, localize_timestamps, plain, status_badge
+from app.console.widgets.format import ago, localize_timestamps, plain, status_badge
 from app.console.widgets.layout import card
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

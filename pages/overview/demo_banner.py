@@ -8,7 +8,8 @@ from typing import Final
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
+from engine.core.english import counted
 
 DEMO_TAG: Final = "chronos-demo:true"
 JOBS_MAX: Final = 200

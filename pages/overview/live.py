@@ -12,8 +12,9 @@ from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, counted, without_ids
+from app.console.widgets.format import clock, without_ids
 from app.console.widgets.layout import empty_state, header, tall, unreachable
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

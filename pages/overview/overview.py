@@ -13,8 +13,9 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import ago, clock, counted, percent, plain
+from app.console.widgets.format import ago, clock, percent, plain
 from app.console.widgets.layout import card, first_job, header, unreachable
+from engine.core.english import counted
 from pages.overview import charts
 from pages.overview.attention import needs_attention
 from pages.overview.demo_banner import demo_banner

@@ -14,8 +14,9 @@ from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets import descriptions
-from app.console.widgets.format import clock, counted, format_time_range
+from app.console.widgets.format import clock, format_time_range
 from app.console.widgets.layout import card, empty_state, header, unreachable
+from engine.core.english import counted
 from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.groups import group_choice, job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
@@ -21,6 +21,7 @@ from app.console.widgets.pauses import (
     pause_jobs,
 )
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -9,12 +9,13 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_from_state_table
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
 from app.sdk.chronos_client.errors import NotFound
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

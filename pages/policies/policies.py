@@ -12,10 +12,11 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console, show_failure
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.rows import link_column
 from app.formats.document import parse, write_yaml
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 from engine.model.kinds.policy import EXECUTION, JOB
 
@@ -81,7 +82,7 @@ def render(console: Console) -> None:
 
 
 def _policy_count(policies: list[types.Policy]) -> str:
-    return "1 policy" if len(policies) == 1 else f"{len(policies):,} policies"
+    return counted(len(policies), "policy", "policies")
 
 
 def _table(policies: list[types.Policy]) -> None:

@@ -11,9 +11,10 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

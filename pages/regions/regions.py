@@ -11,10 +11,11 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header, unreachable
 from app.console.widgets.resource_form import new_resource_button
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from pages.regions.world import world
 
 if TYPE_CHECKING:

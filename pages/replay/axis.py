@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from analytics.charts.colors import ACCENT, STATUS_COLOR
-from app.console.widgets.format import counted
+from engine.core.english import counted
 
 LINE_PX: Final = 46
 AROUND_PX: Final = 64

@@ -12,8 +12,9 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card
+from engine.core.english import counted
 from pages.replay.inspector import format_cell_value
 
 if TYPE_CHECKING:

@@ -19,12 +19,13 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
 from app.features.reports.downloads import generate_report, written_report
 from engine.core.clock import SystemClock, to_datetime
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

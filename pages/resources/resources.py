@@ -12,10 +12,11 @@ from app.client.documents import as_written
 from app.console.navigation import find_pages
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_form import in_chosen_namespace, ref_of
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from engine.model.kinds import KINDS
 from pages.resources.resource_editor import (
     IDENTITY_FIELDS,

@@ -10,7 +10,7 @@ import streamlit as st
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
@@ -19,6 +19,7 @@ from app.console.widgets.resource_form import (
     ref_of,
 )
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 from engine.model.credentials.redaction import HIDDEN
 
 if TYPE_CHECKING:

@@ -24,10 +24,11 @@ from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock, counted
+from app.console.widgets.format import clock
 from app.console.widgets.layout import card
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

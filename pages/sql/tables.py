@@ -7,8 +7,9 @@ from typing import Any
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
+from engine.core.english import counted
 
 
 def describe_tables(console: Console, *, statistics: bool = False) -> list[dict[str, Any]]:

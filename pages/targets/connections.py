@@ -12,7 +12,7 @@ from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.widgets.connection_check import show_connection_test
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
@@ -24,6 +24,7 @@ from app.console.widgets.rows import linked_table
 from app.console.widgets.schema_form import more_options, schema_form, with_fields
 from app.console.yaml_drafts import YamlDraft, yaml_draft_for
 from app.formats.document import write_yaml
+from engine.core.english import counted
 from engine.model.kinds.connection import ConnectionSpec
 from engine.model.resource import CONNECTION
 

@@ -6,8 +6,9 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
+from engine.core.english import counted
 
 PAGE = Page("Installed", ":material/inventory_2:", 1, "Marketplace", keywords="templates upgrade")
 STATES = {

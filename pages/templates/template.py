@@ -13,10 +13,11 @@ from app.client.errors import ApiError, Unreachable
 from app.console.drafts import Draft, draft_of
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, fire_times, plain
+from app.console.widgets.format import clock, fire_times, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.features.templates.calls import export_yaml, split_ref
 from app.formats.document import write_yaml
+from engine.core.english import counted
 from pages.templates.variables import Form
 
 if TYPE_CHECKING:

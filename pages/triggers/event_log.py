@@ -8,8 +8,8 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import counted
 from app.console.widgets.layout import empty_state, header
+from engine.core.english import counted
 from pages.triggers.event_table import event_table
 
 PAGE = Page(

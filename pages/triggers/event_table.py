@@ -10,8 +10,9 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, counted
+from app.console.widgets.format import clock
 from app.console.widgets.rows import link_column
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

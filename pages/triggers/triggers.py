@@ -12,12 +12,13 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import counted, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
 from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
+from engine.core.english import counted
 from pages.triggers.event_table import event_table
 from pages.triggers.instructions import api_instructions, webhook_instructions
 from pages.triggers.trigger_form import trigger_form

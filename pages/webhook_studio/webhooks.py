@@ -11,9 +11,10 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, counted, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
+from engine.core.english import counted
 from pages.webhook_studio.capture import show_capture
 from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
 

@@ -12,9 +12,10 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.autoscalers import list_autoscalers, select_autoscaler
-from app.console.widgets.format import clock, counted, manual_link, plain
+from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
 from app.console.widgets.resource_form import edit_link, new_resource_button
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

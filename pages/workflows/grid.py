@@ -13,8 +13,9 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, counted, plain, status_badge
+from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import empty_state
+from engine.core.english import counted
 from pages.workflows.editor import PAGE
 from pages.workflows.states import (
     COLORS,

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import pandas as pd
 import streamlit as st
 
-from app.console.widgets.format import counted
+from engine.core.english import counted
 from pages.workflows.states import COLORS, duration_of
 
 if TYPE_CHECKING:

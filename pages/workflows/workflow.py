@@ -9,10 +9,10 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import counted
 from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
+from engine.core.english import counted
 from pages.triggers.job_trigger import new_trigger_button
 from pages.workflows.definition import workflow_graph, workflow_versions
 from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor

@@ -6,7 +6,8 @@ from analytics.reports.document import Chart, Column, Figure, Report, Section, t
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import comparison_note, count_with_noun, format_cell
+from analytics.reports.wording import comparison_note, format_cell
+from engine.core.english import counted
 from engine.history.export.reader import NamedQueryRunner, Rows
 
 LATE = Column("lateness_p95_ms", "Lateness P95", "ms")
@@ -164,7 +165,7 @@ def _summary(hours: Rows, most: int) -> str:
     peak = max(hours, key=lambda row: row[1])
     return (
         f"Most runs start between {peak[0]:02}:00 and {(peak[0] + 1) % 24:02}:00 "
-        f"({peak[1]:,} of them); concurrency peaked at {count_with_noun(most, 'run')}."
+        f"({peak[1]:,} of them); concurrency peaked at {counted(most, 'run')}."
     )
 
 

@@ -6,7 +6,8 @@ from analytics.reports.document import Chart, Column, Figure, Report, Section, T
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from analytics.reports.wording import comparison_note, format_cell, share
+from engine.core.english import counted
 from engine.history.export.reader import NamedQueryRunner, Rows
 
 SEEN_COLUMNS = (
@@ -91,10 +92,10 @@ class Failures(ReportKind):
 
 def _summary(bad: int, judged: int, causes: Rows) -> str:
     if not bad:
-        return f"None of {count_with_noun(judged, 'run')} failed."
+        return f"None of {counted(judged, 'run')} failed."
     commonest = causes[0]
     return (
-        f"{bad:,} of {count_with_noun(judged, 'run')} failed; the most common cause, "
+        f"{bad:,} of {counted(judged, 'run')} failed; the most common cause, "
         f"“{commonest[0]}”, accounts for {format_cell(commonest[1] / bad, 'share')}."
     )
 
@@ -103,7 +104,7 @@ def _describe_worst_job(worst: Rows) -> tuple[str, ...]:
     if not worst:
         return ("No job had a failure.",)
     job, failures, ended = worst[0][:3]
-    return (f"{job} failed most often: {failures:,} of its {count_with_noun(ended, 'run')}.",)
+    return (f"{job} failed most often: {failures:,} of its {counted(ended, 'run')}.",)
 
 
 def _jobs_table(rows: Rows) -> Table:

@@ -13,7 +13,8 @@ from analytics.reports.document import Cell, Chart, Column, Figure, Report, Sect
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import totals
-from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from analytics.reports.wording import comparison_note, format_cell, share
+from engine.core.english import counted
 from engine.history.export.reader import NamedQueryRunner
 
 COLUMNS = (
@@ -83,7 +84,7 @@ class Reliability(ReportKind):
                 Section(
                     title="Error budget",
                     prose=(
-                        f"With an objective of {goal}, {count_with_noun(runs, 'judged run')} "
+                        f"With an objective of {goal}, {counted(runs, 'judged run')} "
                         f"allow {budget:,.1f} failures; {bad:,} occurred.",
                     ),
                     charts=(chart,),
@@ -92,8 +93,7 @@ class Reliability(ReportKind):
                 Section(
                     title="Jobs",
                     prose=(
-                        f"{count_with_noun(len(missed), 'job')} of {len(judged):,} "
-                        "missed the objective.",
+                        f"{counted(len(missed), 'job')} of {len(judged):,} missed the objective.",
                     ),
                     tables=(
                         table(
@@ -129,5 +129,5 @@ def _summary(reached: Cell, slo: float, runs: int) -> str:
     return (
         f"The objective of {format_cell(slo, 'share')} was {met}: "
         f"{format_cell(reached, 'share')} of "
-        f"{count_with_noun(runs, 'judged run')} succeeded."
+        f"{counted(runs, 'judged run')} succeeded."
     )

@@ -6,7 +6,8 @@ from analytics.reports.document import Chart, Column, Figure, Report, Section, t
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.registry import ReportKind, kinds
 from analytics.reports.totals import Totals, totals
-from analytics.reports.wording import comparison_note, count_with_noun, format_cell, share
+from analytics.reports.wording import comparison_note, format_cell, share
+from engine.core.english import counted
 from engine.history.export.reader import NamedQueryRunner
 
 JOBS_SHOWN = 25
@@ -57,7 +58,7 @@ class Weekly(ReportKind):
         )
         failing = [row[0] for row in jobs if row[3]]
         failures_text = (
-            f"{count_with_noun(len(failing), 'job')} had failures, mainly {', '.join(failing[:3])}."
+            f"{counted(len(failing), 'job')} had failures, mainly {', '.join(failing[:3])}."
             if failing
             else "No job had a failure."
         )
@@ -91,7 +92,7 @@ def _summary(now: Totals, before: Totals) -> str:
     change = share(now.runs - before.runs, before.runs)
     trend = "" if change is None else f" ({change:+.1%} compared with the previous period)"
     return (
-        f"{count_with_noun(now.runs, 'run')} of {count_with_noun(now.jobs, 'job')}{trend}; "
+        f"{counted(now.runs, 'run')} of {counted(now.jobs, 'job')}{trend}; "
         f"{format_cell(now.success_share, 'share')} of the finished runs succeeded."
     )
 
@@ -127,9 +128,9 @@ def _figures(now: Totals, before: Totals) -> tuple[Figure, ...]:
 
 def _describe_skips(now: Totals) -> str:
     return (
-        f"{count_with_noun(now.skipped, 'run')} skipped, "
-        f"{count_with_noun(now.retried, 'run')} needed "
-        f"more than one attempt, {count_with_noun(now.cancelled, 'run')} cancelled."
+        f"{counted(now.skipped, 'run')} skipped, "
+        f"{counted(now.retried, 'run')} needed "
+        f"more than one attempt, {counted(now.cancelled, 'run')} cancelled."
     )
 
 

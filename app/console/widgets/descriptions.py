@@ -13,7 +13,8 @@ from typing import Any
 
 from analytics.charts.clock import format_in_zone
 from analytics.charts.units import milliseconds
-from app.console.widgets.format import counted, percent
+from app.console.widgets.format import percent
+from engine.core.english import counted
 
 Json = Mapping[str, Any]
 

@@ -10,8 +10,8 @@ import streamlit as st
 
 from analytics.charts.parts import CONFIG, Figure
 from app.console.session import Console
-from app.console.widgets.format import counted
 from app.console.widgets.rows import linked_table
+from engine.core.english import counted
 
 USAGE_HINT: Final = (
     "Click a run to open it, or drag over a range to list its runs. Zoom and save with the "

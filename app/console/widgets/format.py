@@ -147,15 +147,6 @@ def ago(text: str | None, now: datetime) -> str:
     return "now"
 
 
-def counted(count: int, noun: str) -> str:
-    """Format a count with a noun, adding an "s" for the plural.
-
-    >>> counted(1, "run"), counted(2160, "run")
-    ('1 run', '2,160 runs')
-    """
-    return f"{count:,} {noun}{'' if count == 1 else 's'}"
-
-
 def percent(share: float | None) -> str:
     """Format a fraction between 0 and 1 as a percentage.
 

@@ -8,7 +8,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import counted
+from engine.core.english import counted
 
 NOT_FOUND: Final = 404
 JOBS_OFFERED: Final = 200

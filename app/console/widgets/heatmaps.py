@@ -11,6 +11,7 @@ from datetime import date
 from typing import Any, Final
 
 from analytics.charts.units import milliseconds
+from engine.core.english import SHORT_WEEKDAYS
 
 Spec = dict[str, Any]
 
@@ -28,7 +29,7 @@ WEEK_MEASURES: Final = {
     "Failures": "failed",
 }
 """The measures that a job's weekly heat map can show, each with its response field."""
-WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
 _HUES: Final = {
     "runs": (31, 169, 113),
     "failed": (229, 72, 77),

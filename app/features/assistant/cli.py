@@ -15,6 +15,7 @@ from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
 from app.sdk.chronos_client.course import data_of
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -156,7 +157,7 @@ def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
         yield f"{diagnosis['job']}: {diagnosis['failures']} failures in {diagnosis['days']} days"
     yield from _error_lines(diagnosis)
     if since := diagnosis.get("succeeded_since"):
-        runs = "1 run has" if since["count"] == 1 else f"{since['count']:,} runs have"
+        runs = counted(since["count"], "run has", "runs have")
         yield f"{runs} succeeded since the latest failure, most recently at {since['ended_at']}"
     if shift := diagnosis.get("level_shift"):
         yield f"its {shift}"

@@ -6,10 +6,12 @@ import re
 from collections.abc import Callable, Iterable
 from typing import Final, NamedTuple, TypeAlias, TypeVar
 
+from engine.core.english import CRON_WEEKDAYS
+
 T = TypeVar("T")
 Read: TypeAlias = Callable[[T, re.Match[str]], None]
 
-DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
+DAYS: Final = tuple(day[:3] for day in CRON_WEEKDAYS)
 
 
 class UnclearPhrase(Exception):

@@ -15,6 +15,7 @@ from app.cli.session import connected, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.features.audit.client import export_lines
+from engine.core.english import counted
 from engine.core.files import open_atomically
 from engine.proof.check import Checker, VerifiedPrefix, check
 from engine.proof.record import count_records
@@ -249,7 +250,7 @@ def _report(checker: Checker) -> None:
         write(f"UNVERIFIED  {text}")
     size = checker.frontier.size
     new = f", {size - checker.checkpoint.size:,} of them new" if checker.checkpoint else ""
-    heads = f"{checker.heads} head{'s' if checker.heads != 1 else ''}"
+    heads = counted(checker.heads, "head")
     write(f"{count_records(size)}{new}; {checker.signed:,} signed, by {heads}")
     if checker.erased:
         write(f"{checker.erased:,} had personal data that was erased since")

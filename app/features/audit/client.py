@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from app.client.api import ApiClient
+from engine.core.english import counted
 
 
 def export_lines(client: ApiClient, form: str, **filters: Any) -> Iterator[bytes]:
@@ -34,5 +35,5 @@ def describe_protection(hold: Mapping[str, Any]) -> str:
     if protection["state"] == "matches_nothing":
         return "matches nothing and protects no runs"
     runs, unmatched = protection["runs"], ", ".join(protection["unmatched"])
-    text = f"protects {runs:,} run{'s' * (runs != 1)}"
+    text = f"protects {counted(runs, 'run')}"
     return f"{text}, but nothing matches {unmatched}" if unmatched else text

@@ -12,7 +12,6 @@ from starlette.requests import Request
 
 from analytics.advice.capacity.planning import Strategy
 from analytics.advice.capacity.pool import SimulationResult
-from analytics.reports.wording import count_with_noun
 from app.api.deps import confirm_read, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched
@@ -40,6 +39,7 @@ from app.features.forecasts.models_api import job_identity
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
 from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
+from engine.core.english import counted
 from engine.history.queries.workload import recent_runs_overall as latest_runs
 from engine.model.kinds import KINDS
 from engine.model.kinds.scaler import ScalerSpec
@@ -214,7 +214,7 @@ async def capacity_backtest(
     ):
         results = [result async for batch in worker.request(question) for result in batch]
     has_run = bool((past.due_s * SECOND_US >= now_us - days * DAY_US).any())
-    cause = "" if has_run else f"none of the jobs ran in the last {count_with_noun(days, 'day')}; "
+    cause = "" if has_run else f"none of the jobs ran in the last {counted(days, 'day')}; "
     return fetched(request, _backtest_document(asked.scaler, strategy, results, cause))
 
 

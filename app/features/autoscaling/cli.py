@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from analytics.reports.wording import count_with_noun
 from app.cli.output import Output, OutputOption, columns_of, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import connected
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -70,8 +70,8 @@ def plan(
         )
     cost = f", {capacity['cost']:.2f}" if capacity["cost"] is not None else ""
     lines = [
-        f"{count_with_noun(capacity['runs'], 'run')} "
-        f"of {count_with_noun(capacity['jobs'], 'job')}: "
+        f"{counted(capacity['runs'], 'run')} "
+        f"of {counted(capacity['jobs'], 'job')}: "
         f"{capacity['worker_hours']:.1f} worker-hours{cost}, {capacity['most']} workers at most",
         *_missing_history(capacity["unlearned"]),
         *_level_shifts(capacity.get("shifted", 0)),
@@ -85,7 +85,7 @@ def _missing_history(jobs: int) -> list[str]:
     if not jobs:
         return []
     return [
-        f"No run history for {count_with_noun(jobs, 'job')}. The plan assumes that such a job "
+        f"No run history for {counted(jobs, 'job')}. The plan assumes that such a job "
         "takes as long as the other jobs, or a minute if no job has run."
     ]
 
@@ -94,7 +94,7 @@ def _level_shifts(jobs: int) -> list[str]:
     if not jobs:
         return []
     return [
-        f"The durations of {count_with_noun(jobs, 'job')} changed in the last 28 days. The plan "
+        f"The durations of {counted(jobs, 'job')} changed in the last 28 days. The plan "
         "uses the new level."
     ]
 

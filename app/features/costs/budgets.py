@@ -12,7 +12,6 @@ from analytics.cost.ledger import Ledger, total_of
 from analytics.cost.money import DOLLAR, exact_decimal, in_dollars, rounding_unit
 from analytics.cost.outlook import Outlook, forecast_costs, outlook
 from analytics.cost.periods import Period, day_spans, format_day, period_of
-from analytics.reports.wording import count_with_noun
 from app.features.costs.breakdown import (
     CURRENCY,
     CostSource,
@@ -24,6 +23,7 @@ from app.features.costs.current_costs import CurrentCosts
 from app.features.costs.expected_runs import ExpectedRuns, jobs_with_steps
 from app.features.notifications.alerts import COST_KEY_PREFIX
 from engine.core.clock import DAY_US, rfc3339
+from engine.core.english import counted
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
 from engine.model.kinds.budget import AMOUNT_MIN, BudgetSpec
@@ -79,7 +79,7 @@ class BudgetStatus(NamedTuple):
         if self.exceeded_on:
             text += f", and it will be exceeded on {self.exceeded_on}"
         if jobs := self.outlook.shifted_jobs:
-            text += f"; the forecast uses the new durations of {count_with_noun(jobs, 'job')}"
+            text += f"; the forecast uses the new durations of {counted(jobs, 'job')}"
         return text
 
 

@@ -11,12 +11,12 @@ from zoneinfo import ZoneInfo
 import typer
 
 from analytics.charts.units import dollars
-from analytics.reports.wording import count_with_noun
 from app.cli.files import encoding, opened
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 from app.formats.cloud_bills import read_bill
 from app.formats.spelled import Spelling
+from engine.core.english import counted
 from engine.timing.zones import find_zone
 
 if TYPE_CHECKING:
@@ -41,7 +41,7 @@ def show_cost(
     """Show the total cost of a period and its breakdown."""
     with connected(context) as client:
         summary = client.cost.summary(period=period, timezone=timezone)
-    trend, runs = summary["trend"], count_with_noun(summary["execution_count"], "run")
+    trend, runs = summary["trend"], counted(summary["execution_count"], "run")
     lines = [
         (
             f"{summary['period']}: {dollars(summary['total_cost'])} for {runs}, "
@@ -52,7 +52,7 @@ def show_cost(
     ]
     if summary["unpriced_jobs"]:
         lines.append(
-            f"{count_with_noun(summary['unpriced_jobs'], 'job')} without a price, because no rate "
+            f"{counted(summary['unpriced_jobs'], 'job')} without a price, because no rate "
             "applies; see: chronosctl explain rate"
         )
     show(summary, output, lines)

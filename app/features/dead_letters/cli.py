@@ -9,6 +9,7 @@ import typer
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -121,7 +122,7 @@ def redrive(
     with connected(context) as client:
         data = client.redrives.start(request, dry_run=dry_run)
     if dry_run:
-        runs = "1 run" if data["total"] == 1 else f"{data['total']:,} runs"
+        runs = counted(data["total"], "run")
         show(data, output, [f"{runs}, in {data['lasts']}"])
     else:
         show(data, output, rows([data], REDRIVES))

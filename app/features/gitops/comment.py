@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from app.features.gitops.preview import CREATED, REMOVED, UPDATED, Change, Preview
+from engine.core.english import counted
 
 LENGTH_MAX: Final = 60_000
 """Maximum length of a pull request comment. GitHub accepts 65,536 characters."""
@@ -45,7 +46,7 @@ def summary(plan: Preview) -> str:
     counts = {label: plan.count(result) for result, label in labels.items()}
     text = ", ".join(f"{count:,} {label}" for label, count in counts.items() if count)
     count = len(plan.ignored)
-    ignored = f"; {count:,} file{'s' if count > 1 else ''} ignored" if count else ""
+    ignored = f"; {counted(count, 'file')} ignored" if count else ""
     approval = "; approval is required" if plan.needs_approval else ""
     return f"{text or 'Nothing changes'}{ignored}{approval}"
 
@@ -96,9 +97,9 @@ def describe_run_count_change(change: Change) -> str:
     '1 fire a day instead of 24'
     """
     before, after = change.fires_before, change.fires_after
-    fires = f"{after or before:,} fire{'s' if (after or before) != 1 else ''} a day"
+    fires = f"{counted(after or before, 'fire')} a day"
     if change.result == UPDATED and before != after:
-        return f"{after:,} fire{'s' if after != 1 else ''} a day instead of {before:,}"
+        return f"{counted(after, 'fire')} a day instead of {before:,}"
     if change.result == UPDATED:
         return f"{fires}, at other times" if change.is_moved and after else ""
     return fires if before or after else ""

@@ -24,6 +24,7 @@ from app.cli.documents import read_jobs, reference
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.cli.times import TIME
+from engine.core.english import SHORT_WEEKDAYS
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -35,7 +36,7 @@ COLUMNS: Final = (
     *("next_run", "last_run", "last_status", "id"),
 )
 PAGE_SIZE: Final = 1_000
-WEEKDAYS: Final = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")
+WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
 WEEK_COLUMNS: Final = (
     *("at", "runs", "failed", "duration_mean_ms", "duration_deviation_ms", "duration_max_ms"),
     *("lateness_mean_ms", "lateness_max_ms"),

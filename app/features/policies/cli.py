@@ -14,6 +14,7 @@ from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
 from app.client.saving import create_or_replace
 from app.features.policies.builtin_policies import load_builtin_policies
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument
 from engine.guard.policy.samples import failed_policy_tests
 from engine.model.kinds import KINDS
@@ -92,7 +93,7 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
         failed = failed or bool(failures)
         if not failures:
             count = len(spec.tests)
-            write(f"{written.name}: {count} test{'' if count == 1 else 's'} passed")
+            write(f"{written.name}: {counted(count, 'test')} passed")
     if failed:
         raise typer.Exit(REFUSED)
 

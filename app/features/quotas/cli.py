@@ -13,6 +13,7 @@ from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.client.saving import create_or_replace
+from engine.core.english import counted
 
 quotas = typer.Typer(
     help="Manage quotas, which limit how much a namespace may use.", no_args_is_help=True
@@ -119,7 +120,7 @@ def set_semaphore(
     document = {"name": name, "namespace": namespace or "default", "permits": permits}
     with connected(context) as client:
         saved = create_or_replace(client, "semaphores", document | {"description": description})
-    many = "1 permit" if saved["permits"] == 1 else f"{saved['permits']:,} permits"
+    many = counted(saved["permits"], "permit")
     write(f"{saved['namespace']}/{saved['name']} has {many}")
 
 

@@ -11,6 +11,7 @@ from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
 from app.client.saving import set_resource
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -48,7 +49,7 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
         if region["state"] in ("active", "returned") and region.get("is_responding") is False
     ]
     if count := states["unplaced_jobs"]:
-        run = "1 job runs" if count == 1 else f"{count:,} jobs run"
+        run = counted(count, "job runs", "jobs run")
         notes.append(f"{run} nowhere: see chronosctl cluster region jobs --in -")
     show(states, output, [*notes, *rows(states["regions"], COLUMNS, whole=["why"])])
 

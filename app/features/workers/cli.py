@@ -9,6 +9,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -49,7 +50,7 @@ def labels_text(worker: types.Worker) -> str:
 
 def _missing(missing: list[types.MissingWorker]) -> Iterator[str]:
     for demand in missing:
-        runs = "1 run waits" if demand["runs"] == 1 else f"{demand['runs']:,} runs wait"
+        runs = counted(demand["runs"], "run waits", "runs wait")
         yield (
             f"{runs} since {demand['since']} for a worker with {demand['labels']}, but none is "
             "available"

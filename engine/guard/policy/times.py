@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from engine.core.clock import DAY_US, MINUTE_US
+from engine.core.english import SHORT_WEEKDAYS
 from engine.core.ids import Instant
 from engine.model.kinds.policy import PolicySpec, span_of
 from engine.timing.local_days import day_at, first_instant_showing
 from engine.timing.schedule import Span
 from engine.timing.zones import find_zone
 
-_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
 _FIRST_DAY: Final = 3
 """1970-01-01 was a Thursday."""
 LOOKBACK_US: Final = 400 * DAY_US
@@ -24,7 +24,7 @@ class PolicySchedule:
     def __init__(self, spec: PolicySpec):
         self.is_always = not (spec.hours or spec.days)
         self._zone = find_zone(spec.timezone)
-        self._days = frozenset(map(_DAYS.index, spec.days)) or frozenset(range(7))
+        self._days = frozenset(map(SHORT_WEEKDAYS.index, spec.days)) or frozenset(range(7))
         self._span = span_of(spec.hours) if spec.hours else (0, 1440)
 
     def holds(self, at: Instant) -> bool:

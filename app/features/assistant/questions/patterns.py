@@ -21,13 +21,13 @@ from app.features.assistant.questions.time_ranges import (
     TIME,
     TO,
     WEEKDAY,
-    WEEKDAYS,
     Span,
     parse_moment,
     parse_range,
     parse_time,
 )
 from app.features.assistant.questions.vocabulary import outcome
+from engine.core.english import WEEKDAYS
 
 Reader = Callable[[re.Match[str], datetime], list[Part]]
 READERS: Final[dict[str, Reader]] = {}

@@ -13,6 +13,7 @@ from datetime import UTC, datetime, time, timedelta
 from typing import Final, NamedTuple
 
 from app.features.assistant.questions.numbers import AMOUNT, NUMBER, parse_number
+from engine.core.english import WEEKDAYS
 
 
 class Span(NamedTuple):
@@ -28,7 +29,6 @@ class Span(NamedTuple):
         return bool(self.until and other.since and self.until <= other.since)
 
 
-WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _MONTHS: Final = (
     *("january", "february", "march", "april", "may", "june", "july", "august"),
     *("september", "october", "november", "december"),

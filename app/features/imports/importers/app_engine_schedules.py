@@ -7,6 +7,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import Final
 
+from engine.core.english import CRON_WEEKDAYS
+
 _DAY_MINUTES: Final = 24 * 60
 _TIME: Final = r"(?:[01]?\d|2[0-3]):[0-5]\d"
 _INTERVAL: Final = re.compile(
@@ -17,7 +19,6 @@ _CALENDAR: Final = re.compile(
     r"(?:(?P<dates>[\d,]+)|(?P<ordinals>[\w,]+) (?P<weekdays>[a-z,]+))"
     rf"(?: of (?P<months>[a-z,]+))? (?P<time>{_TIME})"
 )
-_WEEKDAYS: Final = ("sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday")
 _MONTHS: Final = (
     *("january", "february", "march", "april", "may", "june", "july"),
     *("august", "september", "october", "november", "december"),
@@ -72,7 +73,7 @@ def _calendar(match: re.Match[str]) -> str:
         return f"{minute} {hour} {match['dates']} {months} *"
     if (match["ordinals"], match["weekdays"]) == ("every", "day"):
         return f"{minute} {hour} * {months} *"
-    weekdays = _numbers(match["weekdays"], 0, _WEEKDAYS)
+    weekdays = _numbers(match["weekdays"], 0, CRON_WEEKDAYS)
     if match["ordinals"] == "every":
         return f"{minute} {hour} * {months} {_field(weekdays, 7)}"
     return "; ".join(

@@ -18,6 +18,7 @@ from typing import Final
 from zoneinfo import ZoneInfo
 
 from engine.core.clock import SECOND_US, from_datetime, rfc3339, to_datetime
+from engine.core.english import SHORT_WEEKDAYS, WEEKDAYS
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
@@ -25,16 +26,6 @@ from engine.timing.zones import find_zone
 
 Values = frozenset[int]
 
-_DAYS: Final = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")
-_FULL_DAY_NAMES: Final = (
-    "monday",
-    "tuesday",
-    "wednesday",
-    "thursday",
-    "friday",
-    "saturday",
-    "sunday",
-)
 _SHORTHANDS: Final = {
     "minutely": "*-*-* *:*:00",
     "hourly": "*-*-* *:00:00",
@@ -257,7 +248,7 @@ def _weekdays(text: str) -> Values:
 
 
 def _weekday(token: str) -> int:
-    for names in (_DAYS, _FULL_DAY_NAMES):
+    for names in (SHORT_WEEKDAYS, WEEKDAYS):
         if token in names:
             return names.index(token)
     raise CalendarEventError(f"{token!r} is not a day of the week")

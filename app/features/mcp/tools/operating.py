@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 from pydantic import Field
 
-from analytics.reports.wording import count_with_noun
 from app.cli.documents import job_ref
 from app.client.api import ApiClient
 from app.features.mcp.tool import Change, Json, tool
@@ -15,6 +14,7 @@ from app.features.mcp.tools.jobs import Ref
 from app.features.mcp.tools.runs import Moment, Run
 from app.formats.document import write_yaml
 from engine.core.durations import parse_duration
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 
 if TYPE_CHECKING:
@@ -79,9 +79,7 @@ def pause_jobs(
         return client.pauses.jobs(document, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'it is resumed'}"
-    return Change(
-        f"Pause {api_scope} ({count_with_noun(jobs, 'job')}) {end}", carry_out, note, basis=jobs
-    )
+    return Change(f"Pause {api_scope} ({counted(jobs, 'job')}) {end}", carry_out, note, basis=jobs)
 
 
 def _scope(client: ApiClient, scope: str) -> tuple[str, int]:

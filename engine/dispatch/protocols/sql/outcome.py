@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+from engine.core.english import counted
 from engine.dispatch.protocols.sql.rows import count_output
 from engine.dispatch.replies import Refusal, Reply
 
@@ -88,7 +89,7 @@ class ResultTable:
 
 def format_row_count(count: int) -> str:
     """Format a row count, such as "1 row" or "1,200 rows"."""
-    return "1 row" if count == 1 else f"{count:,} rows"
+    return counted(count, "row")
 
 
 def row_count_reply(count: int) -> Reply:

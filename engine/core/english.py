@@ -1,0 +1,22 @@
+"""English plurals and weekday names. Unlike those of `calendar`, they ignore the locale."""
+
+from __future__ import annotations
+
+from typing import Final
+
+WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
+"""Indexed like `date.weekday()`."""
+SHORT_WEEKDAYS: Final = tuple(day[:3] for day in WEEKDAYS)
+CRON_WEEKDAYS: Final = (WEEKDAYS[-1], *WEEKDAYS[:-1])
+"""Indexed like the weekday field of a cron expression, in which Sunday is 0."""
+
+
+def counted(count: int, singular: str, plural: str = "") -> str:
+    """Format a count with its noun or phrase. By default, the plural adds an "s".
+
+    >>> counted(1, "run"), counted(2160, "run"), counted(0, "policy", "policies")
+    ('1 run', '2,160 runs', '0 policies')
+    """
+    if count == 1:
+        return f"1 {singular}"
+    return f"{count:,} {plural or singular + 's'}"
