@@ -90,11 +90,6 @@ class Balance:
         """Highest number of starts in one minute with the current schedules."""
         return int(self.before.max(initial=0))
 
-    @property
-    def peak_after(self) -> int:
-        """Highest number of job starts in one minute after the proposed start delays."""
-        return int(self.after.max(initial=0))
-
 
 class _WeeklyLoad:
     """Per-minute counts of starts and running jobs, updated as jobs are added and removed."""

@@ -50,7 +50,7 @@ def _herd() -> Row:
     outside = sum(move.minutes * 60_000_000 > move.job.window_us for move in plan.moves)
     return Row(
         "the herd at 02:00: starts in its busiest minute before / after; moves outside a window",
-        f"{plan.peak_before} / {plan.peak_after}; {outside} of {len(plan.moves)}",
+        f"{plan.peak_before} / {plan.after.max(initial=0)}; {outside} of {len(plan.moves)}",
     )
 
 

@@ -42,7 +42,7 @@ def test_balancing_respects_windows_and_never_raises_the_peak(
 ) -> None:
     start = START + day * DAY_US
     result = balance(herd, start)
-    assert result.peak_after <= result.peak_before
+    assert result.after.max(initial=0) <= result.peak_before
     assert result.load_after.max() <= result.load_before.max()
     assert result.after.sum() == result.before.sum()
     for move in result.moves:

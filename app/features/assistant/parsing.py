@@ -1,15 +1,10 @@
-"""The assistant's rule-based phrase parser, its errors and its result."""
+"""The errors and the result of the assistant's phrase parsers."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Callable, Iterable
-from typing import Final, NamedTuple, TypeAlias, TypeVar
+from typing import Final, NamedTuple
 
 from engine.core.english import CRON_WEEKDAYS
-
-T = TypeVar("T")
-Read: TypeAlias = Callable[[T, re.Match[str]], None]
 
 DAYS: Final = tuple(day[:3] for day in CRON_WEEKDAYS)
 
@@ -45,36 +40,6 @@ class UnknownWords(UnclearPhrase):
         super().__init__(question, choices, example=example)
         self.remainder = remainder
         """The phrase from its first unknown word on."""
-
-
-def apply_parsing_rules(
-    text: str, marks: str, rules: Iterable[tuple[re.Pattern[str], Read[T]]], result: T
-) -> None:
-    """Consume a text from left to right, applying the first matching rule at each position.
-
-    Args:
-        text: the text, with words separated by single spaces.
-        marks: the separator characters to skip between words.
-        rules: patterns, each with a handler that records what it matched.
-        result: the object in which the handlers record their results.
-
-    Raises:
-        UnknownWords: some words match no rule.
-    """
-    rest, unknown_words, rules = text, list[str](), tuple(rules)
-    remainder = ""
-    while rest := rest.lstrip(marks):
-        for pattern, read in rules:
-            if match := pattern.match(rest):
-                read(result, match)
-                rest = rest[match.end() :]
-                break
-        else:
-            remainder = remainder or rest
-            word, _, rest = rest.partition(" ")
-            unknown_words.append(word)
-    if unknown_words:
-        raise UnknownWords(f'what does "{" ".join(unknown_words)}" mean here?', remainder)
 
 
 class ParsedSchedule(NamedTuple):

@@ -138,9 +138,3 @@ class Sync(ApiModel):
     """A request to sync a Git repository now."""
 
     agreed: str = Field("", description="The commit whose deletions the user confirms.")
-
-
-class Restore(ApiModel):
-    """A request to restore a job that a Git sync deleted."""
-
-    job: str = Field(description="The job that a Git sync deleted, as namespace/name.")

@@ -13,7 +13,7 @@ from tests.kit.past import START
 def test_demo_peak_is_at_least_halved() -> None:
     plan = balance([planned(job) for job in facts.JOBS], START)
     assert plan.peak_before >= len(facts.HERD)
-    assert plan.peak_after <= plan.peak_before / 2
+    assert plan.after.max(initial=0) <= plan.peak_before / 2
     assert plan.load_after.max() <= plan.load_before.max() / 2
     assert {move.job.name for move in plan.moves} <= {job.name for job in facts.HERD}
 
@@ -21,7 +21,7 @@ def test_demo_peak_is_at_least_halved() -> None:
 def test_without_windows_nothing_moves() -> None:
     plan = balance([planned(job, "0s") for job in facts.JOBS], START)
     assert plan.moves == ()
-    assert plan.peak_after == plan.peak_before
+    assert plan.after.max(initial=0) == plan.peak_before
 
 
 def test_moving_a_job_keeps_the_end_of_its_window() -> None:

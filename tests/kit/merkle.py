@@ -1,0 +1,32 @@
+"""Verifies the consistency proofs that a node serves, as an auditor would."""
+
+from collections.abc import Sequence
+
+from engine.proof.merkle import EMPTY, node_hash, split
+
+
+def is_consistent(
+    before: int, size: int, path: Sequence[bytes], old_root: bytes, root: bytes
+) -> bool:
+    """Verify a Merkle consistency proof against the old and new root hashes."""
+    if not 0 <= before <= size:
+        return False
+    if before == size:
+        return not path and old_root == root
+    if before == 0:
+        return not path and old_root == EMPTY
+    turns, first, last = [], 0, size
+    while before < last:
+        middle = first + split(last - first)
+        turns.append(before > middle)
+        first, last = (middle, last) if before > middle else (first, middle)
+    remaining = list(path)
+    if len(remaining) != len(turns) + bool(first):
+        return False
+    old = new = remaining.pop(0) if first else old_root
+    for part, is_right in zip(remaining, reversed(turns), strict=True):
+        if is_right:
+            old, new = node_hash(part, old), node_hash(part, new)
+        else:
+            new = node_hash(new, part)
+    return (old, new) == (old_root, root)
