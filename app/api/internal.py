@@ -11,6 +11,7 @@ from starlette.requests import Request
 from app.api.deps import node_services
 from app.api.problems import Refusal
 from app.api.routing import TypedRoute
+from app.node.peers import PEER_HEADER
 from engine.core.errors import Problem
 
 
@@ -23,7 +24,7 @@ def confirm_peer(request: Request, x_chronos_peer: Annotated[str, Header()] = ""
     presented, tokens = x_chronos_peer.encode(), node_services(request).node.peer_tokens()
     if not any(hmac.compare_digest(token.encode(), presented) for token in tokens):
         problem = Problem(
-            "X-Chronos-Peer",
+            PEER_HEADER,
             "does not match this cluster's peer token",
             "set the same raft.secret on all nodes",
         )

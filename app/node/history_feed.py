@@ -15,7 +15,7 @@ from functools import partial
 import duckdb
 import structlog
 
-from app.node.peers import peer_client_options
+from app.node.peers import PEER_HEADER, peer_client_options
 from engine.core.errors import CorruptData
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import supervised_thread
@@ -158,7 +158,7 @@ class HistoryFeed:
             response = httpx.get(
                 f"{url}/internal/history",
                 params={"after": self._history.watermark, "upto": self._through, "schema": SCHEMA},
-                headers={"X-Chronos-Peer": token},
+                headers={PEER_HEADER: token},
                 timeout=TIMEOUT_S,
                 **peer_client_options(url),
             )

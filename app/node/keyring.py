@@ -23,7 +23,7 @@ from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from app.node.datadir import KEYS
-from app.node.peers import peer_client_options
+from app.node.peers import request_peer
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.files import write_atomically
 from engine.core.lazy_imports import httpx
@@ -229,18 +229,15 @@ class Keyring:
         return await self._call("POST", url, data) is not None
 
     async def _call(self, method: str, url: str, data: bytes = b"") -> httpx.Response | None:
-        async with httpx.AsyncClient(timeout=TIMEOUT_S, **peer_client_options(url)) as client:
-            for token in self._tokens:
-                headers = {"X-Chronos-Peer": token}
-                try:
-                    response = await client.request(
-                        method, url + PATH, content=data, headers=headers
-                    )
-                except httpx.HTTPError as error:
-                    log.warning("key exchange with peer failed", url=url, error=str(error))
-                    return None
-                if response.is_success:
-                    return response
+        try:
+            response = await request_peer(
+                url, self._tokens, method, PATH, timeout_s=TIMEOUT_S, content=data
+            )
+        except httpx.HTTPError as error:
+            log.warning("key exchange with peer failed", url=url, error=str(error))
+            return None
+        if response.is_success:
+            return response
         log.warning("peer refused key exchange", url=url, status=response.status_code)
         return None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Any
 
-from app.node.peers import Peers, peer_client_options
+from app.node.peers import Peers, request_peer
 from app.writes.refused import Refused
 from engine.core.errors import NotReady
 from engine.core.lazy_imports import httpx
@@ -69,12 +69,7 @@ async def call_node(
         Refused: the node refused the request.
         httpx.HTTPError: the node did not respond, or returned another error.
     """
-    async with httpx.AsyncClient(timeout=within_s, **peer_client_options(url)) as client:
-        for token in tokens:
-            headers = {"X-Chronos-Peer": token}
-            response = await client.request(method, f"{url}{path}", json=document, headers=headers)
-            if response.status_code != httpx.codes.FORBIDDEN:
-                break
+    response = await request_peer(url, tokens, method, path, timeout_s=within_s, json=document)
     if response.status_code == httpx.codes.CONFLICT:
         raise Refused("CONFLICT", response.json()["error"]["message"])
     return response.raise_for_status().json()["data"]

@@ -8,12 +8,15 @@ authority.
 from __future__ import annotations
 
 import ssl
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import Any, Final
 
 from engine.core.certificates import TlsFiles, accepts_own_certificate, pinned_client_context
+from engine.core.lazy_imports import httpx
 from engine.state.messages.cluster import NodeRegistered
 
+PEER_HEADER: Final = "X-Chronos-Peer"
+"""The request header with the token that authenticates one node to another."""
 _TRUST_NOTHING: Final = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
 """A TLS context that trusts no certificate, for plain HTTP where none is presented."""
 
@@ -28,6 +31,28 @@ class NodeUrl(str):
 def peer_client_options(url: str) -> dict[str, Any]:
     """Return the httpx options for calling a node: no proxy, and its pinned certificate."""
     return {"trust_env": False, "verify": url.tls if isinstance(url, NodeUrl) else _TRUST_NOTHING}
+
+
+async def request_peer(
+    url: str, tokens: Sequence[str], method: str, path: str, *, timeout_s: float, **body: Any
+) -> httpx.Response:
+    """Send a request to another node. `body` is httpx's `json` or `content` argument.
+
+    While the cluster's secret is being rotated, the node may know only one of the tokens, so each
+    is tried until one is accepted.
+
+    Raises:
+        httpx.HTTPError: the request could not be sent, or the node did not respond.
+    """
+    if not tokens:
+        raise httpx.RequestError("this node has no peer token, because it has no peers")
+    async with httpx.AsyncClient(timeout=timeout_s, **peer_client_options(url)) as client:
+        for token in tokens:
+            headers = {PEER_HEADER: token}
+            response = await client.request(method, url + path, headers=headers, **body)
+            if response.status_code != httpx.codes.FORBIDDEN:
+                break
+    return response
 
 
 class Peers:

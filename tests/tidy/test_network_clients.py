@@ -55,10 +55,7 @@ EXCEPTIONS = {
     ),
     "calls only nodes of this cluster": (
         "app/node/history_feed.py",
-        "app/node/keyring.py",
-        "app/api/limits/lending.py",
-        "app/node/leader_calls.py",
-        "app/features/plugins/distribution.py",
+        "app/node/peers.py",
         "app/request_guard/exposure.py",
         "app/features/collaboration/links.py",
     ),

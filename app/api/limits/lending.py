@@ -10,7 +10,7 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from app.api.limits.buckets import Bucket, Limit
-from app.node.peers import peer_client_options
+from app.node.peers import request_peer
 from engine.core.lazy_imports import httpx
 
 PATH: Final = "/internal/limits"
@@ -77,13 +77,11 @@ class TokenBorrower:
         """Borrow rate limit tokens from a peer; return (given, remaining), or zeros on error."""
         body = {"limit": limit.name, "key": key, "wanted": wanted}
         try:
-            async with httpx.AsyncClient(timeout=TIMEOUT_S, **peer_client_options(url)) as client:
-                for token in self._tokens:
-                    headers = {"X-Chronos-Peer": token}
-                    response = await client.post(url + PATH, json=body, headers=headers)
-                    if response.is_success:
-                        data = response.json()["data"]
-                        return float(data["given"]), float(data["left"])
+            response = await request_peer(
+                url, self._tokens, "POST", PATH, timeout_s=TIMEOUT_S, json=body
+            )
+            data = response.raise_for_status().json()["data"]
+            return float(data["given"]), float(data["left"])
         except (httpx.HTTPError, ValueError, KeyError, TypeError):
             pass  # the peer is down or predates rate limits; the node count will catch up
         return 0.0, 0.0

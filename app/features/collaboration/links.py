@@ -16,7 +16,7 @@ from websockets.exceptions import ConnectionClosed, WebSocketException
 
 from app.api.websocket_limits import FRAME_MAX
 from app.features.collaboration.wire import InvalidFrame
-from app.node.peers import peer_client_options
+from app.node.peers import PEER_HEADER, peer_client_options
 from engine.core.errors import ChronosError
 
 RECONNECT_DELAY_S: Final = 1.0
@@ -58,7 +58,7 @@ async def stay_connected(
         try:
             async with connect(
                 url.replace("http", "ws", 1) + path,
-                additional_headers={"X-Chronos-Peer": token},
+                additional_headers={PEER_HEADER: token},
                 ssl=verify if url.startswith("https") else None,
                 proxy=None,
                 max_size=FRAME_MAX,

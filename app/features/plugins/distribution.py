@@ -14,7 +14,7 @@ import structlog
 
 from app.features.plugins.files import ModuleFiles
 from app.features.plugins.protocol import ModuleDescription
-from app.node.peers import peer_client_options
+from app.node.peers import request_peer
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from engine.core.containment import contained
 from engine.core.errors import InvalidDocument, NotReady, Problem
@@ -191,15 +191,12 @@ class ModuleDistributor:
         self, method: str, url: str, digest: str, data: bytes = b""
     ) -> bytes | None:
         """Send a module request to a peer. Return the body, or None if the request fails."""
-        async with httpx.AsyncClient(timeout=PEER_TIMEOUT_S, **peer_client_options(url)) as client:
-            for token in self._tokens:
-                headers = {"X-Chronos-Peer": token}
-                endpoint = f"{url}{PATH}?digest={digest}"
-                try:
-                    response = await client.request(method, endpoint, content=data, headers=headers)
-                except httpx.HTTPError as error:
-                    log.warning("module request to peer failed", url=url, error=str(error))
-                    return None
-                if response.is_success:
-                    return response.content
-        return None
+        path = f"{PATH}?digest={digest}"
+        try:
+            response = await request_peer(
+                url, self._tokens, method, path, timeout_s=PEER_TIMEOUT_S, content=data
+            )
+        except httpx.HTTPError as error:
+            log.warning("module request to peer failed", url=url, error=str(error))
+            return None
+        return response.content if response.is_success else None
