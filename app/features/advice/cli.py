@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, cast
 
 import typer
 
+from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
 
@@ -22,7 +23,7 @@ _SLOTS_SHOWN: Final = 5
 
 def advice(
     context: typer.Context,
-    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    job: JobArgument,
     preview: Annotated[
         bool,
         typer.Option("--preview", help="Simulate the last 30 days with the recommended schedule."),
@@ -111,9 +112,7 @@ def balance(
         str | None,
         typer.Option(help="Undo the batch of start time changes with this ID, such as bal_..."),
     ] = None,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
-    ] = None,
+    namespace: JobsInNamespace = None,
     switched_off: Annotated[
         bool, typer.Option("--switched-off", help="Include disabled jobs in the calculation.")
     ] = False,

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
+from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 
@@ -121,9 +122,7 @@ def expected(
 @app.command()
 def precision(
     context: typer.Context,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
-    ] = None,
+    namespace: JobsInNamespace = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show how many anomalies of the last 30 days were marked as false positives."""

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from app.cli.documents import job_ref
+from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
 from app.cli.session import REFUSED, connected, refuse
@@ -119,7 +120,7 @@ def _answer_question(
 
 def troubleshoot(
     context: typer.Context,
-    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    job: JobArgument,
     fix: Annotated[
         int,
         typer.Option(

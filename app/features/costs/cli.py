@@ -12,6 +12,7 @@ import typer
 
 from analytics.charts.units import dollars
 from app.cli.files import encoding, opened
+from app.cli.options import OutputFile
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
 from app.formats.cloud_bills import read_bill
@@ -154,10 +155,7 @@ def export(
     context: typer.Context,
     period: Period = "month",
     timezone: Zone = "UTC",
-    file: Annotated[
-        Path | None,
-        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
-    ] = None,
+    file: OutputFile = None,
 ) -> None:
     """Export a period's costs as a CSV file in FOCUS 1.2 format, for FinOps tools."""
     with connected(context) as client:

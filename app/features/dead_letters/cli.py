@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.options import RunLimit
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -58,9 +59,7 @@ def list_dead_letters(
     by_target: Annotated[
         bool, typer.Option("--by-target", help="Only show the number of dead letters per target.")
     ] = False,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
-    ] = 100,
+    limit: RunLimit = 100,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""

@@ -18,6 +18,7 @@ from app.cli.changes import (
     change_of,
     difference_lines,
 )
+from app.cli.options import RunArgument, RunLimit, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
@@ -44,7 +45,6 @@ OPEN: Final = ("pending", "running")
 _NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 _SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
 
-Id = Annotated[str, typer.Argument(help="ID of the run.")]
 Follow = Annotated[
     bool, typer.Option("--follow", "-f", help="Keep printing output until the run ends.")
 ]
@@ -54,16 +54,11 @@ Follow = Annotated[
 @execution_app.command("list")
 def list_executions(
     context: typer.Context,
-    job: Annotated[
-        str | None,
-        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
-    ] = None,
+    job: RunsOfJob = None,
     status: Annotated[
         str | None, typer.Option(help="Only runs with these statuses, separated by commas.")
     ] = None,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
-    ] = None,
+    namespace: RunsInNamespace = None,
     since: Annotated[
         str | None, typer.Option(help="Only runs that ended or were due after this time.", **TIME)
     ] = None,
@@ -71,9 +66,7 @@ def list_executions(
         str | None,
         typer.Option(help="Only runs that ended or were due before this time.", **TIME),
     ] = None,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
-    ] = 20,
+    limit: RunLimit = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs, newest first."""
@@ -93,7 +86,7 @@ def list_executions(
 
 @app.command()
 @execution_app.command()
-def get(context: typer.Context, identity: Id, output: OutputOption = Output.TABLE) -> None:
+def get(context: typer.Context, identity: RunArgument, output: OutputOption = Output.TABLE) -> None:
     """Show a run with its attempts and their recorded steps."""
     with connected(context) as client:
         execution = client.executions.read(identity)
@@ -184,7 +177,7 @@ def _latest_run(client: ApiClient, ref: str) -> str:
 
 
 @execution_app.command()
-def output(context: typer.Context, identity: Id, follow: Follow = False) -> None:
+def output(context: typer.Context, identity: RunArgument, follow: Follow = False) -> None:
     """Print the output of a command, even while it is still running.
 
     With --follow, exits with code 1 if the run does not succeed.
@@ -209,7 +202,7 @@ def output(context: typer.Context, identity: Id, follow: Follow = False) -> None
 
 @app.command()
 @execution_app.command()
-def cancel(context: typer.Context, identity: Id) -> None:
+def cancel(context: typer.Context, identity: RunArgument) -> None:
     """Cancel a run that has not finished."""
     with connected(context) as client:
         execution = client.executions.cancel(identity)
@@ -220,7 +213,7 @@ def cancel(context: typer.Context, identity: Id) -> None:
 @execution_app.command()
 def replay(
     context: typer.Context,
-    identity: Id,
+    identity: RunArgument,
     url: Url = None,
     method: Method = None,
     headers: Headers = None,

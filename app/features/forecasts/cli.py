@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -114,9 +115,7 @@ def batch(
             help="Only jobs with this tag, given as key:value. If repeated, all tags must match."
         ),
     ] = None,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
-    ] = None,
+    namespace: JobsInNamespace = None,
     job: Annotated[list[str] | None, typer.Option(help="Only this job. Can be repeated.")] = None,
     hours: Annotated[
         str | None,

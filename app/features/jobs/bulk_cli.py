@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from app.cli.assignments import patch_of
+from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
 from engine.core.errors import InvalidDocument
@@ -34,9 +35,6 @@ Tags = Annotated[
 ]
 Words = Annotated[
     str | None, typer.Option("-q", help="Select all jobs that match this search text.")
-]
-DryRun = Annotated[
-    bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
 ]
 Note = Annotated[str, typer.Option(help="Comment to store with each new job version.")]
 

@@ -21,6 +21,7 @@ from app.cli.apply import (
 from app.cli.assignments import patch_of
 from app.cli.differences import difference
 from app.cli.documents import read_jobs, reference
+from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.cli.times import TIME
@@ -44,7 +45,6 @@ WEEK_COLUMNS: Final = (
 
 ANOMALY_COLUMNS: Final = ("scheduled_time", "value", "expected", "low", "high", "execution_id")
 
-Ref = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
 File = Annotated[
     Path,
     typer.Option("-f", "--file", help="YAML or JSON file with the jobs. Use - for standard input."),
@@ -57,9 +57,7 @@ DryRun = Annotated[
 @app.command("list")
 def list_jobs(
     context: typer.Context,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
-    ] = None,
+    namespace: JobsInNamespace = None,
     enabled: Annotated[
         bool | None,
         typer.Option("--enabled/--disabled", help="Only enabled jobs, or only disabled ones."),
@@ -109,7 +107,7 @@ def groups(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 
 
 @app.command()
-def get(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
+def get(context: typer.Context, ref: JobArgument, output: OutputOption = Output.YAML) -> None:
     """Show a job as a document that you can edit and apply."""
     with connected(context) as client:
         job = client.jobs.read(ref)
@@ -164,7 +162,7 @@ def apply(
 @app.command("set")
 def set_fields(
     context: typer.Context,
-    ref: Ref,
+    ref: JobArgument,
     assignments: Annotated[
         list[str],
         typer.Argument(
@@ -213,7 +211,7 @@ def diff(context: typer.Context, file: File) -> None:
 
 
 @app.command()
-def delete(context: typer.Context, ref: Ref) -> None:
+def delete(context: typer.Context, ref: JobArgument) -> None:
     """Delete a job and cancel its unfinished runs. Its history is retained."""
     with connected(context) as client:
         job = client.jobs.delete(ref)
@@ -221,7 +219,7 @@ def delete(context: typer.Context, ref: Ref) -> None:
 
 
 @app.command()
-def enable(context: typer.Context, ref: Ref) -> None:
+def enable(context: typer.Context, ref: JobArgument) -> None:
     """Enable a job, so that it runs on its schedule."""
     with connected(context) as client:
         job = client.jobs.enable(ref)
@@ -229,7 +227,7 @@ def enable(context: typer.Context, ref: Ref) -> None:
 
 
 @app.command()
-def disable(context: typer.Context, ref: Ref) -> None:
+def disable(context: typer.Context, ref: JobArgument) -> None:
     """Disable a job. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
         job = client.jobs.disable(ref)
@@ -240,7 +238,7 @@ def disable(context: typer.Context, ref: Ref) -> None:
 @app.command(hidden=True)
 def trigger(
     context: typer.Context,
-    ref: Ref,
+    ref: JobArgument,
     wait: Annotated[
         str | None, typer.Option(help="Wait up to this long for the run to finish, such as 30s.")
     ] = None,
@@ -267,7 +265,7 @@ def trigger(
 @app.command("next")
 def next_runs(
     context: typer.Context,
-    ref: Ref,
+    ref: JobArgument,
     count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 10,
     past: Annotated[int, typer.Option(help="Number of past fire times to show as well.")] = 0,
     output: OutputOption = Output.TABLE,
@@ -361,7 +359,9 @@ def _timing(data: types.NextFires | types.Preview) -> Iterator[str]:
 
 
 @app.command()
-def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
+def statistics(
+    context: typer.Context, ref: JobArgument, output: OutputOption = Output.TABLE
+) -> None:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     with connected(context) as client:
         data = client.jobs.read_statistics(ref)
@@ -389,7 +389,7 @@ def statistics(context: typer.Context, ref: Ref, output: OutputOption = Output.T
 @app.command()
 def anomalies(
     context: typer.Context,
-    ref: Ref,
+    ref: JobArgument,
     detector: Annotated[
         str | None,
         typer.Option(help="Anomaly detector to use. Defaults to the best one for this job."),
@@ -424,7 +424,7 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @app.command()
-def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -> None:
+def history(context: typer.Context, ref: JobArgument, output: OutputOption = Output.TABLE) -> None:
     """List the versions of a job. To list its runs, use `run list --job`."""
     with connected(context) as client:
         versions = client.jobs.list_versions(ref)["versions"]
@@ -435,7 +435,7 @@ def history(context: typer.Context, ref: Ref, output: OutputOption = Output.TABL
 @app.command()
 def rollback(
     context: typer.Context,
-    ref: Ref,
+    ref: JobArgument,
     version: Annotated[
         int, typer.Argument(help="The version to restore, as listed by `job history`.")
     ],
@@ -453,9 +453,7 @@ def rollback(
 def export(
     context: typer.Context,
     form: Annotated[str, typer.Argument(help="Export format: crontab or kubernetes.")],
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
-    ] = None,
+    namespace: JobsInNamespace = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,

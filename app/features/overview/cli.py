@@ -6,6 +6,7 @@ from typing import Annotated, Final
 
 import typer
 
+from app.cli.options import RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -29,9 +30,7 @@ def timeline(
     by: Annotated[
         str, typer.Option(help="How to group runs into rows: job, namespace or tag:KEY.")
     ] = "job",
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
-    ] = None,
+    namespace: RunsInNamespace = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only jobs with this tag, given as key:value or key.")
     ] = None,
@@ -74,13 +73,8 @@ def calendar(
         int | None, typer.Option(help="The year to show. Defaults to the current year.")
     ] = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
-    job: Annotated[
-        str | None,
-        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
-    ] = None,
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
-    ] = None,
+    job: RunsOfJob = None,
+    namespace: RunsInNamespace = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Show a year's runs by day. The JSON output also groups them by hour of the week."""

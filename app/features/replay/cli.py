@@ -15,6 +15,7 @@ from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import read_session
 from analytics.replay.session import Session
 from app.cli.files import read_text
+from app.cli.options import RunArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, show, write
 from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.features.replay.downloads import download_session
@@ -33,7 +34,6 @@ FILE_BYTES_MAX: Final = 256 * 1024 * 1024
 DIFFERENCES_SHOWN: Final = 2
 VALUE_WIDTH: Final = 28
 
-Id = Annotated[str, typer.Argument(help="ID of the run.")]
 Breaks = Annotated[
     list[str] | None,
     typer.Option(
@@ -60,7 +60,7 @@ class ReplayFormat(StrEnum):
 
 @app.command()
 def step(
-    context: typer.Context, identity: Id, breaks: Breaks = None, watches: Watches = None
+    context: typer.Context, identity: RunArgument, breaks: Breaks = None, watches: Watches = None
 ) -> None:
     """Step through a recorded run interactively.
 
@@ -110,7 +110,7 @@ def compare(
 @app.command()
 def export(
     context: typer.Context,
-    identity: Id,
+    identity: RunArgument,
     form: Annotated[
         ReplayFormat,
         typer.Option(

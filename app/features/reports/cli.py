@@ -9,6 +9,7 @@ from typing import Annotated
 
 import typer
 
+from app.cli.options import OutputFile, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
 from app.cli.times import TIME
@@ -40,21 +41,13 @@ def export(
         str | None,
         typer.Option("--to", help="End of the report period. Defaults to now.", **TIME),
     ] = None,
-    output: Annotated[
-        Path | None,
-        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
-    ] = None,
+    output: OutputFile = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",
-    namespace: Annotated[
-        str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
-    ] = None,
+    namespace: RunsInNamespace = None,
     tag: Annotated[
         list[str] | None, typer.Option(help="Only runs with this tag, given as key:value or key.")
     ] = None,
-    job: Annotated[
-        str | None,
-        typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
-    ] = None,
+    job: RunsOfJob = None,
     slo: Annotated[
         float | None, typer.Option(help="Target fraction of successful runs. Defaults to 0.99.")
     ] = None,
@@ -117,10 +110,7 @@ def get(
         str,
         typer.Option("--format", help="Output format: json, html, pdf, xlsx, csv or parquet."),
     ] = "html",
-    output: Annotated[
-        Path | None,
-        typer.Option("--output", "-o", help="File to write. Defaults to standard output."),
-    ] = None,
+    output: OutputFile = None,
     table: Annotated[
         str | None, typer.Option(help="For csv and parquet, the single table to export.")
     ] = None,

@@ -19,6 +19,7 @@ from pydantic import TypeAdapter
 from app.cli.differences import difference
 from app.cli.documents import job_ref, read_documents
 from app.cli.field_help import UnknownKindOrField, describe_field_path
+from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
 from app.client.api import ApiClient
@@ -80,9 +81,7 @@ class FileDocument(NamedTuple):
 def apply(
     context: typer.Context,
     file: Files,
-    dry_run: Annotated[
-        bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
-    ] = False,
+    dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Create or update jobs and resources from documents.

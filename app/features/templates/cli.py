@@ -11,6 +11,7 @@ import typer
 
 from app.cli.documents import reference
 from app.cli.files import read_objects, read_text
+from app.cli.options import DryRun, JobArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
 from app.features.templates.calls import export_yaml, publish_yaml, split_ref
@@ -186,7 +187,7 @@ def instances(
 @app.command()
 def upgrade(
     context: typer.Context,
-    ref: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    ref: JobArgument,
     set_values: Set = None,
     set_files: SetFile = None,
     values: Values = None,
@@ -201,9 +202,7 @@ def upgrade(
         list[str] | None,
         typer.Option(help="Resolve one conflict, as field=mine or field=theirs."),
     ] = None,
-    dry_run: Annotated[
-        bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
-    ] = False,
+    dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Upgrade a job to a later version of its template, preserving local edits.

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal, TypeVar, cast
 import httpx
 import typer
 
+from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected, print_notice
@@ -333,7 +334,7 @@ def turn(
 def job_request(
     context: typer.Context,
     name: Bin,
-    job: Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")],
+    job: JobArgument,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Capture in a request bin the request that a job would send now."""

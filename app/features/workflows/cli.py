@@ -9,6 +9,7 @@ import typer
 
 from app.cli.assignments import patch_of
 from app.cli.documents import job_ref, read_documents
+from app.cli.options import RunLimit
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -124,9 +125,7 @@ def run(
 def runs(
     context: typer.Context,
     ref: Ref,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")
-    ] = 20,
+    limit: RunLimit = 20,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """List the runs of a workflow, newest first."""

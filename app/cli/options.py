@@ -1,0 +1,28 @@
+"""Arguments and options that the commands of several features share."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+JobArgument = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
+RunArgument = Annotated[str, typer.Argument(help="ID of the run.")]
+JobsInNamespace = Annotated[
+    str | None, typer.Option("--namespace", "-n", help="Only jobs in this namespace.")
+]
+RunsInNamespace = Annotated[
+    str | None, typer.Option("--namespace", "-n", help="Only runs in this namespace.")
+]
+RunsOfJob = Annotated[
+    str | None,
+    typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
+]
+RunLimit = Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")]
+DryRun = Annotated[
+    bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
+]
+OutputFile = Annotated[
+    Path | None, typer.Option("--output", "-o", help="File to write. Defaults to standard output.")
+]
