@@ -9,13 +9,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Final, cast
 
-from app.features.search.moments import SINCE_PATTERN, parse_since
 from app.features.search.schemas import FilterKey
-from engine.core.clock import rfc3339
+from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.ids import Instant
+from engine.timing.time_ranges import START, parse_start
 
 _NAME: Final = r"[\w][\w./@=-]*"
 _NUMBERS: Final = dict(
@@ -26,6 +28,12 @@ _NUMBERS: Final = dict(
     )
 )
 _PERIOD: Final = re.compile(rf"(\d{{1,4}}|{'|'.join(_NUMBERS)})? ?([mh])(?:inute|our)?s?")
+_TIMESTAMP: Final = r"\d{4}-\d\d-\d\dt\d\d:\d\d(?::\d\d)?z?"
+_RECENT: Final = (
+    r"today|yesterday|last night|this week"
+    r"|(?:the )?(?:last|past) (?:\w+ )?(?:minute|hour|day|week)"
+)
+"""The periods that need no "since". Others, such as "Friday", may be part of a job's name."""
 _CHOICES: Final = {
     "kind": ("job", "workflow", "execution", "finding", "template", "manual", "page", "action"),
     "state": ("failing", "failed", "paused", "enabled", "running"),
@@ -68,7 +76,8 @@ FILTER_PHRASES: Final[tuple[tuple[FilterKey, str, str], ...]] = (
     ("team", "", rf"(?:of |by |from )?(?:the )?team (?P<value>{_NAME})"),
     ("team", "", rf"(?:of |by |from )?(?:the )?(?P<value>{_NAME}) team"),
     ("target", "", rf"(?:that |which |who )?(?:call|calls|calling|target) (?P<value>{_NAME})"),
-    ("since", "", f"(?P<value>{SINCE_PATTERN})"),
+    ("since", "", f"since (?P<value>{_TIMESTAMP}|{START})"),
+    ("since", "", f"(?:in |within )?(?={_RECENT})(?P<value>{START})"),
 )
 """Filter phrases as (key, fixed value or "", pattern). The first match for a key wins."""
 _MUST_EXIST: Final = frozenset({"namespace", "team", "target"})
@@ -180,7 +189,7 @@ def _valid_values(key: str) -> str:
 def _normalize_value(key: str, text: str, now_us: Instant) -> str:
     """Normalize a filter value to its `key:value` form, or return "" if it is invalid."""
     if key == "since":
-        return rfc3339(parse_since(text, now_us)) or ""
+        return rfc3339(_parse_since(text, now_us)) or ""
     if key == "kind":
         return _KINDS.get(text, "")
     if key in _CHOICES and text in _CHOICES[key]:
@@ -189,6 +198,17 @@ def _normalize_value(key: str, text: str, now_us: Instant) -> str:
         count = match[1] or "1"
         return f"{_NUMBERS.get(count, count)}{match[2]}"
     return "" if key in _CHOICES else text
+
+
+def _parse_since(text: str, now_us: Instant) -> Instant | None:
+    """Return the start of an ISO time or an English period, in UTC, or None if it is neither."""
+    with suppress(ValueError):
+        start = datetime.fromisoformat(text.upper())
+        return from_datetime(start if start.tzinfo else start.replace(tzinfo=UTC))
+    with suppress(ValueError, OverflowError):
+        period = re.sub(r"^(?:since|in|within) ", "", text)
+        return from_datetime(parse_start(period, to_datetime(now_us)))
+    return None
 
 
 def _blank(text: str, match: re.Match[str]) -> str:

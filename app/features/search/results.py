@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass
+from datetime import datetime
 from typing import Final
 
 import numpy as np
@@ -19,9 +20,9 @@ from app.features.search.filters import SearchQuery
 from app.features.search.index import Flags, top_indexes
 from app.features.search.jobs import DYNAMIC_FILTERS, JobTable
 from app.features.search.library import LibraryEntry, LibraryIndex
-from app.features.search.moments import instant_of
 from app.features.search.words import STOP_WORDS, WHOLE, query_words, score, significant_words
 from app.features.templates.marketplace import BUILT_IN
+from engine.core.clock import from_datetime
 from engine.core.ids import JobId
 from engine.guard.access import Access
 from engine.history.queries.history import Queries
@@ -126,7 +127,7 @@ class Search:
         self._kind = query.value("kind")
         self._state = query.value("state")
         since = query.value("since")
-        self._since_us = instant_of(since) if since else None
+        self._since_us = from_datetime(datetime.fromisoformat(since)) if since else None
         self._job_scores: dict[JobId, float] = {}
         self._is_bounded = False
         self._error_searches: list[tuple[list[JobId] | None, list[str]]] = []

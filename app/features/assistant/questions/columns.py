@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
-from app.features.assistant.questions.numbers import format_number
 from app.features.assistant.questions.parts import Condition, Part
 from app.features.assistant.questions.plan import Column
+from engine.timing.numbers import format_number
 
 _WHY: Final = "coalesce(nullif(error, ''), reason)"
 CALENDAR_UNITS: Final = ("hour", "day", "week", "month", "year")

@@ -12,7 +12,7 @@ from app.features.assistant.questions.parts import TIME_KINDS, Condition, Unclea
 from app.features.assistant.questions.patterns import timestamp
 from app.features.assistant.questions.plan import Column, Timeline, all_of
 from app.features.assistant.questions.reading import plural
-from app.features.assistant.questions.time_ranges import Span, start_of
+from engine.timing.time_ranges import Span, start_of
 
 _JOB_NAMES: Final = frozenset({"namespace", "job_name"})
 

@@ -15,7 +15,6 @@ from app.features.assistant.questions.conditions import Alternatives
 from app.features.assistant.questions.counts import count_column
 from app.features.assistant.questions.draft import Draft
 from app.features.assistant.questions.empty_groups import include_empty_groups
-from app.features.assistant.questions.numbers import format_number
 from app.features.assistant.questions.parts import (
     Condition,
     Kind,
@@ -29,7 +28,8 @@ from app.features.assistant.questions.patterns import period_condition
 from app.features.assistant.questions.plan import Column
 from app.features.assistant.questions.reading import describe_rows, plural
 from app.features.assistant.questions.resolution import threshold_words
-from app.features.assistant.questions.time_ranges import Span
+from engine.timing.numbers import format_number
+from engine.timing.time_ranges import Span
 
 TREND_FACTOR: Final = 1.2
 """The factor by which the median duration must change for a job to count as slower or faster."""

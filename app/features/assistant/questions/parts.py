@@ -9,7 +9,7 @@ from datetime import time
 from enum import Enum, auto
 from typing import Final, NamedTuple
 
-from app.features.assistant.questions.time_ranges import Span
+from engine.timing.time_ranges import Span
 
 
 class UnclearQuestion(Exception):

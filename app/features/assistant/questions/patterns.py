@@ -11,23 +11,25 @@ from collections.abc import Callable
 from datetime import UTC, datetime, time, timedelta
 from typing import Final
 
-from app.features.assistant.questions.numbers import AMOUNT, NUMBER, parse_number
 from app.features.assistant.questions.parts import Condition, Kind, Part, literal
-from app.features.assistant.questions.time_ranges import (
+from app.features.assistant.questions.vocabulary import outcome
+from engine.core.english import WEEKDAYS
+from engine.timing.numbers import AMOUNT, NUMBER, parse_number
+from engine.timing.time_ranges import (
     DAYS_OF_MONTH,
     MOMENT,
     PARTS_OF_DAY,
     PERIOD,
+    START,
     TIME,
     TO,
     WEEKDAY,
     Span,
     parse_moment,
     parse_range,
+    parse_start,
     parse_time,
 )
-from app.features.assistant.questions.vocabulary import outcome
-from engine.core.english import WEEKDAYS
 
 Reader = Callable[[re.Match[str], datetime], list[Part]]
 READERS: Final[dict[str, Reader]] = {}
@@ -107,10 +109,10 @@ def _whole_period(match: re.Match[str], now: datetime) -> list[Part]:
     return _period(Span(*parse_moment(match[0], now)), now)
 
 
-@_reads(rf"(?:since|starting(?: from| on)?) (?:the (?:start|beginning) of )?({MOMENT}|{TIME})")
+@_reads(rf"(?:since|starting(?: from| on)?) (?:the (?:start|beginning) of )?({START})")
 @_reads(rf"from ({MOMENT}) (?:onwards?|(?:to|until) now)")
 def _since(match: re.Match[str], now: datetime) -> list[Part]:
-    return _period(Span(parse_moment(match[1], now)[0]), now, "since")
+    return _period(Span(parse_start(match[1], now)), now, "since")
 
 
 def read_elapsed_time(match: re.Match[str], now: datetime) -> list[Part]:

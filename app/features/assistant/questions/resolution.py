@@ -6,7 +6,6 @@ from dataclasses import replace
 from typing import Final
 
 from app.features.assistant.questions.columns import MEASURES
-from app.features.assistant.questions.numbers import format_number
 from app.features.assistant.questions.parts import Kind, Part, Parts, UnclearQuestion, is_a, misfit
 from app.features.assistant.questions.vocabulary import (
     CREATED,
@@ -19,6 +18,7 @@ from app.features.assistant.questions.vocabulary import (
     STATE_CHANGES,
     outcome,
 )
+from engine.timing.numbers import format_number
 
 _ORDERING: Final = (Kind.RANK, Kind.TOP, Kind.RECENCY)
 _EXISTENTIAL_WORDS: Final = frozenset({"any", "some", "there", "ever", "have", "had", "that"})

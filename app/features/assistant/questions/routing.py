@@ -5,8 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final, Literal
 
-from app.features.assistant.questions.time_ranges import PERIOD
 from app.features.assistant.questions.vocabulary import COMMAND
+from engine.timing.time_ranges import PERIOD
 
 _QUESTION_WORD: Final = re.compile(
     r"(?:(?:please|(?:can|could) you|tell me|(?:in|on|at|for|during)) )*"

@@ -27,8 +27,8 @@ from app.features.assistant.questions.patterns import (
     read_elapsed_time,
 )
 from app.features.assistant.questions.spelling import correct_spelling
-from app.features.assistant.questions.time_ranges import spelled_dates
 from app.features.assistant.questions.vocabulary import FUNCTION_WORDS, PHRASES, REFUSALS
+from engine.timing.time_ranges import spelled_dates
 
 _END: Final = r"(?:(?<![\w])|(?![\w]|[-/.:]\w))"
 """The end of a phrase, which cannot be in the middle of a word or of a job's name."""

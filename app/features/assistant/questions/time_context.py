@@ -19,7 +19,7 @@ from app.features.assistant.questions.parts import (
     misfit,
 )
 from app.features.assistant.questions.patterns import period_condition
-from app.features.assistant.questions.time_ranges import (
+from engine.timing.time_ranges import (
     DAY_OF_MONTH,
     MONTH,
     WEEKDAY,

@@ -12,8 +12,8 @@ from collections.abc import Callable
 from datetime import UTC, datetime, time, timedelta
 from typing import Final, NamedTuple
 
-from app.features.assistant.questions.numbers import AMOUNT, NUMBER, parse_number
 from engine.core.english import WEEKDAYS
+from engine.timing.numbers import AMOUNT, NUMBER, parse_number
 
 
 class Span(NamedTuple):
@@ -241,6 +241,9 @@ PERIOD: Final = "(?:{})".format(
 """Pattern for any period. It has no capturing groups."""
 MOMENT: Final = rf"(?:{TIME} (?:on )?{PERIOD}|{PERIOD}(?:,? (?:at )?{TIME})?)"
 """Pattern for a period with an optional time of day."""
+_SHORT_TIME_AGO: Final = rf"{AMOUNT} ?(?:minute|min|hour|hr|h)s? ago"
+START: Final = rf"(?:{_SHORT_TIME_AGO}|{MOMENT}|{TIME})"
+"""Pattern for what can follow the word "since"."""
 DAYS_OF_MONTH: Final = (
     rf"(?:(?:from|between) )?(?:(?:the )?({_DAY})(?:{TO}| and )(?:the )?({_DAY}) (?:of )?({MONTH})"
     rf"|({MONTH}) ({_DAY})(?:{TO}| and )(?:the )?({_DAY}))(?:,? ({_YEAR}))?"
@@ -304,6 +307,17 @@ def parse_moment(text: str, now: datetime) -> tuple[datetime, datetime | None]:
     if until is None or instant + timedelta(days=1) < until:
         raise ValueError(f"{period} is longer than a day")
     return instant, instant
+
+
+def parse_start(text: str, now: datetime) -> datetime:
+    """Return the time at which a match of `START` begins.
+
+    >>> print(parse_start("an hour ago", datetime(2027, 3, 10, 12, 30, tzinfo=UTC)))
+    2027-03-10 11:30:00+00:00
+    """
+    if re.fullmatch(_SHORT_TIME_AGO, text):
+        text = "last " + re.sub(r"^an?", "1", text.removesuffix(" ago"))
+    return parse_moment(text, now)[0]
 
 
 def parse_range(first: str, last: str, now: datetime) -> Span:

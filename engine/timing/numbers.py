@@ -1,4 +1,4 @@
-"""Numbers in questions, written in digits or in words."""
+"""Numbers in English phrases, written in digits or in words."""
 
 from __future__ import annotations
 
