@@ -168,7 +168,7 @@ class Failure(ResponseModel):
     error: Error
 
 
-_STATUS_DESCRIPTIONS = {
+STATUS_DESCRIPTIONS: Final = {
     400: "The request is invalid. `details` lists each field that has an error.",
     401: "The request needs a valid API key or token.",
     403: "The caller does not have permission for this request.",
@@ -187,9 +187,7 @@ def errors(*statuses: int) -> dict[int | str, dict[str, Any]]:
 
     Errors that any route can return are added when the OpenAPI document is generated.
     """
-    return {
-        code: {"model": Failure, "description": _STATUS_DESCRIPTIONS[code]} for code in statuses
-    }
+    return {code: {"model": Failure, "description": STATUS_DESCRIPTIONS[code]} for code in statuses}
 
 
 def documents(

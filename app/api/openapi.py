@@ -5,13 +5,13 @@ from __future__ import annotations
 import subprocess
 from collections.abc import Iterator
 from functools import cache
-from typing import Any, Final
+from typing import Final
 
 from fastapi import FastAPI
 from fastapi.openapi.utils import get_openapi
 from pydantic import TypeAdapter
 
-from app.api.envelope import PATCH, REQUEST_MODELS, errors
+from app.api.envelope import PATCH, REQUEST_MODELS, STATUS_DESCRIPTIONS
 from app.api.middleware.authenticate import is_open
 from app.api.routing import TypedRoute
 from engine.core.program import ROOT, program
@@ -65,8 +65,10 @@ def openapi_document(app: FastAPI) -> Document:
         components["securitySchemes"] = SCHEMES
         document["security"] = [{name: []} for name in SCHEMES]
         _add_bodies(components["schemas"])
+        components["responses"] = {}
         for path, method, operation in _operations(document):
             _add_common_errors(path, operation)
+            _share_errors(components["responses"], operation)
             if method == "patch":
                 _add_patches(components["schemas"], operation)
         for name in ("HTTPValidationError", "ValidationError"):
@@ -145,12 +147,21 @@ def _add_common_errors(path: str, operation: Document) -> None:
     if any(parameter["name"] == "idempotency-key" for parameter in operation.get("parameters", [])):
         general.append(422)
     for status in general:
-        responses.setdefault(str(status), refusal(status))
+        responses.setdefault(str(status), _error_response(status))
     operation["responses"] = dict(sorted(responses.items()))
 
 
-def refusal(status: int) -> Document:
+def _share_errors(shared: Document, operation: Document) -> None:
+    """Move an operation's standard error responses to `shared`, and refer to them there."""
+    responses = operation["responses"]
+    for status in STATUS_DESCRIPTIONS:
+        if responses.get(str(status)) == _error_response(status):
+            shared[f"Error{status}"] = responses[str(status)]
+            responses[str(status)] = {"$ref": f"#/components/responses/Error{status}"}
+
+
+def _error_response(status: int) -> Document:
     """Return the OpenAPI response object for an error status."""
-    meaning: Any = errors(status)[status]["description"]
+    meaning = STATUS_DESCRIPTIONS[status]
     schema = {"$ref": f"{SCHEMAS}Failure"}
     return {"description": meaning, "content": {"application/json": {"schema": schema}}}

@@ -202,8 +202,12 @@ def shapes_of(kind: Kind) -> Shapes:
         | hidden
         | COMPUTED_FIELDS.get(kind.name, {})
     )
-    request = create_model(f"{title}Request", __base__=ApiModel, **identity_fields, **written)
-    document = create_model(title, __base__=_ResourceMetadata, **response_fields)
+    request = create_model(
+        f"{title}Request", __base__=ApiModel, __doc__=kind.description, **identity_fields, **written
+    )
+    document = create_model(
+        title, __base__=_ResourceMetadata, __doc__=kind.description, **response_fields
+    )
     # the model is created at run time
     rows: dict[str, Any] = {kind.plural: (list[document], ...), "total": (int, ...)}  # type: ignore[valid-type]
     several = create_model(f"{title}List", __base__=ApiModel, **rows)

@@ -304,7 +304,9 @@ def _action_buttons(console: Console, finding: types.Finding, note: str) -> None
 def _change_state(console: Console, identity: str, action: Action, note: str) -> None:
     done = console.carry_out(
         f"{action}_{identity}_{note}",
-        lambda key: console.client.findings.judge(identity, action, note=note, idempotency_key=key),
+        lambda key: console.client.findings.update_status(
+            identity, action, note=note, idempotency_key=key
+        ),
         ACTIONS[action][1].capitalize(),
     )
     if done is not None:

@@ -106,7 +106,7 @@ def _short_reason(reason: str) -> str:
     return reason.partition(" while ")[2] or reason.removeprefix("missed: ")
 
 
-def _prefill_form(console: Console, row: types.MissedStretch) -> None:
+def _prefill_form(console: Console, row: types.MissedRange) -> None:
     """Copy a selected row into the backfill form once, so that the user can still edit it."""
     if st.session_state.get("missed_chosen") != row["execution_id"]:
         st.session_state["missed_chosen"] = row["execution_id"]

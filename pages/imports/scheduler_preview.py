@@ -101,7 +101,7 @@ def _missing(entry: types.MissingConnection) -> MissingResource:
     return MissingResource(CONNECTION, ref, problem, fields)
 
 
-def _notes(item: types.ImportedThing) -> str:
+def _notes(item: types.ImportedItem) -> str:
     return " · ".join(
         filter(None, [*item["differs"], item["reason"], item["hint"], *item["notes"]])
     )

@@ -118,7 +118,7 @@ def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) 
         "delete": client.jobs.delete,
     }
     try:
-        return client.bulk.act_on_many(request, idempotency_key=key)
+        return client.bulk.apply(request, idempotency_key=key)
     except ApiError as error:
         if error.status != _NOT_FOUND or request["do"] not in single_job_calls:
             raise
@@ -158,7 +158,7 @@ def _change() -> dict[str, Any] | None:
 def _preview(console: Console, request: types.BulkRequest) -> bool:
     """Show a preview of a bulk change, and return whether any job would change."""
     try:
-        plan = console.client.bulk.act_on_many(request, dry_run=True)
+        plan = console.client.bulk.apply(request, dry_run=True)
     except (ApiError, Unreachable) as error:
         show_failure(error)
         return False
@@ -215,7 +215,7 @@ def last_action(console: Console) -> None:
 def _undo(console: Console, request: types.BulkRequest) -> None:
     done = console.carry_out(
         f"bulk_undo_{hash(json.dumps(request, sort_keys=True))}",
-        lambda key: console.client.bulk.act_on_many(request, idempotency_key=key),
+        lambda key: console.client.bulk.apply(request, idempotency_key=key),
     )
     if done is not None:
         _remember("reverted", {**done, "undo": None})

@@ -190,7 +190,7 @@ def _incident_actions(console: Console, incident: types.Incident) -> None:
 def _update_incident(
     console: Console, incident: types.Incident, action: Literal["acknowledge", "resolve"], note: str
 ) -> None:
-    act = partial(console.client.incidents.answer, incident["id"], action, note=note)
+    act = partial(console.client.incidents.update_status, incident["id"], action, note=note)
     name = f"{action}_{incident['id']}_{note}"
     if (
         console.carry_out(name, lambda key: act(idempotency_key=key), f"Incident {action}d")

@@ -43,7 +43,7 @@ MB: Final = 1_000_000
 def render(console: Console) -> None:
     with header("Quotas", "namespace quotas, and semaphores that limit concurrent runs"):
         pass
-    namespaces = console.client.namespaces.use_of()["namespaces"]
+    namespaces = console.client.namespaces.usage()["namespaces"]
     listed = [usage for usage in namespaces if console.namespace in ("", usage["name"])]
     left, right = st.columns([7, 3])
     with left:
@@ -56,7 +56,7 @@ def render(console: Console) -> None:
                 "to give it quotas.",
                 key="namespaces",
             )
-        semaphores = console.client.semaphores.use_of()["semaphores"]
+        semaphores = console.client.semaphores.usage()["semaphores"]
         _semaphores(
             console,
             [usage for usage in semaphores if console.namespace in ("", usage["namespace"])],

@@ -22,7 +22,7 @@ STATE_SHOWN: Final = (
 )
 
 
-def panes(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
+def panes(walk: ReplayNavigator, position: types.ReplayState) -> None:
     """Show the replay debugger's step, request, response, state, watches and breakpoints."""
     left, right = st.columns([3, 2])
     with left:
@@ -34,7 +34,7 @@ def panes(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
         _breakpoints(walk)
 
 
-def _step(walk: ReplayNavigator, place: types.ReplayPlace) -> None:
+def _step(walk: ReplayNavigator, place: types.ReplayState) -> None:
     step, state = place["step"], place["state"]
     if step is None:
         with card("Before the first step", key="replay_step"):
@@ -63,7 +63,7 @@ def _json(value: Any) -> None:
     st.code(json.dumps(value, indent=2, ensure_ascii=False), language="json", wrap_lines=True)
 
 
-def _changes(position: types.ReplayPlace) -> None:
+def _changes(position: types.ReplayState) -> None:
     """Show what the latest replay step changed, at a fixed height so the next pane stays put."""
     with card("Difference", "how this step changed the state", key="replay_changes"):
         lines = [line for change in position["changes"] for line in _before_and_after(change)]
@@ -82,7 +82,7 @@ def _before_and_after(change: types.ReplayChange) -> Iterator[str]:
             yield f"{sign} {name}: {of_step}{' '.join(str(value).split())}"
 
 
-def _state(position: types.ReplayPlace) -> None:
+def _state(position: types.ReplayState) -> None:
     changed = {change["name"] for change in position["changes"]}
     with card("State", f"after step {position['cursor']}", key="replay_state"):
         values = {
@@ -103,7 +103,7 @@ def format_cell_value(value: Any) -> str:
     return "–" if value is None or value == "" else str(value)
 
 
-def _watches(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
+def _watches(walk: ReplayNavigator, position: types.ReplayState) -> None:
     with card("Watches", "expressions evaluated at this step", key="replay_watches"):
         for number, watch in enumerate(position["watches"]):
             error = watch["error"]
@@ -150,7 +150,7 @@ def _add_field(
         text = st.session_state[field].strip()
         if text and text not in walk.read_list(kind):
             expressions = [*walk.read_list(kind), text]
-            question: types.ReplayQuestion = {}
+            question: types.ReplayMoveRequest = {}
             question[kind] = expressions
             # Store the expression only if the node accepts it. Errors appear beside the field.
             if walk.attempt(lambda: walk.query(**question), kind) is None:

@@ -27,7 +27,7 @@ BADGES: Final = {
 }
 
 
-def controls(player: Player, position: types.ReplayPlace) -> None:
+def controls(player: Player, position: types.ReplayState) -> None:
     """Show the replay buttons, the step number and the replay's status."""
     with st.container(horizontal=True, vertical_alignment="center", key="replay_controls"):
         _buttons(player, position)
@@ -38,7 +38,7 @@ def controls(player: Player, position: types.ReplayPlace) -> None:
         st.markdown(f"of {position['total']:,} :{BADGES.get(status, 'gray')}-badge[{label}]")
 
 
-def _buttons(player: Player, position: types.ReplayPlace) -> None:
+def _buttons(player: Player, position: types.ReplayState) -> None:
     at_start, at_end = position["cursor"] == 0, position["cursor"] == position["total"]
     plays = player.pace is not None
     for key, label, icon, shortcut, over in (
@@ -62,7 +62,7 @@ def _buttons(player: Player, position: types.ReplayPlace) -> None:
         )
 
 
-def _step_number_input(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
+def _step_number_input(walk: ReplayNavigator, position: types.ReplayState) -> None:
     key, drawn = f"replay_goto_{walk.cursor_state.field_number}", position["cursor"]
 
     def typed() -> None:
@@ -82,7 +82,7 @@ def _step_number_input(walk: ReplayNavigator, position: types.ReplayPlace) -> No
     )
 
 
-def step_timeline(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
+def step_timeline(walk: ReplayNavigator, position: types.ReplayState) -> None:
     """Show a timeline of the attempts around the cursor. Clicking a step moves there."""
     near = _near_attempts(position)
     # Use a new chart after each click, so that the same step can be selected again.
@@ -106,7 +106,7 @@ def step_timeline(walk: ReplayNavigator, position: types.ReplayPlace) -> None:
             st.caption(f"steps {first:,} to {last:,} of {total:,}")
 
 
-def _near_attempts(position: types.ReplayPlace) -> list[types.ReplayStepShort]:
+def _near_attempts(position: types.ReplayState) -> list[types.ReplayStepShort]:
     """Return the steps of the current, previous and next attempts.
 
     The number of attempts is constant, so that the content below does not move during playback.
@@ -119,7 +119,7 @@ def _near_attempts(position: types.ReplayPlace) -> list[types.ReplayStepShort]:
     return [step for step in around if step["attempt"] in drawn]
 
 
-def _caption(position: types.ReplayPlace) -> str:
+def _caption(position: types.ReplayState) -> str:
     """Return the timeline's caption, which names any breakpoint that stopped the replay.
 
     It is shown in the caption so that the layout does not shift.

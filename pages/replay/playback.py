@@ -66,7 +66,7 @@ class Player:
         if position is None or position["status"] in ("at_breakpoint", "completed"):
             state.put(state.cursor)
 
-    def current_position(self) -> types.ReplayPlace:
+    def current_position(self) -> types.ReplayState:
         """Return the replay's current position, with the status "running" during playback."""
         position = self.walk.current_position()
         return position | {"status": "running"} if self.walk.cursor_state.playing else position

@@ -138,7 +138,7 @@ def _offer_to_reset(walk: ReplayNavigator, error: ApiError) -> None:
             )
 
 
-def _draw_step(player: Player, position: types.ReplayPlace) -> None:
+def _draw_step(player: Player, position: types.ReplayState) -> None:
     walk, facts = player.walk, position["execution"]
     of_file = isinstance(walk.source, UploadedSessionSource)
     origin = f"from a file · run {facts['id']}" if of_file else f"run {facts['id']}"

@@ -35,7 +35,7 @@ STEPS_AROUND_CURSOR: Final = 60
 class Source(Protocol):
     """The recording that a replay session steps through."""
 
-    def query(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def query(self, client: ApiClient, question: types.ReplayMoveRequest) -> types.ReplayState:
         """Send a replay query about this recording to the node, and return the response."""
         ...
 
@@ -46,7 +46,7 @@ class RecordedRunSource:
 
     identity: str
 
-    def query(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def query(self, client: ApiClient, question: types.ReplayMoveRequest) -> types.ReplayState:
         """Send a replay query about this run to the node, and return the response."""
         return client.evaluate_replay(question | {"execution_id": self.identity})
 
@@ -57,7 +57,7 @@ class UploadedSessionSource:
 
     file: UploadedFile
 
-    def query(self, client: ApiClient, question: types.ReplayQuestion) -> types.ReplayPlace:
+    def query(self, client: ApiClient, question: types.ReplayMoveRequest) -> types.ReplayState:
         """Send a replay query about this file to the node, uploading the file if necessary."""
         if name := st.session_state.get(self._key):
             try:
@@ -132,9 +132,9 @@ class ReplayNavigator:
         expressions = self.read_list(kind)
         self.write_list(kind, expressions[:number] + expressions[number + 1 :])
 
-    def query(self, **how: Unpack[types.ReplayQuestion]) -> types.ReplayPlace:
+    def query(self, **how: Unpack[types.ReplayMoveRequest]) -> types.ReplayState:
         """Request the replay's position from the node, after a move if one is given."""
-        question: types.ReplayQuestion = {
+        question: types.ReplayMoveRequest = {
             "cursor": self.cursor_state.cursor,
             "breakpoints": self.read_list("breakpoints"),
             "watches": self.read_list("watches"),
@@ -160,7 +160,7 @@ class ReplayNavigator:
         if error := st.session_state.pop(f"{_ERROR_KEY}_{section}", None):
             show_failure(error)
 
-    def current_position(self) -> types.ReplayPlace:
+    def current_position(self) -> types.ReplayState:
         """Return the replay's position and nearby steps, clamping the cursor to the last step."""
         try:
             position = self.query(around=STEPS_AROUND_CURSOR)

@@ -66,22 +66,22 @@ TESTABLE_KINDS: Final = (CONNECTION, VAULT)
 """The resource kinds whose login the node can test."""
 
 
-def path_of(kind: types.KindOfThing, *segments: str) -> str:
+def path_of(kind: types.ResourceKind, *segments: str) -> str:
     """Return the API path of a resource kind, or of something below it."""
     return "/".join(("/api/v1", kind["plural"], *segments))
 
 
-def title_of(kind: types.KindOfThing) -> str:
+def title_of(kind: types.ResourceKind) -> str:
     """Return the plural title of a resource kind, which is also used in its list's URL."""
     return kind["plural"].capitalize()
 
 
-def noun_of(kind: types.KindOfThing) -> str:
+def noun_of(kind: types.ResourceKind) -> str:
     """Return what the console calls a resource of a kind."""
     return NOUNS.get(kind["name"], kind["name"])
 
 
-def describe_kind(kind: types.KindOfThing) -> str:
+def describe_kind(kind: types.ResourceKind) -> str:
     """Return a resource kind's description without its Markdown backticks."""
     return kind["about"].replace("`", "")
 
@@ -91,7 +91,7 @@ def id_of(resource: Json) -> str:
     return f"{resource['kind']}/{resource.get('namespace', '')}/{name_of(resource)}"
 
 
-def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None:
+def resource_editor(console: Console, kind: types.ResourceKind, key: str) -> None:
     """Show the editor for an existing resource, or for a new one if `key` is empty.
 
     Args:
@@ -146,7 +146,7 @@ def resource_editor(console: Console, kind: types.KindOfThing, key: str) -> None
             _versions(console, kind, stored)
 
 
-def _initial_yaml(console: Console, kind: types.KindOfThing, prefilled: dict[str, str]) -> str:
+def _initial_yaml(console: Console, kind: types.ResourceKind, prefilled: dict[str, str]) -> str:
     """Return the initial YAML of a new resource: its required fields and the user's zone.
 
     `prefilled` holds the values that the link to this page prefilled.
@@ -165,7 +165,7 @@ def _initial_yaml(console: Console, kind: types.KindOfThing, prefilled: dict[str
     )
 
 
-def _notes(writing: YamlDraft, stored: Json | None, kind: types.KindOfThing) -> None:
+def _notes(writing: YamlDraft, stored: Json | None, kind: types.ResourceKind) -> None:
     """Show the unsaved-changes notice, and any errors that belong to no visible field."""
     newest = stored["version"] if stored else 0
     if writing.is_changed:
@@ -186,7 +186,7 @@ def _notes(writing: YamlDraft, stored: Json | None, kind: types.KindOfThing) -> 
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _identity_fields(writing: YamlDraft, kind: types.KindOfThing) -> None:
+def _identity_fields(writing: YamlDraft, kind: types.ResourceKind) -> None:
     """Show the name and namespace fields, which cannot change once the resource is saved."""
     document, unreadable = writing.read()
     names = ("name",) if kind["is_global"] else ("name", "namespace")
@@ -208,7 +208,7 @@ def _identity_fields(writing: YamlDraft, kind: types.KindOfThing) -> None:
             show_field_errors(writing, name)
 
 
-def _room(kind: types.KindOfThing, writing: YamlDraft, stored: Json | None) -> str:
+def _room(kind: types.ResourceKind, writing: YamlDraft, stored: Json | None) -> str:
     """Return the resource's shared editing session, or "" if its kind has secret fields.
 
     Each user edits resources with secrets alone.
@@ -244,7 +244,7 @@ def _private_text_area(writing: YamlDraft) -> None:
 
 
 def _save(
-    console: Console, kind: types.KindOfThing, writing: YamlDraft, stored: Json | None
+    console: Console, kind: types.ResourceKind, writing: YamlDraft, stored: Json | None
 ) -> None:
     client = console.client
     writing.errors = []
@@ -275,7 +275,7 @@ def _test(console: Console, kind: str, ref: str) -> None:
 
     def log_in() -> Mapping[str, Any]:
         if kind == VAULT:
-            return console.client.vaults.ask(name=ref)["vaults"][0]
+            return console.client.vaults.test(name=ref)["vaults"][0]
         return console.client.connections.test(ref)
 
     show_connection_test(console, log_in)
@@ -288,7 +288,7 @@ def _references(console: Console, users: list[str]) -> None:
             console.link(plain(user), page[0], id=page[1])
 
 
-def _deletion(console: Console, kind: types.KindOfThing, stored: Json) -> None:
+def _deletion(console: Console, kind: types.ResourceKind, stored: Json) -> None:
     ref = ref_of(stored)
 
     def delete() -> None:
@@ -307,7 +307,7 @@ def _deletion(console: Console, kind: types.KindOfThing, stored: Json) -> None:
     confirm_button("Delete", "resource", effect, delete, ":material/delete:")
 
 
-def _versions(console: Console, kind: types.KindOfThing, stored: Json) -> None:
+def _versions(console: Console, kind: types.ResourceKind, stored: Json) -> None:
     path = path_of(kind, ref_of(stored), "-")
     versions = console.client.request("GET", f"{path}/versions")["versions"]
     number = earlier_version(

@@ -59,7 +59,7 @@ def render(console: Console) -> None:
 
 
 def _list(
-    console: Console, kinds: dict[str, types.KindOfThing], unknown: list[types.UnknownKind]
+    console: Console, kinds: dict[str, types.ResourceKind], unknown: list[types.UnknownKind]
 ) -> None:
     with header("All resources", "every kind of configuration except jobs, as a form and as YAML"):
         add = st.button("New", type="primary", icon=":material/add:")
@@ -82,7 +82,7 @@ def _list(
         st.caption(f"Resources of kinds that only newer nodes can show: {summary}.")
 
 
-def _select_kind(console: Console, kinds: Iterable[types.KindOfThing]) -> types.KindOfThing:
+def _select_kind(console: Console, kinds: Iterable[types.ResourceKind]) -> types.ResourceKind:
     """Show the kinds that the user may read, those in use first, and return the selected one."""
     by_title = {
         title_of(kind): kind
@@ -108,7 +108,7 @@ def _select_kind(console: Console, kinds: Iterable[types.KindOfThing]) -> types.
     return by_title[title]
 
 
-def _table(console: Console, kind: types.KindOfThing) -> None:
+def _table(console: Console, kind: types.ResourceKind) -> None:
     resources = console.client.request("GET", path_of(kind))[kind["plural"]]
     resources = [item for item in resources if in_chosen_namespace(console, ref_of(item))]
     if not resources:

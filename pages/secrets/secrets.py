@@ -75,7 +75,7 @@ def _vaults(console: Console) -> None:
         vaults = console.client.vaults.list()
         if vaults:
             with st.spinner("Checking the vaults"):
-                checks = console.client.vaults.ask()["vaults"]
+                checks = console.client.vaults.test()["vaults"]
             error_by_vault = {check["vault"]: check["fault"] for check in checks}
             errors = [error_by_vault.get(vault["name"]) for vault in vaults]
             table = pd.DataFrame(

@@ -183,7 +183,7 @@ def _report_downloads(console: Console, query: Mapping[str, Any]) -> None:
 
 
 def _data_downloads(console: Console, query: Mapping[str, Any]) -> None:
-    request: types.SqlQuestion = {
+    request: types.SqlRequest = {
         "sql": query["sql"],
         "parameters": query["parameters"],
     }

@@ -87,7 +87,7 @@ def _undelivered(console: Console, name: str) -> None:
             _resend(console, name, status)
 
 
-def _table(console: Console, lost: list[types.GivenUp]) -> None:
+def _table(console: Console, lost: list[types.AbandonedEvent]) -> None:
     table = pd.DataFrame(
         {
             "time": [clock(event["at"], console.zone) for event in lost],

@@ -39,7 +39,7 @@ def render(console: Console) -> None:
         if console.may("target:read"):
             console.link("Show limits", "resources", kind="Targets")
         new_resource_button(console, "target", "New limit")
-    targets = console.client.targets.use_of(namespace=console.namespace or None)["targets"]
+    targets = console.client.targets.usage(namespace=console.namespace or None)["targets"]
     if not targets:
         empty_state(
             "No endpoint was called recently",

@@ -251,7 +251,7 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
     else:
         url = st.text_input("URL", key="turned_url", placeholder="The URL of the request bin")
     try:
-        converted = console.client.bins.turn_capture(
+        converted = console.client.bins.convert_capture(
             name, identity, form, name=new_name, url=url, job=job
         )
     except ApiError as error:

@@ -16,6 +16,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from tests.generators.sdk_names import METHOD_NAMES, TYPE_NAMES
+
 ROOT: Final = Path(__file__).parents[2]
 DOCUMENT: Final = ROOT / "docs" / "reference" / "openapi.json"
 PACKAGE: Final = ROOT / "app" / "sdk" / "chronos_client"
@@ -28,11 +30,10 @@ EXCLUDED_PATHS: Final = re.compile(
     r"|/api/v1/executions/{execution_id}/(complete|heartbeat|log)$"
 )
 """Paths used by targets, workers, chat services and probes, which the SDK omits."""
-KIND: Final = ("list", "create", "read", "update", "patch", "delete")
 COMMON_KIND_PATHS: Final = re.compile(r"/-/(versions|versions/{number}|rollback/{number})$")
 CLIENT_MANAGED_PARAMETERS: Final = frozenset({"consistency", "cursor", "idempotency-key"})
 """Parameters that the client sets itself."""
-RENAMED: Final = {"Exception": "PolicyException"}
+RENAMED: Final = {"Exception": "PolicyException"} | TYPE_NAMES
 PLAIN: Final = {
     "string": "str",
     "integer": "int",
@@ -50,13 +51,18 @@ class Call(NamedTuple):
     name: str
     method: str
     path: str
-    says: Schema
+    operation: Schema
 
     @property
-    def answers(self) -> list[str]:
+    def standard_name(self) -> str:
+        """The method's documented name. If it differs from `name`, that is an alias."""
+        return METHOD_NAMES.get(f"{self.group}.{self.name}", self.name)
+
+    @property
+    def envelopes(self) -> list[str]:
         """The names of the envelope schemas of its successful responses."""
         names = []
-        for status, response in self.says["responses"].items():
+        for status, response in self.operation["responses"].items():
             for content in (response.get("content") or {}).values() if status[0] == "2" else ():
                 name = content.get("schema", {}).get("$ref", "").rpartition("/")[2]
                 if name.startswith("Envelope_"):
@@ -66,7 +72,7 @@ class Call(NamedTuple):
     @property
     def body(self) -> Schema | None:
         """The schema of the request body."""
-        content = (self.says.get("requestBody") or {}).get("content") or {}
+        content = (self.operation.get("requestBody") or {}).get("content") or {}
         media = content.get("application/json") or next(iter(content.values()), None)
         return media and media["schema"]
 
@@ -75,9 +81,9 @@ class Kind(NamedTuple):
     """A resource kind, with the type names of its document, patch and response."""
 
     plural: str
-    written: str
+    request: str
     patch: str
-    found: str
+    response: str
 
 
 class Api:
@@ -88,17 +94,17 @@ class Api:
         self.calls: list[Call] = []
         self.kinds: list[Kind] = []
         self.used: dict[str, None] = {}
-        by_place: dict[str, list[tuple[str, str, Schema]]] = defaultdict(list)
+        by_group: dict[str, list[tuple[str, str, Schema]]] = defaultdict(list)
         for path, methods in document["paths"].items():
             if not EXCLUDED_PATHS.search(path):
                 group = path.removeprefix("/api/v1").strip("/").partition("/")[0]
-                by_place[group] += [
+                by_group[group] += [
                     (method, path, operation) for method, operation in methods.items()
                 ]
-        for group, operations in by_place.items():
-            self._take(group.replace("-", "_"), operations)
+        for group, operations in by_group.items():
+            self._add_group(group.replace("-", "_"), operations)
 
-    def _take(self, group: str, operations: list[tuple[str, str, Schema]]) -> None:
+    def _add_group(self, group: str, operations: list[tuple[str, str, Schema]]) -> None:
         paths = {path for _, path, _ in operations}
         is_kind = f"/api/v1/{group}/{{ref}}/-/versions" in paths
         if is_kind:
@@ -110,12 +116,12 @@ class Api:
                 and operation[1] not in (f"/api/v1/{group}", f"/api/v1/{group}/{{ref}}")
             ]
         is_alone = len(operations) == 1 and not is_kind
-        for method, path, says in operations:
-            name = says["operationId"]
+        for method, path, operation in operations:
+            name = operation["operationId"]
             if not is_alone:
                 name = _short(name, group)
-            call = Call("" if is_alone else group, name, method.upper(), path, says)
-            if call.answers:
+            call = Call("" if is_alone else group, name, method.upper(), path, operation)
+            if call.envelopes:
                 self.calls.append(call)
 
     def _kind(self, group: str, operations: list[tuple[str, str, Schema]]) -> Kind:
@@ -126,15 +132,15 @@ class Api:
         item_path = f"/api/v1/{group}/{{ref}}"
         created = call("post", f"/api/v1/{group}")
         read = call("get", item_path)
-        if created.answers != read.answers:  # a new API key also has its secret
+        if created.envelopes != read.envelopes:  # a new API key also has its secret
             comment = {"name": "comment", "in": "query", "schema": {"type": "string"}}
-            operation = created.says | {"parameters": [comment]}  # as in the overridden method
-            self.calls.append(created._replace(name="create", method="POST", says=operation))
+            operation = created.operation | {"parameters": [comment]}  # as in the overridden method
+            self.calls.append(created._replace(name="create", method="POST", operation=operation))
         return Kind(
             group,
             self.typed(created.body or {}),
             self.typed(call("patch", item_path).body or {}),
-            self.data(read.answers[0]),
+            self.data(read.envelopes[0]),
         )
 
     def data(self, envelope: str) -> str:
@@ -143,9 +149,11 @@ class Api:
 
     def items(self, call: Call) -> tuple[str, str] | None:
         """Return the key and type of a paged call's rows, or None if it is not paged."""
-        if "cursor" not in {parameter["name"] for parameter in call.says.get("parameters", ())}:
+        if "cursor" not in {
+            parameter["name"] for parameter in call.operation.get("parameters", ())
+        }:
             return None
-        data = self.schemas[call.answers[0]]["properties"]["data"]["$ref"].rpartition("/")[2]
+        data = self.schemas[call.envelopes[0]]["properties"]["data"]["$ref"].rpartition("/")[2]
         fields = self.schemas[data]["properties"]
         if "next_cursor" not in fields:
             return None
@@ -201,14 +209,14 @@ def types_text(api: Api) -> str:
     job = api.schemas["JobDocument"]
     excluded = ("name", "schedule", "webhook", "dispatch", "enabled", "tags", "timeout")
     options = {name: field for name, field in job["properties"].items() if name not in excluded}
-    says = "What a job's document may say besides its name, its schedule and its target."
-    done["JobOptions"] = _type(api, "JobOptions", {"properties": options, "description": says})
+    summary = "The optional fields of a job, other than its name, schedule and target."
+    done["JobOptions"] = _type(api, "JobOptions", {"properties": options, "description": summary})
     for name in ("JobDocument", "ResourceVersions", "RolledBackResource"):
         api.used.setdefault(name)
     while pending := [name for name in api.used if name not in done]:
         for name in pending:
             done[name] = _type(api, name, api.schemas[name])
-    head = f'''"""The documents of the REST API, as dictionaries with known keys.
+    head = f'''"""Typed dictionaries for the requests and responses of the REST API.
 
 {GENERATED_NOTICE}
 """
@@ -218,7 +226,9 @@ from __future__ import annotations
 from typing import Any, Literal, NotRequired, TypedDict
 
 '''
-    return head + "\n\n".join(text for _, text in sorted(done.items()))
+    aliases = "".join(f"{old} = {new}\n" for old, new in TYPE_NAMES.items() if old in done)
+    classes = "\n\n".join(text for _, text in sorted(done.items()))
+    return f"{head}{classes}\n\n# Former names, which remain valid.\n{aliases}"
 
 
 def _type(api: Api, name: str, schema: Schema) -> str:
@@ -227,11 +237,11 @@ def _type(api: Api, name: str, schema: Schema) -> str:
     for field, field_schema in schema["properties"].items():
         kind = api.typed(field_schema, "")
         fields[field] = kind if field in needed else f"NotRequired[{kind}]"
-    named, says = RENAMED.get(name, name), schema.get("description") or f"See {name}."
+    named, summary = RENAMED.get(name, name), schema.get("description", "")
     if not all(field.isidentifier() and not keyword.iskeyword(field) for field in fields):
         rows = "".join(f"{field!r}: {kind!r}, " for field, kind in fields.items())
-        return f"{named} = TypedDict({named!r}, {{{rows}}})\n{_doc(says, 0)}"
-    lines = [f"class {named}(TypedDict):", _doc(says, 4)]
+        return f"{named} = TypedDict({named!r}, {{{rows}}})\n{_doc(summary, 0)}"
+    lines = [f"class {named}(TypedDict):", _doc(summary, 4)]
     for field, kind in fields.items():
         lines.append(f"    {field}: {kind}")
         if description := schema["properties"][field].get("description"):
@@ -240,7 +250,9 @@ def _type(api: Api, name: str, schema: Schema) -> str:
 
 
 def _doc(text: str, indent: int, extra_lines: list[str] | None = None) -> str:
-    """Return `text` as a wrapped docstring."""
+    """Return `text` as a wrapped docstring, or nothing if it is empty."""
+    if not text:
+        return ""
     parts = [" ".join(paragraph.split()) for paragraph in text.replace("\\", "").split("\n\n")]
     if not parts[0].endswith((".", "?", "!")):
         parts[0] += "."
@@ -258,14 +270,14 @@ def _doc(text: str, indent: int, extra_lines: list[str] | None = None) -> str:
 def calls_text(api: Api, *, is_async: bool) -> str:
     """Return the source of the module that defines the client's methods."""
     a, prefix = ("Async", "async ") if is_async else ("", "")
-    title = "that are awaited" if is_async else "of the REST API"
+    title = "asynchronous" if is_async else "synchronous"
     groups: dict[str, list[Call]] = defaultdict(list)
     for call in api.calls:
         groups[call.group].append(call)
     kinds = {kind.plural: kind for kind in api.kinds}
     group_names = sorted({*groups, *kinds} - {""})
     out = [
-        f'"""The calls {title}, by what they are about.\n\n{GENERATED_NOTICE}\n"""\n',
+        f'"""The methods of the {title} client, grouped by resource.\n\n{GENERATED_NOTICE}\n"""\n',
         "from __future__ import annotations\n",
         "from collections.abc import Sequence",
         "from typing import TYPE_CHECKING, Any, Literal\n",
@@ -280,10 +292,13 @@ def calls_text(api: Api, *, is_async: bool) -> str:
         kind = kinds.get(group)
         base = f"{a}Asking"
         if kind:
-            base = f'{a}Kind["{kind.written}", "{kind.patch}", "{kind.found}"]'
+            base = f'{a}Kind["{kind.request}", "{kind.patch}", "{kind.response}"]'
         out.append(f"\nclass {a}{_title(group)}({base}):")
-        out.append(f'    """{_title(group, " ")}: see the methods."""\n')
-        out += [_method(api, call, prefix, a) for call in groups[group]]
+        out.append(f'    """The methods of `client.{group}`."""\n')
+        for call in groups[group]:
+            out.append(_method(api, call._replace(name=call.standard_name), prefix, a))
+            if call.standard_name != call.name:
+                out.append(f"    {call.name} = {call.standard_name}  # the former name\n")
     out.append(f"\nclass {a}Calls({a}Asking):")
     out.append('    """All API calls: top-level methods, and a group for each resource."""\n')
     out.append(f"    def __init__(self, asks: {a}Asks):\n        super().__init__(asks)")
@@ -293,7 +308,7 @@ def calls_text(api: Api, *, is_async: bool) -> str:
             constructor = f"{a}{_title(group)}(asks"
         else:
             assert kind is not None
-            types = f'"{kind.written}", "{kind.patch}", "{kind.found}"'
+            types = f'"{kind.request}", "{kind.patch}", "{kind.response}"'
             constructor = f"{a}Kind[{types}](asks"
         constructor += f', "{group}")' if kind else ")"
         out.append(f"        self.{group} = {constructor}")
@@ -302,16 +317,15 @@ def calls_text(api: Api, *, is_async: bool) -> str:
     return "\n".join(out)
 
 
-def _title(group: str, between: str = "") -> str:
-    spaced = group.replace("_", " ")
-    return spaced.title().replace(" ", "") if not between else spaced.capitalize()
+def _title(group: str) -> str:
+    return group.title().replace("_", "")
 
 
 def _method(api: Api, call: Call, prefix: str, a: str) -> str:
     path, arguments, query, arg_docs = call.path, ["self"], {}, []
     options: list[str] = []
     items = api.items(call)
-    for parameter in call.says.get("parameters", ()):
+    for parameter in call.operation.get("parameters", ()):
         name, schema = parameter["name"], parameter["schema"]
         if name in CLIENT_MANAGED_PARAMETERS or (name == "offset" and items):
             continue
@@ -327,8 +341,8 @@ def _method(api: Api, call: Call, prefix: str, a: str) -> str:
             continue
         options.append(f"{identifier}: {kind} | None = None")
         query[name] = identifier
-        if says := schema.get("description") or parameter.get("description"):
-            text = f"{identifier}: {says}" + ("" if says.endswith(".") else ".")
+        if summary := schema.get("description") or parameter.get("description"):
+            text = f"{identifier}: {summary}" + ("" if summary.endswith(".") else ".")
             arg_docs += textwrap.wrap(
                 text, 91, initial_indent="    ", subsequent_indent=" " * 8, break_on_hyphens=False
             )
@@ -338,7 +352,7 @@ def _method(api: Api, call: Call, prefix: str, a: str) -> str:
             "{" + ", ".join(f'"{name}": {variable}' for name, variable in query.items()) + "}"
         )
     if call.body is not None:
-        is_needed = call.says["requestBody"].get("required", False)
+        is_needed = call.operation["requestBody"].get("required", False)
         kind, document = api.typed(call.body), "document"
         if call.body.get("format") == "binary":  # the client sends bytes as they are
             kind = "bytes | str"
@@ -352,22 +366,22 @@ def _method(api: Api, call: Call, prefix: str, a: str) -> str:
         passed.append("if_match=if_match")
     if options:
         arguments += ["*", *options]
-    says = call.says.get("description") or call.says["summary"]
-    doc = _doc(says, 8, ["", "Args:", *arg_docs] if arg_docs else None)
+    summary = call.operation.get("description") or call.operation["summary"]
+    doc = _doc(summary, 8, ["", "Args:", *arg_docs] if arg_docs else None)
     if items:
         key, row = items
-        page_type = api.data(call.answers[0])
+        page_type = api.data(call.envelopes[0])
         page_arguments = ", ".join(passed[1:]) + ("" if query else ", {}")
         kind = f"{a}Pages[{row}, {page_type}]"
         return (
             f"    def {call.name}({', '.join(arguments)}) -> {kind}:\n{doc}"
             f'        return {a}Pages(self._asks, {page_arguments}, "{key}")\n'
         )
-    kind = " | ".join(dict.fromkeys(api.data(envelope) for envelope in call.answers))
+    kind = " | ".join(dict.fromkeys(api.data(envelope) for envelope in call.envelopes))
     wait = "await " if prefix else ""
     return (
         f"    {prefix}def {call.name}({', '.join(arguments)}) -> {kind}:\n{doc}"
-        f"        found: {kind} = {wait}self._asks({', '.join(passed)})\n        return found\n"
+        f"        result: {kind} = {wait}self._asks({', '.join(passed)})\n        return result\n"
     )
 
 

@@ -51,7 +51,7 @@ def breaking_api_changes(old, new):
                 changes = [
                     *_parameter_changes(before, after, requests),
                     *_body_changes(before, after, requests),
-                    *_response_changes(before, after, responses),
+                    *_response_changes(_responses(before, old), _responses(after, new), responses),
                 ]
             yield from (f"{method.upper()} {path}{change}" for change in changes)
 
@@ -79,10 +79,19 @@ def _body_changes(old, new, comparison):
     yield from _content_changes("body", before, after, comparison)
 
 
+def _responses(operation, document):
+    """Return an operation's responses by status, with references to shared ones resolved."""
+    responses = {}
+    for status, response in operation["responses"].items():
+        name = response.get("$ref", "").rpartition("/")[2]
+        responses[status] = document["components"]["responses"][name] if name else response
+    return responses
+
+
 def _response_changes(old, new, comparison):
-    for status, response in old["responses"].items():
-        if status in new["responses"]:
-            yield from _content_changes(status, response, new["responses"][status], comparison)
+    for status, response in old.items():
+        if status in new:
+            yield from _content_changes(status, response, new[status], comparison)
         else:
             yield f" > {status} is gone"
 

@@ -71,7 +71,8 @@ def _sdk_names(document, without=()):
     names |= {f"Client() > {kind.plural}" for kind in api.kinds}
     for call in api.calls:
         if call.group:
-            names |= {f"Client() > {call.group}", f"Client() > {call.group} > {call.name}()"}
+            group = f"Client() > {call.group}"
+            names |= {group, f"{group} > {call.name}()", f"{group} > {call.standard_name}()"}
         else:
             names |= {f"chronos_client{part} > Client > {call.name}()" for part in ("", ".client")}
     return names

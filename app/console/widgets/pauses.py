@@ -63,7 +63,7 @@ def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
     request = cast("types.PauseRequest", document)
     created = console.carry_out(
         f"pause_{sorted(document.items())}",
-        lambda key: console.client.pauses.jobs(request, idempotency_key=key),
+        lambda key: console.client.pauses.create(request, idempotency_key=key),
         "Paused",
     )
     if created is not None:

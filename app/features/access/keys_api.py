@@ -35,7 +35,10 @@ _SECRET: Final = Field(
     )
 )
 KeySecret: Final[Any] = create_model(
-    "KeySecret", __base__=shapes_of(KIND).document, secret=(str, _SECRET)
+    "KeySecret",
+    __doc__="A new or rotated API key, with its secret.",
+    __base__=shapes_of(KIND).document,
+    secret=(str, _SECRET),
 )
 
 Overlap = Annotated[

@@ -20,6 +20,7 @@ class TimeSlot(ResponseModel):
     score: float
     success_rate: float
     success_low: float
+    """Lower bound of the 95% confidence interval of the success rate."""
     runs: int
     failures: int
     duration_ms: float | None
@@ -34,7 +35,9 @@ class AdviceBackTest(ResponseModel):
     """
 
     learned: int
+    """Number of runs from which the recommendation was derived."""
     judged: int
+    """Number of other runs on which the recommendation was tested."""
     holds: bool
     time_saved: float
     failures_saved: float
@@ -42,14 +45,12 @@ class AdviceBackTest(ResponseModel):
 
 
 class RetrySuggestion(ResponseModel):
-    """A recommended retry policy, or the reason why none is recommended.
-
-    `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
-    """
+    """A recommended retry policy, or the reason why none is recommended."""
 
     suggested: RetryPolicy | None
     why: str
     cures: list[dict[str, int]]
+    """For each `attempt` number, how often it was `tried` and how often it succeeded (`cured`)."""
 
 
 class Recommendations(ResponseModel):
@@ -62,6 +63,7 @@ class Recommendations(ResponseModel):
     version: int
     runs: int
     enough: bool
+    """Whether the job has enough runs for a recommendation."""
     schedule: str
     timezone: str
     optimal_time_slots: list[TimeSlot]
@@ -101,6 +103,7 @@ class WhatIf(ResponseModel):
     today: Outlook
     suggested: Outlook | None
     gone: list[str]
+    """The fire times that the change removes."""
     added: list[str]
 
 

@@ -159,5 +159,5 @@ def _triage(
     note: str,
 ) -> None:
     with connected(context) as client:
-        finding = client.findings.judge(identity, action, note=note)
+        finding = client.findings.update_status(identity, action, note=note)
     write(f"{_subject(finding)} is {finding['state']}")

@@ -119,7 +119,9 @@ class Anomalies(ResponseModel):
     detector: str
     unit: str
     least: int
+    """Minimum number of runs that the detector needs."""
     enough: bool
+    """Whether the job has enough runs for the detector to compute an expected range."""
     verdict: Verdict
     detectors: list[dict[str, Any]]
     back_tests: list[dict[str, Any]]

@@ -145,7 +145,10 @@ def troubleshoot(
             )
         if not chosen[0]["change"]:
             refuse(f"this fix must be applied manually: {chosen[0]['description']}")
-        change: types.ToPlan = {"document": chosen[0]["change"], "job": diagnosis["job_id"] or ""}
+        change: types.JobPlanRequest = {
+            "document": chosen[0]["change"],
+            "job": diagnosis["job_id"] or "",
+        }
         confirm_and_apply(client, client.assistant.plan_job(change), yes=yes)
 
 

@@ -61,6 +61,7 @@ class CapacityPlan(ResponseModel):
     minute if no job has run.
     """
     most: int
+    """The highest number of workers."""
     worker_hours: float
     cost: float | None
     """Cost of the plan at the autoscaler's `price`. Null if it has no price."""

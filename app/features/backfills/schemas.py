@@ -63,6 +63,7 @@ class BackfillPreview(Backfill):
     first: list[str]
     usual_ms: float | None
     lasts: str | None
+    """Estimated duration of the backfill. Null if it is unknown."""
 
 
 class Backfills(ResponseModel):

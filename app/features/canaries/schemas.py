@@ -95,6 +95,7 @@ class Canary(ResponseModel):
     after: str
     roll_back: bool
     may_take: float
+    """How many times as long as the current version the canary may take. 0 means no limit."""
     before: CanarySide
     new: CanarySide
     is_worse: bool

@@ -109,6 +109,7 @@ class CostCause(ResponseModel):
     """
     change: float
     words: str
+    """A summary in plain English."""
 
 
 @renamed(words="summary")
@@ -122,6 +123,7 @@ class CostReason(ResponseModel):
     cost: float
     change: float
     words: str
+    """A summary in plain English."""
     causes: list[CostCause]
 
 
@@ -217,6 +219,7 @@ class BudgetState(ResponseModel):
     state: str
     """State of the budget: kept (within budget), nearly spent, will be exceeded or exceeded."""
     words: str
+    """A summary in plain English."""
     filters: AttributionFilters
 
 
@@ -242,6 +245,7 @@ class Saving(ResponseModel):
     saves: float
     """The amount that the recommendation would have saved in the analyzed days."""
     words: str
+    """A summary in plain English."""
     tested: str
     """How the recommendation performed on past runs that were not used to derive it."""
 
@@ -297,3 +301,4 @@ class Calibration(ResponseModel):
     no discount would be enough.
     """
     words: str
+    """A summary in plain English."""

@@ -87,6 +87,7 @@ class LoadForecast(ResponseModel):
     horizon: str
     jobs: int
     young: int
+    """Number of jobs that are too new to be part of the forecast."""
     measures: list[Load]
 
 
@@ -177,6 +178,7 @@ class Risks(ResponseModel):
     total: int
     next_cursor: str | None
     silent: int
+    """Number of jobs that have a model, but currently no prediction."""
 
 
 BatchStage = Annotated[
@@ -246,9 +248,11 @@ class BatchForecast(ResponseModel):
     finished: NotRequired[bool]
     """Whether no run is left, so that `p50` is the real end."""
     by_share: float | None
+    """Probability of finishing by the deadline. Null if there is no deadline."""
     jobs: int
     fires: int
     switched_off: int
+    """Number of selected jobs that are disabled."""
     deciders: list[BatchDecider]
     unknown: list[ForecastJob]
     level_shifts: NotRequired[list[BatchLevelShift]]

@@ -16,6 +16,7 @@ class DriftedField(ResponseModel):
     git: Any
     """The field's value in Git."""
     here: Any
+    """The field's value in the cluster."""
     by: str
     """Who changed the field. Fields that are not listed still come from the repository."""
 

@@ -47,7 +47,7 @@ def pack_import_input(path: Path) -> bytes:
     return buffer.getvalue()
 
 
-def item_lines(items: Iterable[types.ImportedThing], *, with_times: bool = False) -> Iterator[str]:
+def item_lines(items: Iterable[types.ImportedItem], *, with_times: bool = False) -> Iterator[str]:
     """Yield the outcome of each imported item, with its reasons, changes and conflicts.
 
     Fire times are shown if they differ from the source's, or if `with_times` is set.

@@ -36,7 +36,9 @@ class FieldChange(ResponseModel):
     field: str
     """Path of the field in the job document, such as `webhook.url`."""
     here: Any
+    """The field's current value in Chronos."""
     there: Any
+    """The field's value in the imported source."""
 
 
 class ImportedThing(ResponseModel):

@@ -24,6 +24,7 @@ class PlannedCost(ResponseModel):
     before: float
     after: float
     words: str
+    """A summary in plain English."""
 
 
 class AppliedJob(ResponseModel):

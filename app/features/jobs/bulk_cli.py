@@ -104,7 +104,7 @@ def undo(
 ) -> None:
     """Undo a bulk change. Jobs that have been edited since are skipped."""
     with connected(context) as client:
-        done = client.bulk.act_on_many({"do": "undo", "batch": batch}, dry_run=dry_run)
+        done = client.bulk.apply({"do": "undo", "batch": batch}, dry_run=dry_run)
     show(done, output, _result_lines(done, "would be reverted" if dry_run else "reverted"))
 
 
@@ -129,7 +129,7 @@ def _act(
             chosen += [job["id"] for job in page["jobs"]]
         if not chosen:
             refuse("no job matches")
-        done = client.bulk.act_on_many({**request, "jobs": chosen}, dry_run=dry_run)
+        done = client.bulk.apply({**request, "jobs": chosen}, dry_run=dry_run)
     show(done, output, _result_lines(done, f"would {request['do']}" if dry_run else request["do"]))
 
 

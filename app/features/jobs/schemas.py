@@ -214,6 +214,7 @@ class ListedJob(Job):
     """
 
     words: NotRequired[str | None]
+    """A summary in plain English."""
     recent_runs: NotRequired[Annotated[list[RecentRun], Field(default=[])]]
     """The job's latest runs, oldest first."""
 
@@ -345,6 +346,7 @@ class WhyFact(ResponseModel):
 
     at: str
     words: str
+    """A summary in plain English."""
 
 
 @renamed(words="summary")
@@ -372,6 +374,7 @@ class Why(ResponseModel):
         "unrecorded",
     ]
     words: str
+    """A summary in plain English."""
     execution_id: str
     facts: list[WhyFact]
     before: str | None

@@ -73,3 +73,4 @@ class JobStatistics(ResponseModel):
     failure_rates: list[RatePoint]
     drift: Drift | None
     drift_words: str
+    """The value of `drift` in plain English."""

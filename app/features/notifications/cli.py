@@ -167,5 +167,5 @@ def _update_incident(
     context: typer.Context, identity: str, action: Literal["acknowledge", "resolve"], note: str
 ) -> None:
     with connected(context) as client:
-        incident = client.incidents.answer(identity, action, note=note)
+        incident = client.incidents.update_status(identity, action, note=note)
     write(f"{incident['title']}: {incident['state']}")

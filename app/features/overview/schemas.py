@@ -84,6 +84,7 @@ class Lane(ResponseModel):
     failed: int
     cell_s: float
     planned_more: bool
+    """Whether the lane has more planned runs than it shows."""
     marks: list[Mark]
 
 
@@ -97,6 +98,7 @@ class Timeline(ResponseModel):
     lanes: list[Lane]
     lanes_total: int
     open_more: int
+    """Number of runs in progress that the timeline omits."""
 
 
 class Calendar(ResponseModel):

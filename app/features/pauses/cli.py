@@ -45,7 +45,7 @@ def pause(
         "note": note,
     }
     with connected(context) as client:
-        data = client.pauses.jobs(document)
+        data = client.pauses.create(document)
     show(data, output, rows([data], COLUMNS))
 
 

@@ -27,6 +27,7 @@ class PluginCalls(ResponseModel):
     p50_us: int
     p99_us: int
     most_us: int
+    """Duration of the slowest recent call, in microseconds."""
     instructions: int
 
 
@@ -42,6 +43,7 @@ class PluginState(ResponseModel):
     module: str
     size: int
     ready_on: list[str]
+    """The nodes on which the plugin is ready to be called."""
     calls: dict[str, PluginCalls]
     counts: dict[str, float]
     """Counter metrics that the plugin reports."""

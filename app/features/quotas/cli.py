@@ -37,7 +37,7 @@ QUOTA_BY_COUNTER: Final = {
 def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List namespaces with their usage of each quota."""
     with connected(context) as client:
-        usage = client.namespaces.use_of()["namespaces"]
+        usage = client.namespaces.usage()["namespaces"]
     table = [
         entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
     ]
@@ -128,7 +128,7 @@ def set_semaphore(
 def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the runs that hold a semaphore permit, and those that are waiting for one."""
     with connected(context) as client:
-        usage = client.semaphores.use_of()["semaphores"]
+        usage = client.semaphores.usage()["semaphores"]
     table = [
         {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
         for semaphore in usage

@@ -55,6 +55,7 @@ class SemaphoreUse(ResponseModel):
     description: str
     permits: int
     taken: int
+    """Number of permits in use."""
     waiting: int
     holders: list[PlacedRun]
     line: list[PlacedRun]

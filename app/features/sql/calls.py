@@ -29,7 +29,7 @@ class ResultFile(NamedTuple):
     truncated: bool
 
 
-def download_result(client: ApiClient, query: types.SqlQuestion, form: str) -> ResultFile:
+def download_result(client: ApiClient, query: types.SqlRequest, form: str) -> ResultFile:
     """Run a query, and return its result as csv, arrow or parquet."""
     headers = {"Accept": MEDIA[form]}
     response = client.send("POST", "/api/v1/sql", document=query, headers=headers)

@@ -298,7 +298,7 @@ def _write_file(
     limit = options.get("limit")
 
     def download(key: str) -> None:
-        query: types.SqlQuestion = {"sql": text, "parameters": options["parameters"], "id": key}
+        query: types.SqlRequest = {"sql": text, "parameters": options["parameters"], "id": key}
         if form in MEDIA and limit is None:
             _save_file(file, client.stream_query(query, MEDIA[form]))
             return

@@ -41,7 +41,7 @@ Reason = Annotated[
 def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """List the targets called in the last 15 minutes, first those that runs are waiting for."""
     with connected(context) as client:
-        targets = client.targets.use_of()["targets"]
+        targets = client.targets.usage()["targets"]
     show(targets, output, rows(targets, COLUMNS))
 
 
@@ -49,7 +49,7 @@ def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) ->
 def show_target(context: typer.Context, target: Name, output: OutputOption = Output.YAML) -> None:
     """Show one target with all of the jobs that call it."""
     with connected(context) as client:
-        (data,) = client.targets.use_of(target=target)["targets"]
+        (data,) = client.targets.usage(target=target)["targets"]
     show(data, output, fields(data))
 
 

@@ -169,7 +169,9 @@ class TemplateChange(ResponseModel):
     field: str
     base: Any
     mine: Any
+    """The field's current value in the job."""
     theirs: Any
+    """The field's value according to the new template version."""
     result: Any
     kind: Literal["updated", "kept", "agreed", "conflict"]
 
@@ -182,6 +184,7 @@ class TemplateUpgrade(ResponseModel):
     from_version: str
     to_version: str
     news: list[dict[str, str]]
+    """The `version` and `changes` of each template version that the upgrade includes."""
     changes: list[TemplateChange]
     conflicts: list[str]
     needs: list[dict[str, Any]]

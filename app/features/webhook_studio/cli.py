@@ -69,7 +69,7 @@ def new(
 ) -> None:
     """Create a request bin and print its URL. For more complex responses, use `apply`."""
     namespace, _, bin_name = name.rpartition("/")
-    responses: list[types.PlayedAnswer] = (
+    responses: list[types.BinResponse] = (
         [{"status": status, "body": body}] if status != 200 or body else []
     )
     document: types.BinRequest = {
@@ -317,7 +317,7 @@ def turn(
     """Convert a captured request into a job, a trigger, a curl command or a pytest test."""
     with connected(context) as client:
         # The node validates the form.
-        converted = client.bins.turn_capture(
+        converted = client.bins.convert_capture(
             name,
             identity,
             cast(Literal["job", "trigger", "curl", "pytest"], form),

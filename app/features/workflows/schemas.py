@@ -218,6 +218,7 @@ class WorkflowPlan(ResponseModel):
     steps: dict[str, StepPlan]
     by: str | None
     quicker: DoneBy | None
+    """How the run could meet the requested deadline. Null if no deadline was given."""
     warnings: NotRequired[list[str]]
     """The pauses, policies and dependencies that will block the run or a step. The predicted times
     ignore them.

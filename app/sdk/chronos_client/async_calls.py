@@ -1,4 +1,4 @@
-"""The calls that are awaited, by what they are about.
+"""The methods of the asynchronous client, grouped by resource.
 
 Generated from the OpenAPI document by `make generate`. Do not edit.
 """
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class AsyncAssistant(AsyncAsking):
-    """Assistant: see the methods."""
+    """The methods of `client.assistant`."""
 
     async def explain_schedule(
         self, document: types.Schedule, *, idempotency_key: str | None = None
@@ -25,10 +25,10 @@ class AsyncAssistant(AsyncAsking):
         """Describe a schedule in words, with its next ten fire times and daylight saving
         effects.
         """
-        found: types.ExplainedSchedule = await self._asks(
+        result: types.ExplainedSchedule = await self._asks(
             "POST", "/api/v1/assistant/explain-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def parse_sentence(
         self, document: types.Sentence, *, idempotency_key: str | None = None
@@ -36,10 +36,10 @@ class AsyncAssistant(AsyncAsking):
         """Draft and plan the job that a natural-language sentence describes. Nothing is
         written.
         """
-        found: types.Parsed = await self._asks(
+        result: types.Parsed = await self._asks(
             "POST", "/api/v1/assistant/parse", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def parse_simply(
         self, document: types.Sentence, *, idempotency_key: str | None = None
@@ -48,13 +48,13 @@ class AsyncAssistant(AsyncAsking):
 
         This is a simplified form of `POST /api/v1/assistant/parse`.
         """
-        found: types.ParseResult = await self._asks(
+        result: types.ParseResult = await self._asks(
             "POST", "/api/v1/assistant/parse-simple", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def plan_job(
-        self, document: types.ToPlan, *, idempotency_key: str | None = None
+        self, document: types.JobPlanRequest, *, idempotency_key: str | None = None
     ) -> types.JobPlan:
         """Preview what creating or changing a job would do. Nothing is written.
 
@@ -62,19 +62,19 @@ class AsyncAssistant(AsyncAsking):
         saving changes. To apply the plan, send its `document` to `POST /api/v1/jobs` for a new
         job, or to `PATCH /api/v1/jobs/{job_id}` with its `version` as `If-Match`.
         """
-        found: types.JobPlan = await self._asks(
+        result: types.JobPlan = await self._asks(
             "POST", "/api/v1/assistant/plan", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def ask_history(
         self, document: types.Question, *, idempotency_key: str | None = None
     ) -> types.Statement:
         """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
-        found: types.Statement = await self._asks(
+        result: types.Statement = await self._asks(
             "POST", "/api/v1/assistant/query", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def suggest_fix(
         self, document: types.Problem, *, idempotency_key: str | None = None
@@ -83,22 +83,22 @@ class AsyncAssistant(AsyncAsking):
 
         The job name, status code and error are extracted from the text.
         """
-        found: types.Repairs = await self._asks(
+        result: types.Repairs = await self._asks(
             "POST", "/api/v1/assistant/suggest-fix", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def suggest_schedule(
         self, document: types.WorkToSchedule, *, idempotency_key: str | None = None
     ) -> types.Suggested:
         """Suggest schedules for a described task, at minutes when few other jobs start."""
-        found: types.Suggested = await self._asks(
+        result: types.Suggested = await self._asks(
             "POST", "/api/v1/assistant/suggest-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def troubleshoot(
-        self, document: types.Trouble, *, idempotency_key: str | None = None
+        self, document: types.TroubleshootRequest, *, idempotency_key: str | None = None
     ) -> types.Repairs:
         """Suggest fixes for a failing job, each with the number of failures that support it.
 
@@ -106,23 +106,23 @@ class AsyncAssistant(AsyncAsking):
         preview it with `POST /api/v1/assistant/plan`, and apply it with `PATCH
         /api/v1/jobs/{job_id}`.
         """
-        found: types.Repairs = await self._asks(
+        result: types.Repairs = await self._asks(
             "POST", "/api/v1/assistant/troubleshoot", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def validate_schedule(
         self, document: types.Schedule, *, idempotency_key: str | None = None
     ) -> types.CheckedSchedule:
         """Validate a schedule, and explain what it means or what is wrong with it."""
-        found: types.CheckedSchedule = await self._asks(
+        result: types.CheckedSchedule = await self._asks(
             "POST", "/api/v1/assistant/validate-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncAudit(AsyncAsking):
-    """Audit: see the methods."""
+    """The methods of `client.audit`."""
 
     async def prove_consistency(
         self, *, before: int | None = None, size: int | None = None
@@ -133,10 +133,10 @@ class AsyncAudit(AsyncAsking):
             before: Size of the earlier tree.
             size: Size of the later tree. Defaults to all records.
         """
-        found: types.ConsistencyProof = await self._asks(
+        result: types.ConsistencyProof = await self._asks(
             "GET", "/api/v1/audit/consistency", {"before": before, "size": size}
         )
-        return found
+        return result
 
     async def erase_person(
         self, document: types.ErasePerson, *, idempotency_key: str | None = None
@@ -144,15 +144,15 @@ class AsyncAudit(AsyncAsking):
         """Erase a former user's name and addresses, and those of their API keys, from the
         audit.
         """
-        found: types.PersonErased = await self._asks(
+        result: types.PersonErased = await self._asks(
             "POST", "/api/v1/audit/erase", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def show_head(self) -> types.AuditState:
         """Show the size and root hash of this node's audit log, and the latest signed head."""
-        found: types.AuditState = await self._asks("GET", "/api/v1/audit/head")
-        return found
+        result: types.AuditState = await self._asks("GET", "/api/v1/audit/head")
+        return result
 
     async def prove_inclusion(
         self, *, record: str | None = None, size: int | None = None
@@ -163,19 +163,19 @@ class AsyncAudit(AsyncAsking):
             record: ID of the audit record to prove.
             size: Size of the tree to prove against. Defaults to the latest signed size.
         """
-        found: types.InclusionProof = await self._asks(
+        result: types.InclusionProof = await self._asks(
             "GET", "/api/v1/audit/inclusion", {"record": record, "size": size}
         )
-        return found
+        return result
 
     async def resolve_alarm(
         self, document: types.ResolveAuditAlarm, *, idempotency_key: str | None = None
     ) -> types.AuditVerdict:
         """Close the alarms about an altered audit log. Verification fails until it is repaired."""
-        found: types.AuditVerdict = await self._asks(
+        result: types.AuditVerdict = await self._asks(
             "POST", "/api/v1/audit/resolve", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def show_status(self, *, thorough: bool | None = None) -> types.AuditVerdict:
         """Show whether the audit log passes verification on all nodes, and the reason.
@@ -184,10 +184,10 @@ class AsyncAudit(AsyncAsking):
             thorough: Re-read all of this node's audit records before responding, however many
                 there are.
         """
-        found: types.AuditVerdict = await self._asks(
+        result: types.AuditVerdict = await self._asks(
             "GET", "/api/v1/audit/status", {"thorough": thorough}
         )
-        return found
+        return result
 
     def list(
         self,
@@ -236,7 +236,7 @@ class AsyncAudit(AsyncAsking):
 
 
 class AsyncAuth(AsyncAsking):
-    """Auth: see the methods."""
+    """The methods of `client.auth`."""
 
     async def can_i(
         self, *, permission: str | None = None, namespace: str | None = None
@@ -248,28 +248,28 @@ class AsyncAuth(AsyncAsking):
             namespace: The namespace to check. If omitted, the permission is checked for the whole
                 cluster.
         """
-        found: types.CanI = await self._asks(
+        result: types.CanI = await self._asks(
             "GET", "/api/v1/auth/can-i", {"permission": permission, "namespace": namespace}
         )
-        return found
+        return result
 
     async def log_in(
         self, document: types.Credentials, *, idempotency_key: str | None = None
     ) -> types.LoggedIn:
         """Log in with a local account. Send the returned `token` in the same way as an API key."""
-        found: types.LoggedIn = await self._asks(
+        result: types.LoggedIn = await self._asks(
             "POST", "/api/v1/auth/login", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def log_out(
         self, *, everywhere: bool | None = None, idempotency_key: str | None = None
     ) -> types.LoggedOut:
         """End the current session, or all of the user's sessions if `everywhere` is set."""
-        found: types.LoggedOut = await self._asks(
+        result: types.LoggedOut = await self._asks(
             "POST", "/api/v1/auth/logout", {"everywhere": everywhere}, key=idempotency_key
         )
-        return found
+        return result
 
     async def who_can(
         self, *, permission: str | None = None, namespace: str | None = None
@@ -281,19 +281,19 @@ class AsyncAuth(AsyncAsking):
             namespace: The namespace to check. If omitted, the permission is checked for the whole
                 cluster.
         """
-        found: types.WhoCan = await self._asks(
+        result: types.WhoCan = await self._asks(
             "GET", "/api/v1/auth/who-can", {"permission": permission, "namespace": namespace}
         )
-        return found
+        return result
 
     async def whoami(self) -> types.WhoAmI:
         """Show the caller's name and the namespaces in which they have each permission."""
-        found: types.WhoAmI = await self._asks("GET", "/api/v1/auth/whoami")
-        return found
+        result: types.WhoAmI = await self._asks("GET", "/api/v1/auth/whoami")
+        return result
 
 
 class AsyncBackfills(AsyncAsking):
-    """Backfills: see the methods."""
+    """The methods of `client.backfills`."""
 
     async def list(self, *, job: str | None = None) -> types.Backfills:
         """List backfills, newest first.
@@ -301,68 +301,68 @@ class AsyncBackfills(AsyncAsking):
         Args:
             job: Only backfills of this job, given by ID or namespace/name.
         """
-        found: types.Backfills = await self._asks("GET", "/api/v1/backfills", {"job": job})
-        return found
+        result: types.Backfills = await self._asks("GET", "/api/v1/backfills", {"job": job})
+        return result
 
     async def read(self, identity: str) -> types.Backfill:
         """Show a backfill's progress."""
-        found: types.Backfill = await self._asks("GET", f"/api/v1/backfills/{identity}")
-        return found
+        result: types.Backfill = await self._asks("GET", f"/api/v1/backfills/{identity}")
+        return result
 
     async def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Backfill:
         """Cancel a backfill. No more runs are started, and runs in progress continue."""
-        found: types.Backfill = await self._asks(
+        result: types.Backfill = await self._asks(
             "DELETE", f"/api/v1/backfills/{identity}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncBackups(AsyncKind["types.BackupRequest", "types.BackupRequestPatch", "types.Backup"]):
-    """Backups: see the methods."""
+    """The methods of `client.backups`."""
 
     async def list_folders(self) -> types.BackupFolders:
         """List the directories in which this node may store backups and cold storage."""
-        found: types.BackupFolders = await self._asks("GET", "/api/v1/backups/-/folders")
-        return found
+        result: types.BackupFolders = await self._asks("GET", "/api/v1/backups/-/folders")
+        return result
 
     async def list_states(self) -> types.BackupStates:
         """Show the status of all backups."""
-        found: types.BackupStates = await self._asks("GET", "/api/v1/backups/-/status")
-        return found
+        result: types.BackupStates = await self._asks("GET", "/api/v1/backups/-/status")
+        return result
 
     async def run(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
         """Back up the cluster state now, and verify the copy."""
-        found: types.BackupStatus = await self._asks(
+        result: types.BackupStatus = await self._asks(
             "POST", f"/api/v1/backups/{ref}/-/run", key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self, ref: str) -> types.BackupStatus:
         """Show the status of a backup, including the period that can be restored from it."""
-        found: types.BackupStatus = await self._asks("GET", f"/api/v1/backups/{ref}/-/status")
-        return found
+        result: types.BackupStatus = await self._asks("GET", f"/api/v1/backups/{ref}/-/status")
+        return result
 
 
 class AsyncBalance(AsyncAsking):
-    """Balance: see the methods."""
+    """The methods of `client.balance`."""
 
     async def apply(
         self, document: types.BalanceRequest, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
         """Apply the planned start times to all jobs or the given ones, skipping edited jobs."""
-        found: types.BalanceDone = await self._asks(
+        result: types.BalanceDone = await self._asks(
             "POST", "/api/v1/balance/apply", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def undo(
         self, document: types.BalanceUndo, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
         """Undo a batch of start time changes. Jobs that were edited since then are skipped."""
-        found: types.BalanceDone = await self._asks(
+        result: types.BalanceDone = await self._asks(
             "POST", "/api/v1/balance/undo", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def read(
         self, *, switched_off: bool | None = None, namespace: str | None = None
@@ -374,21 +374,21 @@ class AsyncBalance(AsyncAsking):
             switched_off: Include disabled jobs.
             namespace: Only move jobs in this namespace.
         """
-        found: types.BalancePlan = await self._asks(
+        result: types.BalancePlan = await self._asks(
             "GET", "/api/v1/balance", {"switched_off": switched_off, "namespace": namespace}
         )
-        return found
+        return result
 
 
 class AsyncBaselines(
     AsyncKind["types.BaselineRequest", "types.BaselineRequestPatch", "types.Baseline"]
 ):
-    """Baselines: see the methods."""
+    """The methods of `client.baselines`."""
 
     async def plan(self, ref: str) -> types.BaselinePlan:
         """Show what pushing a baseline would change on each of the clusters that it selects."""
-        found: types.BaselinePlan = await self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
-        return found
+        result: types.BaselinePlan = await self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
+        return result
 
     async def push(
         self, ref: str, document: types.Push, *, idempotency_key: str | None = None
@@ -397,19 +397,19 @@ class AsyncBaselines(
 
         A cluster that is unreachable receives it when it responds again.
         """
-        found: types.BaselineStatus = await self._asks(
+        result: types.BaselineStatus = await self._asks(
             "POST", f"/api/v1/baselines/{ref}/-/push", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self, ref: str) -> types.BaselineStatus:
         """Show whether each cluster matches the last push of a baseline."""
-        found: types.BaselineStatus = await self._asks("GET", f"/api/v1/baselines/{ref}/-/status")
-        return found
+        result: types.BaselineStatus = await self._asks("GET", f"/api/v1/baselines/{ref}/-/status")
+        return result
 
 
 class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
-    """Bins: see the methods."""
+    """The methods of `client.bins`."""
 
     async def diagnose_capture(
         self,
@@ -420,13 +420,13 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         idempotency_key: str | None = None,
     ) -> types.SignatureDiagnosis:
         """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
-        found: types.SignatureDiagnosis = await self._asks(
+        result: types.SignatureDiagnosis = await self._asks(
             "POST",
             f"/api/v1/bins/{ref}/-/captures/{capture}/diagnosis",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def compare_captures(
         self, ref: str, capture: str, *, other: str | None = None, revealed: bool | None = None
@@ -437,12 +437,12 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
             other: ID of another captured request in the same bin.
             revealed: Show credentials instead of redacting them. Requires capture:reveal.
         """
-        found: types.CaptureDifferences = await self._asks(
+        result: types.CaptureDifferences = await self._asks(
             "GET",
             f"/api/v1/bins/{ref}/-/captures/{capture}/differences",
             {"other": other, "revealed": revealed},
         )
-        return found
+        return result
 
     async def send_capture(
         self,
@@ -453,15 +453,15 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         idempotency_key: str | None = None,
     ) -> types.TestResponse:
         """Resend a captured request, optionally with changes and a new signature."""
-        found: types.TestResponse = await self._asks(
+        result: types.TestResponse = await self._asks(
             "POST",
             f"/api/v1/bins/{ref}/-/captures/{capture}/send",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
-    async def turn_capture(
+    async def convert_capture(
         self,
         ref: str,
         capture: str,
@@ -470,7 +470,7 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         name: str | None = None,
         url: str | None = None,
         job: str | None = None,
-    ) -> types.TurnedCapture:
+    ) -> types.ConvertedCapture:
         """Convert a captured request to a job, trigger, curl command or test. Nothing is saved.
 
         Args:
@@ -478,12 +478,14 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
             url: URL that the generated request calls. Defaults to the bin's URL.
             job: Job that a generated trigger starts.
         """
-        found: types.TurnedCapture = await self._asks(
+        result: types.ConvertedCapture = await self._asks(
             "GET",
             f"/api/v1/bins/{ref}/-/captures/{capture}/as/{form}",
             {"name": name, "url": url, "job": job},
         )
-        return found
+        return result
+
+    turn_capture = convert_capture  # the former name
 
     async def list_captures(
         self,
@@ -501,36 +503,36 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
                 from each node.
             wait: How long to wait for a new request to arrive, up to 10m.
         """
-        found: types.Captures = await self._asks(
+        result: types.Captures = await self._asks(
             "GET", f"/api/v1/bins/{ref}/-/captures", {"limit": limit, "after": after, "wait": wait}
         )
-        return found
+        return result
 
     async def capture_job_request(
-        self, ref: str, document: types.JobToAsk, *, idempotency_key: str | None = None
+        self, ref: str, document: types.JobCaptureRequest, *, idempotency_key: str | None = None
     ) -> types.CaptureDocument:
         """Store in a request bin the request that a job would send now.
 
         Nothing leaves the node, and secret references are not resolved.
         """
-        found: types.CaptureDocument = await self._asks(
+        result: types.CaptureDocument = await self._asks(
             "POST", f"/api/v1/bins/{ref}/-/captures", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def clear(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
         """Delete all requests that a bin has captured so far, on all nodes."""
-        found: types.Bin = await self._asks(
+        result: types.Bin = await self._asks(
             "DELETE", f"/api/v1/bins/{ref}/-/captures", key=idempotency_key
         )
-        return found
+        return result
 
     async def renew_address(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
         """Give a request bin a new URL. The old URL stops accepting requests."""
-        found: types.Bin = await self._asks(
+        result: types.Bin = await self._asks(
             "POST", f"/api/v1/bins/{ref}/-/renew", key=idempotency_key
         )
-        return found
+        return result
 
     async def read_capture(
         self, ref: str, capture: str, *, revealed: bool | None = None
@@ -540,21 +542,21 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         Args:
             revealed: Show credentials instead of redacting them. Requires capture:reveal.
         """
-        found: types.CaptureDocument = await self._asks(
+        result: types.CaptureDocument = await self._asks(
             "GET", f"/api/v1/bins/{ref}/-/captures/{capture}", {"revealed": revealed}
         )
-        return found
+        return result
 
 
 class AsyncBulk(AsyncAsking):
-    """Bulk: see the methods."""
+    """The methods of `client.bulk`."""
 
     async def list_batches(self) -> types.BulkBatches:
         """List the bulk changes that can be undone, newest first."""
-        found: types.BulkBatches = await self._asks("GET", "/api/v1/bulk")
-        return found
+        result: types.BulkBatches = await self._asks("GET", "/api/v1/bulk")
+        return result
 
-    async def act_on_many(
+    async def apply(
         self,
         document: types.BulkRequest,
         *,
@@ -562,24 +564,26 @@ class AsyncBulk(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.BulkDone:
         """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
-        found: types.BulkDone = await self._asks(
+        result: types.BulkDone = await self._asks(
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
+
+    act_on_many = apply  # the former name
 
 
 class AsyncCalendars(AsyncAsking):
-    """Calendars: see the methods."""
+    """The methods of `client.calendars`."""
 
     async def list_countries(self) -> types.Countries:
         """List the countries whose public holidays are available, with their subdivision codes."""
-        found: types.Countries = await self._asks("GET", "/api/v1/calendars/countries")
-        return found
+        result: types.Countries = await self._asks("GET", "/api/v1/calendars/countries")
+        return result
 
     async def list(self) -> types.BusinessCalendars:
         """List business calendars by name, without their closed periods."""
-        found: types.BusinessCalendars = await self._asks("GET", "/api/v1/calendars")
-        return found
+        result: types.BusinessCalendars = await self._asks("GET", "/api/v1/calendars")
+        return result
 
     async def create(
         self,
@@ -589,19 +593,19 @@ class AsyncCalendars(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
-        found: types.BusinessCalendar = await self._asks(
+        result: types.BusinessCalendar = await self._asks(
             "POST",
             "/api/v1/calendars",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def read(self, name: str) -> types.BusinessCalendar:
         """Show a business calendar, its closed periods and the jobs that use it."""
-        found: types.BusinessCalendar = await self._asks("GET", f"/api/v1/calendars/{name}")
-        return found
+        result: types.BusinessCalendar = await self._asks("GET", f"/api/v1/calendars/{name}")
+        return result
 
     async def update(
         self,
@@ -612,14 +616,14 @@ class AsyncCalendars(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Replace a business calendar. The jobs that use it follow the new version from now on."""
-        found: types.BusinessCalendar = await self._asks(
+        result: types.BusinessCalendar = await self._asks(
             "PUT",
             f"/api/v1/calendars/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def patch(
         self,
@@ -630,27 +634,27 @@ class AsyncCalendars(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Update some fields of a business calendar with a merge patch (RFC 7396)."""
-        found: types.BusinessCalendar = await self._asks(
+        result: types.BusinessCalendar = await self._asks(
             "PATCH",
             f"/api/v1/calendars/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def delete(
         self, name: str, *, idempotency_key: str | None = None
     ) -> types.BusinessCalendar:
         """Delete a business calendar that no job uses."""
-        found: types.BusinessCalendar = await self._asks(
+        result: types.BusinessCalendar = await self._asks(
             "DELETE", f"/api/v1/calendars/{name}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncCapacity(AsyncAsking):
-    """Capacity: see the methods."""
+    """The methods of `client.capacity`."""
 
     async def backtest(
         self,
@@ -675,7 +679,7 @@ class AsyncCapacity(AsyncAsking):
             runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
             max_workers: Maximum number of workers. Defaults to 100.
         """
-        found: types.CapacityBacktest = await self._asks(
+        result: types.CapacityBacktest = await self._asks(
             "GET",
             "/api/v1/capacity/backtest",
             {
@@ -688,7 +692,7 @@ class AsyncCapacity(AsyncAsking):
                 "max_workers": max_workers,
             },
         )
-        return found
+        return result
 
     async def plan(
         self,
@@ -711,7 +715,7 @@ class AsyncCapacity(AsyncAsking):
             runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
             max_workers: Maximum number of workers. Defaults to 100.
         """
-        found: types.CapacityPlan = await self._asks(
+        result: types.CapacityPlan = await self._asks(
             "GET",
             "/api/v1/capacity/plan",
             {
@@ -723,13 +727,13 @@ class AsyncCapacity(AsyncAsking):
                 "max_workers": max_workers,
             },
         )
-        return found
+        return result
 
 
 class AsyncChannels(
     AsyncKind["types.ChannelRequest", "types.ChannelRequestPatch", "types.Channel"]
 ):
-    """Channels: see the methods."""
+    """The methods of `client.channels`."""
 
     async def test_unsaved(
         self, document: types.UnsavedChannel, *, idempotency_key: str | None = None
@@ -738,21 +742,21 @@ class AsyncChannels(
 
         The caller needs the permissions both to save the channel and to test it.
         """
-        found: types.Sent = await self._asks(
+        result: types.Sent = await self._asks(
             "POST", "/api/v1/channels/-/test", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def test(self, ref: str, *, idempotency_key: str | None = None) -> types.Sent:
         """Send a test message to a notification channel, and report whether it was delivered."""
-        found: types.Sent = await self._asks(
+        result: types.Sent = await self._asks(
             "POST", f"/api/v1/channels/{ref}/-/test", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncCluster(AsyncAsking):
-    """Cluster: see the methods."""
+    """The methods of `client.cluster`."""
 
     async def release_node(
         self, document: types.Release, *, idempotency_key: str | None = None
@@ -762,22 +766,22 @@ class AsyncCluster(AsyncAsking):
         By default it catches up on missed runs. With `from_now`, it skips them and cancels open
         runs.
         """
-        found: types.Released = await self._asks(
+        result: types.Released = await self._asks(
             "POST", "/api/v1/cluster/release", document=document, key=idempotency_key
         )
-        return found
+        return result
 
-    async def set_time_back(self, *, idempotency_key: str | None = None) -> types.SetBack:
+    async def set_time_back(self, *, idempotency_key: str | None = None) -> types.TimeCorrection:
         """Reset schedules to the current time after a wrong clock moved them into the future."""
-        found: types.SetBack = await self._asks(
+        result: types.TimeCorrection = await self._asks(
             "POST", "/api/v1/cluster/set-time-back", key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self) -> types.ClusterStatus:
         """Show the status of this node, its peers and the Raft log, and the next runs."""
-        found: types.ClusterStatus = await self._asks("GET", "/api/v1/cluster/status")
-        return found
+        result: types.ClusterStatus = await self._asks("GET", "/api/v1/cluster/status")
+        return result
 
     async def transfer_leadership(
         self, document: types.Transfer, *, idempotency_key: str | None = None
@@ -787,14 +791,14 @@ class AsyncCluster(AsyncAsking):
         This is best effort: nothing happens while the successor lacks the newest log entry. Check
         `leader` in the response, and repeat if necessary.
         """
-        found: types.Transferred = await self._asks(
+        result: types.Transferred = await self._asks(
             "POST", "/api/v1/cluster/transfer", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncComments(AsyncAsking):
-    """Comments: see the methods."""
+    """The methods of `client.comments`."""
 
     async def list(self, *, about: str | None = None) -> types.Comments:
         """List the comments on a job, run or anomaly, oldest first.
@@ -802,17 +806,17 @@ class AsyncComments(AsyncAsking):
         Args:
             about: What is commented on: job/ID, run/ID, or finding/ID for an anomaly.
         """
-        found: types.Comments = await self._asks("GET", "/api/v1/comments", {"about": about})
-        return found
+        result: types.Comments = await self._asks("GET", "/api/v1/comments", {"about": about})
+        return result
 
     async def add(
         self, document: types.NewComment, *, idempotency_key: str | None = None
-    ) -> types.Said:
+    ) -> types.CommentAdded:
         """Add a comment, and notify the users who are mentioned as @NAME."""
-        found: types.Said = await self._asks(
+        result: types.CommentAdded = await self._asks(
             "POST", "/api/v1/comments", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def remove(
         self, comment_id: str, *, about: str | None = None, idempotency_key: str | None = None
@@ -822,19 +826,19 @@ class AsyncComments(AsyncAsking):
         Args:
             about: What is commented on: job/ID, run/ID, or finding/ID for an anomaly.
         """
-        found: types.Comments = await self._asks(
+        result: types.Comments = await self._asks(
             "DELETE", f"/api/v1/comments/{comment_id}", {"about": about}, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncCompliance(AsyncAsking):
-    """Compliance: see the methods."""
+    """The methods of `client.compliance`."""
 
     async def list_frameworks(self) -> types.Frameworks:
         """List the compliance frameworks, with the number of controls in each status."""
-        found: types.Frameworks = await self._asks("GET", "/api/v1/compliance")
-        return found
+        result: types.Frameworks = await self._asks("GET", "/api/v1/compliance")
+        return result
 
     async def read_framework(
         self, framework: str, *, format: str | None = None
@@ -844,16 +848,16 @@ class AsyncCompliance(AsyncAsking):
         Args:
             format: Output format: json, html, pdf, xlsx or csv.
         """
-        found: types.FrameworkReport = await self._asks(
+        result: types.FrameworkReport = await self._asks(
             "GET", f"/api/v1/compliance/{framework}", {"format": format}
         )
-        return found
+        return result
 
 
 class AsyncConnections(
     AsyncKind["types.ConnectionRequest", "types.ConnectionRequestPatch", "types.Connection"]
 ):
-    """Connections: see the methods."""
+    """The methods of `client.connections`."""
 
     async def test(
         self, ref: str, *, idempotency_key: str | None = None
@@ -863,14 +867,14 @@ class AsyncConnections(
         A failure is returned as 409 with the reason. Only the connection's own server is
         contacted, and no job is sent to it.
         """
-        found: types.WorkingConnection = await self._asks(
+        result: types.WorkingConnection = await self._asks(
             "POST", f"/api/v1/connections/{ref}/-/test", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncCost(AsyncAsking):
-    """Cost: see the methods."""
+    """The methods of `client.cost`."""
 
     async def job(
         self, ref: str, *, period: str | None = None, timezone: str | None = None
@@ -882,10 +886,10 @@ class AsyncCost(AsyncAsking):
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
         """
-        found: types.JobCost = await self._asks(
+        result: types.JobCost = await self._asks(
             "GET", f"/api/v1/cost/jobs/{ref}/report", {"period": period, "timezone": timezone}
         )
-        return found
+        return result
 
     async def list_alerts(self, *, unacknowledged: bool | None = None) -> types.CostAlerts:
         """List budget alerts. They are incidents, and are acknowledged like any other incident.
@@ -893,15 +897,15 @@ class AsyncCost(AsyncAsking):
         Args:
             unacknowledged: Only alerts that have not been acknowledged.
         """
-        found: types.CostAlerts = await self._asks(
+        result: types.CostAlerts = await self._asks(
             "GET", "/api/v1/cost/alerts", {"unacknowledged": unacknowledged}
         )
-        return found
+        return result
 
     async def list_budget_states(self) -> types.BudgetStates:
         """Show each budget's spending, and the day on which it is forecast to be exceeded."""
-        found: types.BudgetStates = await self._asks("GET", "/api/v1/cost/budgets")
-        return found
+        result: types.BudgetStates = await self._asks("GET", "/api/v1/cost/budgets")
+        return result
 
     async def calibrate_rate(
         self,
@@ -920,12 +924,12 @@ class AsyncCost(AsyncAsking):
             since: Start of the billed period (RFC 3339).
             until: End of the billed period (RFC 3339).
         """
-        found: types.Calibration = await self._asks(
+        result: types.Calibration = await self._asks(
             "GET",
             "/api/v1/cost/calibration",
             {"rate": rate, "billed": billed, "since": since, "until": until},
         )
-        return found
+        return result
 
     async def chargeback(
         self,
@@ -944,17 +948,17 @@ class AsyncCost(AsyncAsking):
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.ChargebackReport = await self._asks(
+        result: types.ChargebackReport = await self._asks(
             "GET",
             "/api/v1/cost/chargeback",
             {"group_by": group_by, "period": period, "timezone": timezone, "namespace": namespace},
         )
-        return found
+        return result
 
     async def list_prices(self) -> types.PriceBooks:
         """List the cloud services in the price books, with the source and date of each price."""
-        found: types.PriceBooks = await self._asks("GET", "/api/v1/cost/prices")
-        return found
+        result: types.PriceBooks = await self._asks("GET", "/api/v1/cost/prices")
+        return result
 
     async def reasons(
         self,
@@ -973,17 +977,17 @@ class AsyncCost(AsyncAsking):
             limit: Maximum number of reasons to return.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.CostReasons = await self._asks(
+        result: types.CostReasons = await self._asks(
             "GET",
             "/api/v1/cost/reasons",
             {"period": period, "timezone": timezone, "limit": limit, "namespace": namespace},
         )
-        return found
+        return result
 
     async def list_savings(self) -> types.Savings:
         """List suggested cost savings. Each was backtested on later runs."""
-        found: types.Savings = await self._asks("GET", "/api/v1/cost/savings")
-        return found
+        result: types.Savings = await self._asks("GET", "/api/v1/cost/savings")
+        return result
 
     async def summary(
         self,
@@ -1000,23 +1004,23 @@ class AsyncCost(AsyncAsking):
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.CostSummary = await self._asks(
+        result: types.CostSummary = await self._asks(
             "GET",
             "/api/v1/cost/summary",
             {"period": period, "timezone": timezone, "namespace": namespace},
         )
-        return found
+        return result
 
     async def execution(self, execution_id: str) -> types.ExecutionCost:
         """Show the cost of a finished run and its breakdown."""
-        found: types.ExecutionCost = await self._asks(
+        result: types.ExecutionCost = await self._asks(
             "GET", f"/api/v1/cost/executions/{execution_id}"
         )
-        return found
+        return result
 
 
 class AsyncDemo(AsyncAsking):
-    """Demo: see the methods."""
+    """The methods of `client.demo`."""
 
     async def load(
         self,
@@ -1035,38 +1039,38 @@ class AsyncDemo(AsyncAsking):
             company: Instead of the example jobs, load a fictional company that uses every main
                 feature. Its history covers 90 days unless `history` is given.
         """
-        found: types.DemoLoaded = await self._asks(
+        result: types.DemoLoaded = await self._asks(
             "POST", "/api/v1/demo", {"history": history, "company": company}, key=idempotency_key
         )
-        return found
+        return result
 
     async def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
         """Delete the jobs that have the demo tag, and the resources of the demo company.
 
         Other jobs and resources, and all history, are kept.
         """
-        found: types.DemoCleared = await self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
-        return found
+        result: types.DemoCleared = await self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
+        return result
 
 
 class AsyncDepots(AsyncKind["types.DepotRequest", "types.DepotRequestPatch", "types.Depot"]):
-    """Depots: see the methods."""
+    """The methods of `client.depots`."""
 
     async def list_states(self) -> types.DepotStates:
         """Show the status of all cold storage locations."""
-        found: types.DepotStates = await self._asks("GET", "/api/v1/depots/-/status")
-        return found
+        result: types.DepotStates = await self._asks("GET", "/api/v1/depots/-/status")
+        return result
 
     async def status(self, ref: str) -> types.DepotStatus:
         """Show the contents of a cold storage location (`depot`), as known to the responding
         node.
         """
-        found: types.DepotStatus = await self._asks("GET", f"/api/v1/depots/{ref}/-/status")
-        return found
+        result: types.DepotStatus = await self._asks("GET", f"/api/v1/depots/{ref}/-/status")
+        return result
 
 
 class AsyncEvents(AsyncAsking):
-    """Events: see the methods."""
+    """The methods of `client.events`."""
 
     async def recent(
         self,
@@ -1085,12 +1089,12 @@ class AsyncEvents(AsyncAsking):
             kind: Only events of these kinds. Repeat the parameter or separate kinds with commas.
             q: Only events with these words in the job name or the text.
         """
-        found: types.Events = await self._asks(
+        result: types.Events = await self._asks(
             "GET",
             "/api/v1/events/recent",
             {"after": after, "limit": limit, "kind": kind, "namespace": namespace, "q": q},
         )
-        return found
+        return result
 
     async def send(
         self,
@@ -1114,20 +1118,20 @@ class AsyncEvents(AsyncAsking):
             type: Default `type` for events that do not specify one.
             dry_run: Show what the events would trigger, without starting anything.
         """
-        found: types.ReceivedEvents = await self._asks(
+        result: types.ReceivedEvents = await self._asks(
             "POST",
             "/api/v1/events",
             {"namespace": namespace, "source": source, "type": type, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class AsyncExceptions(
     AsyncKind["types.ExceptionRequest", "types.ExceptionRequestPatch", "types.PolicyException"]
 ):
-    """Exceptions: see the methods."""
+    """The methods of `client.exceptions`."""
 
     async def approve(
         self, ref: str, *, idempotency_key: str | None = None
@@ -1136,14 +1140,14 @@ class AsyncExceptions(
 
         The user who requested or owns the exception cannot approve it.
         """
-        found: types.PolicyException = await self._asks(
+        result: types.PolicyException = await self._asks(
             "POST", f"/api/v1/exceptions/{ref}/-/approve", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncExecutions(AsyncAsking):
-    """Executions: see the methods."""
+    """The methods of `client.executions`."""
 
     async def cancel(
         self, execution_id: str, *, idempotency_key: str | None = None
@@ -1153,10 +1157,10 @@ class AsyncExecutions(AsyncAsking):
         A running command is terminated first. If its node or worker does not confirm that within a
         few seconds, the run is returned as still running, and is cancelled shortly afterwards.
         """
-        found: types.CancelledExecution = await self._asks(
+        result: types.CancelledExecution = await self._asks(
             "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
         )
-        return found
+        return result
 
     async def read_output(
         self, execution_id: str, *, after: str | None = None, wait: str | None = None
@@ -1170,10 +1174,10 @@ class AsyncExecutions(AsyncAsking):
             after: The `next` value from the previous response.
             wait: How long to wait for more output, at most 10m.
         """
-        found: types.Output = await self._asks(
+        result: types.Output = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/output", {"after": after, "wait": wait}
         )
-        return found
+        return result
 
     async def replay(
         self,
@@ -1188,14 +1192,14 @@ class AsyncExecutions(AsyncAsking):
         With `dry_run`, nothing runs: the response shows the request that would be sent and how it
         differs from the original.
         """
-        found: types.Replayed = await self._asks(
+        result: types.Replayed = await self._asks(
             "POST",
             f"/api/v1/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def read_recording(
         self, execution_id: str, *, first: int | None = None, limit: int | None = None
@@ -1206,10 +1210,10 @@ class AsyncExecutions(AsyncAsking):
             first: Number of the first step to return.
             limit: Maximum number of steps to return. By default, all steps are returned.
         """
-        found: types.ReplayRecording = await self._asks(
+        result: types.ReplayRecording = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/replay", {"first": first, "limit": limit}
         )
-        return found
+        return result
 
     async def download_written_report(
         self, execution_id: str, *, format: str | None = None, table: str | None = None
@@ -1223,17 +1227,17 @@ class AsyncExecutions(AsyncAsking):
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
         """
-        found: types.ReportDocument = await self._asks(
+        result: types.ReportDocument = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/report", {"format": format, "table": table}
         )
-        return found
+        return result
 
     async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
         """Compare two runs side by side and identify their first difference."""
-        found: types.ExecutionsCompared = await self._asks(
+        result: types.ExecutionsCompared = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )
-        return found
+        return result
 
     def list(
         self,
@@ -1274,58 +1278,60 @@ class AsyncExecutions(AsyncAsking):
 
     async def read(self, execution_id: str) -> types.ExecutionDetail:
         """Show a run with its attempts and their recorded steps."""
-        found: types.ExecutionDetail = await self._asks("GET", f"/api/v1/executions/{execution_id}")
-        return found
+        result: types.ExecutionDetail = await self._asks(
+            "GET", f"/api/v1/executions/{execution_id}"
+        )
+        return result
 
 
 class AsyncExperiments(
     AsyncKind["types.ExperimentRequest", "types.ExperimentRequestPatch", "types.Experiment"]
 ):
-    """Experiments: see the methods."""
+    """The methods of `client.experiments`."""
 
     async def list_states(self) -> types.ExperimentStates:
         """Show the status of all chaos experiments."""
-        found: types.ExperimentStates = await self._asks("GET", "/api/v1/experiments/-/status")
-        return found
+        result: types.ExperimentStates = await self._asks("GET", "/api/v1/experiments/-/status")
+        return result
 
     async def stop_all(self, *, idempotency_key: str | None = None) -> types.ExperimentStates:
         """Stop all chaos experiments immediately."""
-        found: types.ExperimentStates = await self._asks(
+        result: types.ExperimentStates = await self._asks(
             "POST", "/api/v1/experiments/-/stop-all", key=idempotency_key
         )
-        return found
+        return result
 
     async def run(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
         """Start a chaos experiment."""
-        found: types.ExperimentStatus = await self._asks(
+        result: types.ExperimentStatus = await self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/run", key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self, ref: str) -> types.ExperimentStatus:
         """Show the status of a chaos experiment's latest run."""
-        found: types.ExperimentStatus = await self._asks(
+        result: types.ExperimentStatus = await self._asks(
             "GET", f"/api/v1/experiments/{ref}/-/status"
         )
-        return found
+        return result
 
     async def stop(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
         """Stop a chaos experiment immediately."""
-        found: types.ExperimentStatus = await self._asks(
+        result: types.ExperimentStatus = await self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/stop", key=idempotency_key
         )
-        return found
+        return result
 
     async def timeline(self, ref: str) -> types.ExperimentTimeline:
         """Show run delays and failures over a chaos experiment, and when its fault was active."""
-        found: types.ExperimentTimeline = await self._asks(
+        result: types.ExperimentTimeline = await self._asks(
             "GET", f"/api/v1/experiments/{ref}/-/timeline"
         )
-        return found
+        return result
 
 
 class AsyncFindings(AsyncAsking):
-    """Findings: see the methods."""
+    """The methods of `client.findings`."""
 
     async def anomaly_precision(self, *, namespace: str | None = None) -> types.AnomalyPrecision:
         """Show how many anomalies of the last 30 days were false positives, by job and
@@ -1334,10 +1340,10 @@ class AsyncFindings(AsyncAsking):
         Args:
             namespace: Only anomalies of jobs in this namespace.
         """
-        found: types.AnomalyPrecision = await self._asks(
+        result: types.AnomalyPrecision = await self._asks(
             "GET", "/api/v1/findings/-/precision", {"namespace": namespace}
         )
-        return found
+        return result
 
     async def give_feedback(
         self,
@@ -1351,13 +1357,13 @@ class AsyncFindings(AsyncAsking):
 
         To undo this, reopen the anomaly.
         """
-        found: types.Finding = await self._asks(
+        result: types.Finding = await self._asks(
             "POST",
             f"/api/v1/findings/{finding_id}/feedback",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list(
         self,
@@ -1399,10 +1405,10 @@ class AsyncFindings(AsyncAsking):
 
     async def read(self, finding_id: str) -> types.Finding:
         """Show an anomaly."""
-        found: types.Finding = await self._asks("GET", f"/api/v1/findings/{finding_id}")
-        return found
+        result: types.Finding = await self._asks("GET", f"/api/v1/findings/{finding_id}")
+        return result
 
-    async def judge(
+    async def update_status(
         self,
         finding_id: str,
         action: Literal["acknowledge", "mute", "resolve", "reopen"],
@@ -1418,14 +1424,16 @@ class AsyncFindings(AsyncAsking):
         Args:
             note: A note on the reason, stored with the anomaly.
         """
-        found: types.Finding = await self._asks(
+        result: types.Finding = await self._asks(
             "POST", f"/api/v1/findings/{finding_id}/{action}", {"note": note}, key=idempotency_key
         )
-        return found
+        return result
+
+    judge = update_status  # the former name
 
 
 class AsyncFleet(AsyncAsking):
-    """Fleet: see the methods."""
+    """The methods of `client.fleet`."""
 
     async def upgrade_order(self, *, version: str | None = None) -> types.UpgradeOrder:
         """Show which clusters can be upgraded now, and what the others are waiting for.
@@ -1433,19 +1441,19 @@ class AsyncFleet(AsyncAsking):
         Args:
             version: The target version. Defaults to this node's version.
         """
-        found: types.UpgradeOrder = await self._asks(
+        result: types.UpgradeOrder = await self._asks(
             "GET", "/api/v1/fleet/order", {"version": version}
         )
-        return found
+        return result
 
     async def show(self) -> types.Fleet:
         """Show the status of each cluster in the fleet, starting with those that have problems."""
-        found: types.Fleet = await self._asks("GET", "/api/v1/fleet")
-        return found
+        result: types.Fleet = await self._asks("GET", "/api/v1/fleet")
+        return result
 
 
 class AsyncForecasts(AsyncAsking):
-    """Forecasts: see the methods."""
+    """The methods of `client.forecasts`."""
 
     async def load_accuracy(
         self, *, kind: Literal["load_runs", "load_busy"] | None = None, days: int | None = None
@@ -1456,10 +1464,10 @@ class AsyncForecasts(AsyncAsking):
             kind: Runs or busy seconds per hour.
             days: The number of past days to compare.
         """
-        found: types.ForecastAccuracy = await self._asks(
+        result: types.ForecastAccuracy = await self._asks(
             "GET", "/api/v1/forecasts/accuracy", {"kind": kind, "days": days}
         )
-        return found
+        return result
 
     async def batch(
         self,
@@ -1491,7 +1499,7 @@ class AsyncForecasts(AsyncAsking):
             disabled: Include disabled jobs, as if they were enabled.
             all_day: Include jobs that run all day. Jobs selected by name are always included.
         """
-        found: types.BatchForecast = await self._asks(
+        result: types.BatchForecast = await self._asks(
             "GET",
             "/api/v1/forecasts/batch",
             {
@@ -1507,7 +1515,7 @@ class AsyncForecasts(AsyncAsking):
                 "all_day": all_day,
             },
         )
-        return found
+        return result
 
     async def load(self, *, horizon: str | None = None) -> types.LoadForecast:
         """Forecast the cluster's hourly load, and show the last seven days for comparison.
@@ -1515,19 +1523,19 @@ class AsyncForecasts(AsyncAsking):
         Args:
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
-        found: types.LoadForecast = await self._asks(
+        result: types.LoadForecast = await self._asks(
             "GET", "/api/v1/forecasts/load", {"horizon": horizon}
         )
-        return found
+        return result
 
 
 class AsyncImports(AsyncAsking):
-    """Imports: see the methods."""
+    """The methods of `client.imports`."""
 
     async def list_systems(self) -> types.ImportSystems:
         """List the systems that jobs can be imported from, and how to export from each."""
-        found: types.ImportSystems = await self._asks("GET", "/api/v1/imports")
-        return found
+        result: types.ImportSystems = await self._asks("GET", "/api/v1/imports")
+        return result
 
     async def jobs(
         self,
@@ -1567,7 +1575,7 @@ class AsyncImports(AsyncAsking):
                 host for commands.
             user: The user to run commands as, if the source does not specify one.
         """
-        found: types.ImportReport = await self._asks(
+        result: types.ImportReport = await self._asks(
             "POST",
             f"/api/v1/imports/{system}",
             {
@@ -1587,11 +1595,11 @@ class AsyncImports(AsyncAsking):
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class AsyncIncidents(AsyncAsking):
-    """Incidents: see the methods."""
+    """The methods of `client.incidents`."""
 
     async def list(
         self,
@@ -1610,19 +1618,19 @@ class AsyncIncidents(AsyncAsking):
             namespace: Only incidents that involve a job in this namespace, or no job at all.
             limit: Maximum number of rows to return.
         """
-        found: types.Incidents = await self._asks(
+        result: types.Incidents = await self._asks(
             "GET",
             "/api/v1/incidents",
             {"state": state, "job_id": job_id, "namespace": namespace, "limit": limit},
         )
-        return found
+        return result
 
     async def read(self, incident_id: str) -> types.Incident:
         """Show an incident and the notifications sent for it."""
-        found: types.Incident = await self._asks("GET", f"/api/v1/incidents/{incident_id}")
-        return found
+        result: types.Incident = await self._asks("GET", f"/api/v1/incidents/{incident_id}")
+        return result
 
-    async def answer(
+    async def update_status(
         self,
         incident_id: str,
         action: Literal["acknowledge", "resolve"],
@@ -1635,14 +1643,16 @@ class AsyncIncidents(AsyncAsking):
         Args:
             note: A note to store with the incident.
         """
-        found: types.Incident = await self._asks(
+        result: types.Incident = await self._asks(
             "POST", f"/api/v1/incidents/{incident_id}/{action}", {"note": note}, key=idempotency_key
         )
-        return found
+        return result
+
+    answer = update_status  # the former name
 
 
 class AsyncJobs(AsyncAsking):
-    """Jobs: see the methods."""
+    """The methods of `client.jobs`."""
 
     async def raise_canary(
         self,
@@ -1652,10 +1662,10 @@ class AsyncJobs(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Advance a canary to its next percentage of runs, without waiting for its conditions."""
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/next", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def promote_canary(
         self,
@@ -1665,10 +1675,10 @@ class AsyncJobs(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Promote a canary, so that the new version of the job handles all runs."""
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/promote", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def roll_back_canary(
         self,
@@ -1678,10 +1688,10 @@ class AsyncJobs(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Roll back a canary. The previous version becomes the newest and handles all runs."""
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/rollback", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def apply_recommendations(
         self,
@@ -1700,22 +1710,24 @@ class AsyncJobs(AsyncAsking):
             part: Which part of the recommendation to apply.
             note: Reason for the change, stored with the new job version.
         """
-        found: types.AppliedAdvice = await self._asks(
+        result: types.AppliedAdvice = await self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/recommendations/apply",
             {"part": part, "note": note},
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def preview_recommendations(self, ref: str) -> types.WhatIf:
         """Simulate a job's last 30 days with the recommended schedule.
 
         The response shows which fire times would move, and the expected load and risk of failure.
         """
-        found: types.WhatIf = await self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
-        return found
+        result: types.WhatIf = await self._asks(
+            "GET", f"/api/v1/jobs/{ref}/recommendations/preview"
+        )
+        return result
 
     async def upgrade(
         self, ref: str, document: types.UpgradeRequest, *, idempotency_key: str | None = None
@@ -1730,10 +1742,10 @@ class AsyncJobs(AsyncAsking):
         and `theirs` is the new version with its values filled in. `needs` lists the variables that
         must first be given in `values`.
         """
-        found: types.TemplateUpgrade = await self._asks(
+        result: types.TemplateUpgrade = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def replay_execution(
         self,
@@ -1749,14 +1761,14 @@ class AsyncJobs(AsyncAsking):
         With `dry_run`, nothing runs: the response shows the request that would be sent and how it
         differs from the original.
         """
-        found: types.Replayed = await self._asks(
+        result: types.Replayed = await self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def apply(
         self,
@@ -1771,14 +1783,14 @@ class AsyncJobs(AsyncAsking):
         With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown
         before and after the change.
         """
-        found: types.Applied = await self._asks(
+        result: types.Applied = await self._asks(
             "POST",
             "/api/v1/jobs/apply",
             {"dry_run": dry_run, "detail": detail},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def create_batch(
         self,
@@ -1788,14 +1800,14 @@ class AsyncJobs(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.Created:
         """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
-        found: types.Created = await self._asks(
+        result: types.Created = await self._asks(
             "POST",
             "/api/v1/jobs/batch",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def accuracy(self, ref: str, *, days: int | None = None) -> types.ForecastAccuracy:
         """Compare past forecasts of a job's durations with its successful runs, in
@@ -1804,10 +1816,10 @@ class AsyncJobs(AsyncAsking):
         Args:
             days: The number of past days to compare.
         """
-        found: types.ForecastAccuracy = await self._asks(
+        result: types.ForecastAccuracy = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/accuracy", {"days": days}
         )
-        return found
+        return result
 
     async def anomalies(
         self, ref: str, *, detector: str | None = None, runs: int | None = None
@@ -1820,10 +1832,10 @@ class AsyncJobs(AsyncAsking):
         Args:
             detector: Name of the detector. Defaults to the one that suits the job best.
         """
-        found: types.Anomalies = await self._asks(
+        result: types.Anomalies = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
         )
-        return found
+        return result
 
     async def start_backfill(
         self,
@@ -1837,14 +1849,14 @@ class AsyncJobs(AsyncAsking):
 
         With `dry_run`, only preview the backfill.
         """
-        found: types.BackfillPreview | types.Backfill = await self._asks(
+        result: types.BackfillPreview | types.Backfill = await self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/backfill",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def start_canary(
         self, ref: str, document: types.CanaryRequest, *, idempotency_key: str | None = None
@@ -1853,31 +1865,31 @@ class AsyncJobs(AsyncAsking):
 
         The current version handles the rest.
         """
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def read_canary(self, ref: str) -> types.Canary:
         """Compare a job's canary with its previous version, using the runs since it started."""
-        found: types.Canary = await self._asks("GET", f"/api/v1/jobs/{ref}/canary")
-        return found
+        result: types.Canary = await self._asks("GET", f"/api/v1/jobs/{ref}/canary")
+        return result
 
     async def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key
         )
-        return found
+        return result
 
     async def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Enable a job, so that it runs on its schedule. Has no effect if it is already
         enabled.
         """
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key
         )
-        return found
+        return result
 
     def list_executions(
         self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
@@ -1900,10 +1912,10 @@ class AsyncJobs(AsyncAsking):
         Args:
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
-        found: types.JobForecast = await self._asks(
+        result: types.JobForecast = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/forecast", {"horizon": horizon}
         )
-        return found
+        return result
 
     async def next_fires(
         self, ref: str, *, count: int | None = None, past: int | None = None
@@ -1913,39 +1925,39 @@ class AsyncJobs(AsyncAsking):
         Args:
             past: Number of past fire times to include.
         """
-        found: types.NextFires = await self._asks(
+        result: types.NextFires = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
         )
-        return found
+        return result
 
     async def recommendations(self, ref: str) -> types.Recommendations:
         """Recommend a schedule and retry policy for a job, based on its run history.
 
         If the job has too few runs for a recommendation, the response says so.
         """
-        found: types.Recommendations = await self._asks(
+        result: types.Recommendations = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/recommendations"
         )
-        return found
+        return result
 
     async def risk(self, ref: str) -> types.JobRisks:
         """Show the probability that a job's next run fails or is slow or late, with the
         reasons.
         """
-        found: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
-        return found
+        result: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
+        return result
 
     async def read_statistics(self, ref: str) -> types.JobStatistics:
         """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
-        found: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
-        return found
+        result: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+        return result
 
     async def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
         """Show a job's run statistics for a time window that ends now."""
-        found: types.JobStats = await self._asks(
+        result: types.JobStats = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/stats", {"window": window}
         )
-        return found
+        return result
 
     async def trigger(
         self,
@@ -1966,19 +1978,19 @@ class AsyncJobs(AsyncAsking):
                 200.
             version: The job version to run during a canary. 0 means the previous version.
         """
-        found: types.ExecutionDetail | types.Execution = await self._asks(
+        result: types.ExecutionDetail | types.Execution = await self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/trigger",
             {"wait": wait, "version": version},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def list_versions(self, ref: str) -> types.JobVersions:
         """List the versions of a job, newest first."""
-        found: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{ref}/versions")
-        return found
+        result: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{ref}/versions")
+        return result
 
     async def explain(self, ref: str, *, at: str | None = None) -> types.Why:
         """Explain from recorded facts why a job did or did not run at a time, or whether it
@@ -1987,15 +1999,15 @@ class AsyncJobs(AsyncAsking):
         Args:
             at: The time to explain (RFC 3339). Defaults to the job's latest fire time.
         """
-        found: types.Why = await self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
-        return found
+        result: types.Why = await self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
+        return result
 
     async def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
         """Show one of a job's runs with its attempts and their recorded steps."""
-        found: types.ExecutionDetail = await self._asks(
+        result: types.ExecutionDetail = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
         )
-        return found
+        return result
 
     async def roll_back(
         self, ref: str, number: int, *, idempotency_key: str | None = None
@@ -2004,15 +2016,15 @@ class AsyncJobs(AsyncAsking):
 
         Secrets keep their current values.
         """
-        found: types.RolledBack = await self._asks(
+        result: types.RolledBack = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
         )
-        return found
+        return result
 
     async def read_version(self, ref: str, number: int) -> types.JobVersion:
         """Show one version of a job."""
-        found: types.JobVersion = await self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
-        return found
+        result: types.JobVersion = await self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
+        return result
 
     def list(
         self,
@@ -2070,24 +2082,24 @@ class AsyncJobs(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.EditedJob | types.Job:
         """Create a job. With `dry_run`, only validate it and show the result (200)."""
-        found: types.EditedJob | types.Job = await self._asks(
+        result: types.EditedJob | types.Job = await self._asks(
             "POST", "/api/v1/jobs", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def read(self, ref: str) -> types.Job:
         """Show a job, given by ID or `namespace/name`."""
-        found: types.Job = await self._asks("GET", f"/api/v1/jobs/{ref}")
-        return found
+        result: types.Job = await self._asks("GET", f"/api/v1/jobs/{ref}")
+        return result
 
     async def delete(
         self, ref: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
     ) -> types.Job:
         """Delete a job and cancel its open runs. Its history is kept."""
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key, if_match=if_match
         )
-        return found
+        return result
 
     async def update(
         self,
@@ -2108,7 +2120,7 @@ class AsyncJobs(AsyncAsking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.EditedJob = await self._asks(
+        result: types.EditedJob = await self._asks(
             "PUT",
             f"/api/v1/jobs/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -2116,7 +2128,7 @@ class AsyncJobs(AsyncAsking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def patch(
         self,
@@ -2135,7 +2147,7 @@ class AsyncJobs(AsyncAsking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.EditedJob = await self._asks(
+        result: types.EditedJob = await self._asks(
             "PATCH",
             f"/api/v1/jobs/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -2143,11 +2155,11 @@ class AsyncJobs(AsyncAsking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
 
 class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Key"]):
-    """Keys: see the methods."""
+    """The methods of `client.keys`."""
 
     async def create(
         self,
@@ -2161,10 +2173,10 @@ class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Ke
         Users without `admin:users` can only create keys for themselves, which never have more
         permissions than they do.
         """
-        found: types.KeySecret = await self._asks(
+        result: types.KeySecret = await self._asks(
             "POST", "/api/v1/keys", {"comment": comment}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def rotate(
         self, name: str, *, overlap: str | None = None, idempotency_key: str | None = None
@@ -2176,26 +2188,26 @@ class AsyncKeys(AsyncKind["types.KeyRequest", "types.KeyRequestPatch", "types.Ke
         Args:
             overlap: How long the old secret remains valid. 0s revokes it immediately.
         """
-        found: types.KeySecret = await self._asks(
+        result: types.KeySecret = await self._asks(
             "POST", f"/api/v1/keys/{name}/-/rotate", {"overlap": overlap}, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncModels(AsyncAsking):
-    """Models: see the methods."""
+    """The methods of `client.models`."""
 
     async def train(
         self, document: types.Training, *, idempotency_key: str | None = None
-    ) -> types.TrainingAsked:
+    ) -> types.PendingTraining:
         """Request immediate training of one job's models, or of all models.
 
         The leader trains them in the background, and the results appear in the model cards.
         """
-        found: types.TrainingAsked = await self._asks(
+        result: types.PendingTraining = await self._asks(
             "POST", "/api/v1/models/train", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list(
         self,
@@ -2222,23 +2234,25 @@ class AsyncModels(AsyncAsking):
 
     async def read(self, model_id: str) -> types.ModelDetail:
         """Show a model card with its parameters and the other versions of the model."""
-        found: types.ModelDetail = await self._asks("GET", f"/api/v1/models/{model_id}")
-        return found
+        result: types.ModelDetail = await self._asks("GET", f"/api/v1/models/{model_id}")
+        return result
 
 
 class AsyncNamespaces(
     AsyncKind["types.NamespaceRequest", "types.NamespaceRequestPatch", "types.Namespace"]
 ):
-    """Namespaces: see the methods."""
+    """The methods of `client.namespaces`."""
 
-    async def use_of(self) -> types.NamespacesUse:
+    async def usage(self) -> types.NamespacesUse:
         """Show each namespace's quota usage and its number of waiting runs."""
-        found: types.NamespacesUse = await self._asks("GET", "/api/v1/namespaces/-/usage")
-        return found
+        result: types.NamespacesUse = await self._asks("GET", "/api/v1/namespaces/-/usage")
+        return result
+
+    use_of = usage  # the former name
 
 
 class AsyncOwners(AsyncAsking):
-    """Owners: see the methods."""
+    """The methods of `client.owners`."""
 
     async def transfer_ownership(
         self, document: types.TransferRequest, *, idempotency_key: str | None = None
@@ -2247,10 +2261,10 @@ class AsyncOwners(AsyncAsking):
 
         The new owner must have the permissions that they use.
         """
-        found: types.OwnedResources = await self._asks(
+        result: types.OwnedResources = await self._asks(
             "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def list_owned_resources(
         self, *, owner: str | None = None, suspended: bool | None = None
@@ -2261,50 +2275,52 @@ class AsyncOwners(AsyncAsking):
             owner: Only jobs and resources of this owner.
             suspended: Only jobs and resources that are suspended.
         """
-        found: types.OwnedResources = await self._asks(
+        result: types.OwnedResources = await self._asks(
             "GET", "/api/v1/owners", {"owner": owner, "suspended": suspended}
         )
-        return found
+        return result
 
 
 class AsyncPauses(AsyncAsking):
-    """Pauses: see the methods."""
+    """The methods of `client.pauses`."""
 
     async def list(self, *, past: bool | None = None) -> types.Pauses:
         """List active and planned pauses, newest first.
 
         Set `past` to include pauses that have ended.
         """
-        found: types.Pauses = await self._asks("GET", "/api/v1/pauses", {"past": past})
-        return found
+        result: types.Pauses = await self._asks("GET", "/api/v1/pauses", {"past": past})
+        return result
 
-    async def jobs(
+    async def create(
         self, document: types.PauseRequest, *, idempotency_key: str | None = None
     ) -> types.Pause:
         """Pause one job, all jobs with a tag, a namespace, or every job.
 
         The pause starts now or at a later time.
         """
-        found: types.Pause = await self._asks(
+        result: types.Pause = await self._asks(
             "POST", "/api/v1/pauses", document=document, key=idempotency_key
         )
-        return found
+        return result
+
+    jobs = create  # the former name
 
     async def end(self, identity: str, *, idempotency_key: str | None = None) -> types.Pause:
         """End a pause, or cancel it if it has not started yet.
 
         The response shows the pause as it was before this request.
         """
-        found: types.Pause = await self._asks(
+        result: types.Pause = await self._asks(
             "DELETE", f"/api/v1/pauses/{identity}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncPlugins(AsyncKind["types.PluginRequest", "types.PluginRequestPatch", "types.Plugin"]):
-    """Plugins: see the methods."""
+    """The methods of `client.plugins`."""
 
-    async def send_module(
+    async def upload_module(
         self, document: bytes | str, *, idempotency_key: str | None = None
     ) -> types.PluginModule:
         """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
@@ -2312,27 +2328,29 @@ class AsyncPlugins(AsyncKind["types.PluginRequest", "types.PluginRequestPatch", 
         Uploading the same bytes again is safe. A 503 response can also mean that the module is
         still being compiled.
         """
-        found: types.PluginModule = await self._asks(
+        result: types.PluginModule = await self._asks(
             "POST",
             "/api/v1/plugins/-/modules",
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
         )
-        return found
+        return result
+
+    send_module = upload_module  # the former name
 
     async def list_states(self) -> types.PluginStates:
         """Show the status of each plugin on all nodes, and how much time it takes."""
-        found: types.PluginStates = await self._asks("GET", "/api/v1/plugins/-/status")
-        return found
+        result: types.PluginStates = await self._asks("GET", "/api/v1/plugins/-/status")
+        return result
 
 
 class AsyncPolicies(AsyncKind["types.PolicyRequest", "types.PolicyRequestPatch", "types.Policy"]):
-    """Policies: see the methods."""
+    """The methods of `client.policies`."""
 
-    async def list_library(self) -> types.PolicyShelf:
+    async def list_library(self) -> types.PolicyLibrary:
         """List the policies bundled with Chronos, as documents that are ready to save."""
-        found: types.PolicyShelf = await self._asks("GET", "/api/v1/policies/-/library")
-        return found
+        result: types.PolicyLibrary = await self._asks("GET", "/api/v1/policies/-/library")
+        return result
 
     async def preview(
         self, document: types.PolicyRequest, *, idempotency_key: str | None = None
@@ -2341,14 +2359,14 @@ class AsyncPolicies(AsyncKind["types.PolicyRequest", "types.PolicyRequestPatch",
 
         The response also points out rules that look mistaken. At most 50,000 jobs are checked.
         """
-        found: types.PolicyPreview = await self._asks(
+        result: types.PolicyPreview = await self._asks(
             "POST", "/api/v1/policies/-/preview", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncQueries(AsyncAsking):
-    """Queries: see the methods."""
+    """The methods of `client.queries`."""
 
     async def run(
         self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
@@ -2357,10 +2375,10 @@ class AsyncQueries(AsyncAsking):
 
         The `Accept` header selects the format of the rows, as it does for ad hoc SQL.
         """
-        found: types.SqlRows = await self._asks(
+        result: types.SqlRows = await self._asks(
             "POST", f"/api/v1/queries/{name}/run", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def list(self, *, q: str | None = None, namespace: str | None = None) -> types.Queries:
         """List saved queries, with user-defined queries before the built-in ones.
@@ -2369,24 +2387,24 @@ class AsyncQueries(AsyncAsking):
             q: Only queries whose name, title or description contains all of these words.
             namespace: Only user-defined queries in this namespace.
         """
-        found: types.Queries = await self._asks(
+        result: types.Queries = await self._asks(
             "GET", "/api/v1/queries", {"q": q, "namespace": namespace}
         )
-        return found
+        return result
 
     async def create(
         self, document: types.QueryRequest, *, idempotency_key: str | None = None
     ) -> types.Query:
         """Save a new query."""
-        found: types.Query = await self._asks(
+        result: types.Query = await self._asks(
             "POST", "/api/v1/queries", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def read(self, name: str) -> types.Query:
         """Show a saved query."""
-        found: types.Query = await self._asks("GET", f"/api/v1/queries/{name}")
-        return found
+        result: types.Query = await self._asks("GET", f"/api/v1/queries/{name}")
+        return result
 
     async def update(
         self,
@@ -2401,14 +2419,14 @@ class AsyncQueries(AsyncAsking):
         To detect concurrent edits, send the version that you read in the `If-Match` header or,
         failing that, as `version` in the body.
         """
-        found: types.Query = await self._asks(
+        result: types.Query = await self._asks(
             "PUT",
             f"/api/v1/queries/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def patch(
         self,
@@ -2419,27 +2437,27 @@ class AsyncQueries(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.Query:
         """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
-        found: types.Query = await self._asks(
+        result: types.Query = await self._asks(
             "PATCH",
             f"/api/v1/queries/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def delete(
         self, name: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
     ) -> types.QueryDeleted:
         """Delete a saved query."""
-        found: types.QueryDeleted = await self._asks(
+        result: types.QueryDeleted = await self._asks(
             "DELETE", f"/api/v1/queries/{name}", key=idempotency_key, if_match=if_match
         )
-        return found
+        return result
 
 
 class AsyncRedrives(AsyncAsking):
-    """Redrives: see the methods."""
+    """The methods of `client.redrives`."""
 
     async def start(
         self,
@@ -2452,35 +2470,35 @@ class AsyncRedrives(AsyncAsking):
 
         With `dry_run`, only report how many runs there are and how long they would take.
         """
-        found: types.Redrive = await self._asks(
+        result: types.Redrive = await self._asks(
             "POST", "/api/v1/redrives", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def list(self) -> types.Redrives:
         """List redrives, newest first."""
-        found: types.Redrives = await self._asks("GET", "/api/v1/redrives")
-        return found
+        result: types.Redrives = await self._asks("GET", "/api/v1/redrives")
+        return result
 
     async def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Redrive:
         """Cancel a redrive. No more runs are started, and runs in progress continue."""
-        found: types.Redrive = await self._asks(
+        result: types.Redrive = await self._asks(
             "DELETE", f"/api/v1/redrives/{identity}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", "types.Region"]):
-    """Regions: see the methods."""
+    """The methods of `client.regions`."""
 
     async def conflicts(
         self, *, limit: int | None = None, offset: int | None = None
     ) -> types.RegionConflicts:
         """List conflicts between concurrent edits in different regions, with their outcomes."""
-        found: types.RegionConflicts = await self._asks(
+        result: types.RegionConflicts = await self._asks(
             "GET", "/api/v1/regions/-/conflicts", {"limit": limit, "offset": offset}
         )
-        return found
+        return result
 
     async def decide_conflict(
         self, document: types.Decision, *, idempotency_key: str | None = None
@@ -2489,22 +2507,22 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
 
         Either keep the current document (`present`) or apply the edit that was overruled (`edit`).
         """
-        found: types.DecidedConflict = await self._asks(
+        result: types.DecidedConflict = await self._asks(
             "POST", "/api/v1/regions/-/conflicts", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def shared_documents(
-        self, document: types.Things, *, idempotency_key: str | None = None
+        self, document: types.SharedDocumentsRequest, *, idempotency_key: str | None = None
     ) -> types.SharedDocuments:
         """Return shared documents that another region is missing.
 
         The response may omit some; the calling region then requests those again.
         """
-        found: types.SharedDocuments = await self._asks(
+        result: types.SharedDocuments = await self._asks(
             "POST", "/api/v1/regions/-/documents", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def edits(self, *, after: int | None = None) -> types.RegionEdits:
         """List the edits made in this region or received from others, for replication.
@@ -2512,10 +2530,10 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         Args:
             after: Cursor: the `upto` value of the previous response.
         """
-        found: types.RegionEdits = await self._asks(
+        result: types.RegionEdits = await self._asks(
             "GET", "/api/v1/regions/-/edits", {"after": after}
         )
-        return found
+        return result
 
     async def placed_jobs(
         self,
@@ -2537,7 +2555,7 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
             owner: Only jobs owned by this region, wherever they currently run.
             namespace: Only jobs in this namespace.
         """
-        found: types.PlacedJobs = await self._asks(
+        result: types.PlacedJobs = await self._asks(
             "GET",
             "/api/v1/regions/-/jobs",
             {
@@ -2550,16 +2568,16 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
                 "offset": offset,
             },
         )
-        return found
+        return result
 
     async def states(self) -> types.RegionStates:
         """Show the status of each region and the number of jobs that it runs."""
-        found: types.RegionStates = await self._asks("GET", "/api/v1/regions/-/status")
-        return found
+        result: types.RegionStates = await self._asks("GET", "/api/v1/regions/-/status")
+        return result
 
 
 class AsyncReports(AsyncAsking):
-    """Reports: see the methods."""
+    """The methods of `client.reports`."""
 
     async def list_written(
         self,
@@ -2578,17 +2596,17 @@ class AsyncReports(AsyncAsking):
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
-        found: types.WrittenReports = await self._asks(
+        result: types.WrittenReports = await self._asks(
             "GET",
             "/api/v1/reports/written",
             {"job": job, "namespace": namespace, "limit": limit, "offset": offset},
         )
-        return found
+        return result
 
     async def list(self) -> types.ReportKinds:
         """List the available report types, output formats and parameters."""
-        found: types.ReportKinds = await self._asks("GET", "/api/v1/reports")
-        return found
+        result: types.ReportKinds = await self._asks("GET", "/api/v1/reports")
+        return result
 
     async def write(
         self,
@@ -2618,7 +2636,7 @@ class AsyncReports(AsyncAsking):
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
         """
-        found: types.ReportDocument = await self._asks(
+        result: types.ReportDocument = await self._asks(
             "GET",
             f"/api/v1/reports/{kind}",
             {
@@ -2633,27 +2651,27 @@ class AsyncReports(AsyncAsking):
                 "table": table,
             },
         )
-        return found
+        return result
 
 
 class AsyncRepositories(
     AsyncKind["types.RepositoryRequest", "types.RepositoryRequestPatch", "types.Repository"]
 ):
-    """Repositories: see the methods."""
+    """The methods of `client.repositories`."""
 
     async def preview(
         self, document: types.UnsavedRepository, *, idempotency_key: str | None = None
     ) -> types.RepositoryPlan:
         """Connect to a repository and show what syncing it would change, without saving it."""
-        found: types.RepositoryPlan = await self._asks(
+        result: types.RepositoryPlan = await self._asks(
             "POST", "/api/v1/repositories/-/preview", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def list_states(self) -> types.RepositoryStates:
         """Show the sync status of all Git repositories."""
-        found: types.RepositoryStates = await self._asks("GET", "/api/v1/repositories/-/status")
-        return found
+        result: types.RepositoryStates = await self._asks("GET", "/api/v1/repositories/-/status")
+        return result
 
     async def plan(self, ref: str, *, branch: str | None = None) -> types.RepositoryPlan:
         """Show what syncing a repository's latest commit would change, without applying it.
@@ -2661,39 +2679,39 @@ class AsyncRepositories(
         Args:
             branch: Branch to plan as if it were merged, or a ref such as refs/pull/7/head.
         """
-        found: types.RepositoryPlan = await self._asks(
+        result: types.RepositoryPlan = await self._asks(
             "GET", f"/api/v1/repositories/{ref}/-/plan", {"branch": branch}
         )
-        return found
+        return result
 
     async def promote_branch(
         self, ref: str, document: types.Promote, *, idempotency_key: str | None = None
     ) -> types.Promotion:
         """Promote another branch into the repository's branch, by pull request or direct merge."""
-        found: types.Promotion = await self._asks(
+        result: types.Promotion = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/promote", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self, ref: str) -> types.RepositoryStatus:
         """Show the sync status of a Git repository."""
-        found: types.RepositoryStatus = await self._asks(
+        result: types.RepositoryStatus = await self._asks(
             "GET", f"/api/v1/repositories/{ref}/-/status"
         )
-        return found
+        return result
 
     async def sync(
         self, ref: str, document: types.Sync, *, idempotency_key: str | None = None
     ) -> types.RepositoryStatus:
         """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
-        found: types.RepositoryStatus = await self._asks(
+        result: types.RepositoryStatus = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncRules(AsyncKind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"]):
-    """Rules: see the methods."""
+    """The methods of `client.rules`."""
 
     async def list_recipients(self, *, job: str | None = None) -> types.Recipients:
         """List the channels that alert rules notify when a job fails.
@@ -2704,28 +2722,28 @@ class AsyncRules(AsyncKind["types.RuleRequest", "types.RuleRequestPatch", "types
         Args:
             job: The job, by ID or as namespace/name.
         """
-        found: types.Recipients = await self._asks(
+        result: types.Recipients = await self._asks(
             "GET", "/api/v1/rules/-/recipients", {"job": job}
         )
-        return found
+        return result
 
 
 class AsyncScalers(AsyncKind["types.ScalerRequest", "types.ScalerRequestPatch", "types.Scaler"]):
-    """Scalers: see the methods."""
+    """The methods of `client.scalers`."""
 
     async def list_states(self) -> types.ScalerStates:
         """Show the status of all autoscalers."""
-        found: types.ScalerStates = await self._asks("GET", "/api/v1/scalers/-/status")
-        return found
+        result: types.ScalerStates = await self._asks("GET", "/api/v1/scalers/-/status")
+        return result
 
     async def status(self, ref: str) -> types.ScalerStatus:
         """Show the number of workers that an autoscaler requests."""
-        found: types.ScalerStatus = await self._asks("GET", f"/api/v1/scalers/{ref}/-/status")
-        return found
+        result: types.ScalerStatus = await self._asks("GET", f"/api/v1/scalers/{ref}/-/status")
+        return result
 
 
 class AsyncSecrets(AsyncKind["types.SecretRequest", "types.SecretRequestPatch", "types.Secret"]):
-    """Secrets: see the methods."""
+    """The methods of `client.secrets`."""
 
     async def move(
         self,
@@ -2735,34 +2753,36 @@ class AsyncSecrets(AsyncKind["types.SecretRequest", "types.SecretRequestPatch", 
         idempotency_key: str | None = None,
     ) -> types.MovedSecretList:
         """Move inline secrets from jobs to the secret store, replacing them with references."""
-        found: types.MovedSecretList = await self._asks(
+        result: types.MovedSecretList = await self._asks(
             "POST",
             "/api/v1/secrets/-/move",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class AsyncSemaphores(
     AsyncKind["types.SemaphoreRequest", "types.SemaphoreRequestPatch", "types.Semaphore"]
 ):
-    """Semaphores: see the methods."""
+    """The methods of `client.semaphores`."""
 
-    async def use_of(self) -> types.SemaphoresUse:
+    async def usage(self) -> types.SemaphoresUse:
         """Show which runs hold a permit of each semaphore, and which are waiting for one."""
-        found: types.SemaphoresUse = await self._asks("GET", "/api/v1/semaphores/-/usage")
-        return found
+        result: types.SemaphoresUse = await self._asks("GET", "/api/v1/semaphores/-/usage")
+        return result
+
+    use_of = usage  # the former name
 
 
 class AsyncSql(AsyncAsking):
-    """Sql: see the methods."""
+    """The methods of `client.sql`."""
 
     async def list_running(self) -> types.SqlRunning:
         """List the SQL queries that are running on this node, oldest first."""
-        found: types.SqlRunning = await self._asks("GET", "/api/v1/sql/running")
-        return found
+        result: types.SqlRunning = await self._asks("GET", "/api/v1/sql/running")
+        return result
 
     async def describe_tables(self, *, facts: bool | None = None) -> types.SqlSchema:
         """Describe the stable tables and columns that SQL queries can use.
@@ -2770,11 +2790,11 @@ class AsyncSql(AsyncAsking):
         Args:
             facts: Also return each table's row count, time range and sample values.
         """
-        found: types.SqlSchema = await self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
-        return found
+        result: types.SqlSchema = await self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
+        return result
 
     async def run(
-        self, document: types.SqlQuestion, *, idempotency_key: str | None = None
+        self, document: types.SqlRequest, *, idempotency_key: str | None = None
     ) -> types.SqlRows:
         """Run one read-only SQL statement, or show its query plan.
 
@@ -2786,10 +2806,10 @@ class AsyncSql(AsyncAsking):
         Without a `limit`, CSV, Arrow and Parquet are streamed and have all rows. If the query
         fails midway, the connection is closed before the response is complete.
         """
-        found: types.SqlRows = await self._asks(
+        result: types.SqlRows = await self._asks(
             "POST", "/api/v1/sql", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def cancel(
         self, query_id: str, *, idempotency_key: str | None = None
@@ -2798,30 +2818,30 @@ class AsyncSql(AsyncAsking):
 
         Send this request to the node that is running the query.
         """
-        found: types.SqlCancelled = await self._asks(
+        result: types.SqlCancelled = await self._asks(
             "DELETE", f"/api/v1/sql/{query_id}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncSubscriptions(
     AsyncKind["types.SubscriptionRequest", "types.SubscriptionRequestPatch", "types.Subscription"]
 ):
-    """Subscriptions: see the methods."""
+    """The methods of `client.subscriptions`."""
 
     async def list_states(self) -> types.SubscriptionStates:
         """Show the delivery status of all event subscriptions."""
-        found: types.SubscriptionStates = await self._asks("GET", "/api/v1/subscriptions/-/status")
-        return found
+        result: types.SubscriptionStates = await self._asks("GET", "/api/v1/subscriptions/-/status")
+        return result
 
     async def resend_events(
         self, ref: str, document: types.Resend, *, idempotency_key: str | None = None
     ) -> types.SubscriptionStatus:
         """Redeliver a subscription's events: all since a given time, or only the failed ones."""
-        found: types.SubscriptionStatus = await self._asks(
+        result: types.SubscriptionStatus = await self._asks(
             "POST", f"/api/v1/subscriptions/{ref}/-/resend", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def status(self, ref: str, *, limit: int | None = None) -> types.SubscriptionStatus:
         """Show a subscription's delivery status and the events that could not be delivered.
@@ -2829,16 +2849,16 @@ class AsyncSubscriptions(
         Args:
             limit: Maximum number of rows to return.
         """
-        found: types.SubscriptionStatus = await self._asks(
+        result: types.SubscriptionStatus = await self._asks(
             "GET", f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit}
         )
-        return found
+        return result
 
 
 class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", "types.Target"]):
-    """Targets: see the methods."""
+    """The methods of `client.targets`."""
 
-    async def use_of(
+    async def usage(
         self, *, target: str | None = None, namespace: str | None = None
     ) -> types.TargetsUse:
         """Show the health and number of waiting runs of each recently called target.
@@ -2847,10 +2867,12 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
             target: Show only this target, with all of the jobs that call it.
             namespace: Show only the targets that a job in this namespace calls.
         """
-        found: types.TargetsUse = await self._asks(
+        result: types.TargetsUse = await self._asks(
             "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
         )
-        return found
+        return result
+
+    use_of = usage  # the former name
 
     async def switch(
         self,
@@ -2864,14 +2886,14 @@ class AsyncTargets(AsyncKind["types.TargetRequest", "types.TargetRequestPatch", 
         While it is open, runs for the target wait. While it is closed, all runs are sent even if
         they fail.
         """
-        found: types.Switched = await self._asks(
+        result: types.Switched = await self._asks(
             "POST", f"/api/v1/targets/-/{action}", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncTemplates(AsyncAsking):
-    """Templates: see the methods."""
+    """The methods of `client.templates`."""
 
     async def list_instances(
         self, *, template: str | None = None, namespace: str | None = None
@@ -2881,10 +2903,10 @@ class AsyncTemplates(AsyncAsking):
         Args:
             template: Only jobs from this template, given as `category/name`.
         """
-        found: types.TemplateInstances = await self._asks(
+        result: types.TemplateInstances = await self._asks(
             "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
         )
-        return found
+        return result
 
     async def install(
         self,
@@ -2903,14 +2925,14 @@ class AsyncTemplates(AsyncAsking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.Job = await self._asks(
+        result: types.Job = await self._asks(
             "POST",
             f"/api/v1/templates/{category}/{name}/install",
             {"namespace": namespace},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def preview(
         self,
@@ -2929,14 +2951,14 @@ class AsyncTemplates(AsyncAsking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.TemplatePreview = await self._asks(
+        result: types.TemplatePreview = await self._asks(
             "POST",
             f"/api/v1/templates/{category}/{name}/preview",
             {"namespace": namespace},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def list(
         self,
@@ -2953,12 +2975,12 @@ class AsyncTemplates(AsyncAsking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.Templates = await self._asks(
+        result: types.Templates = await self._asks(
             "GET",
             "/api/v1/templates",
             {"q": q, "category": category, "tag": tag, "namespace": namespace},
         )
-        return found
+        return result
 
     async def publish(
         self,
@@ -2977,14 +2999,14 @@ class AsyncTemplates(AsyncAsking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.TemplateDetail = await self._asks(
+        result: types.TemplateDetail = await self._asks(
             "POST",
             "/api/v1/templates",
             {"namespace": namespace, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def read(
         self, category: str, name: str, *, namespace: str | None = None, version: str | None = None
@@ -2996,12 +3018,12 @@ class AsyncTemplates(AsyncAsking):
                 templates.
             version: Version of the template. Defaults to the newest.
         """
-        found: types.TemplateDetail = await self._asks(
+        result: types.TemplateDetail = await self._asks(
             "GET",
             f"/api/v1/templates/{category}/{name}",
             {"namespace": namespace, "version": version},
         )
-        return found
+        return result
 
     async def withdraw(
         self,
@@ -3019,19 +3041,19 @@ class AsyncTemplates(AsyncAsking):
         Args:
             version: The version to withdraw. By default, all versions are withdrawn.
         """
-        found: types.TemplateWithdrawn = await self._asks(
+        result: types.TemplateWithdrawn = await self._asks(
             "DELETE",
             f"/api/v1/templates/{category}/{name}",
             {"namespace": namespace, "version": version},
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class AsyncTriggers(
     AsyncKind["types.TriggerRequest", "types.TriggerRequestPatch", "types.Trigger"]
 ):
-    """Triggers: see the methods."""
+    """The methods of `client.triggers`."""
 
     async def list_event_log(
         self, *, namespace: str | None = None, limit: int | None = None
@@ -3044,17 +3066,17 @@ class AsyncTriggers(
             namespace: Only the events of triggers in this namespace.
             limit: Maximum number of rows to return.
         """
-        found: types.EventLog = await self._asks(
+        result: types.EventLog = await self._asks(
             "GET", "/api/v1/triggers/-/events", {"namespace": namespace, "limit": limit}
         )
-        return found
+        return result
 
     async def list_sources(self) -> types.TriggerSources:
         """Show the status of the servers that triggers read, and which triggers have gone
         silent.
         """
-        found: types.TriggerSources = await self._asks("GET", "/api/v1/triggers/-/sources")
-        return found
+        result: types.TriggerSources = await self._asks("GET", "/api/v1/triggers/-/sources")
+        return result
 
     async def list_events(self, ref: str, *, limit: int | None = None) -> types.TriggerEvents:
         """List the latest events that a trigger accepted or ignored.
@@ -3064,14 +3086,14 @@ class AsyncTriggers(
         Args:
             limit: Maximum number of rows to return.
         """
-        found: types.TriggerEvents = await self._asks(
+        result: types.TriggerEvents = await self._asks(
             "GET", f"/api/v1/triggers/{ref}/-/events", {"limit": limit}
         )
-        return found
+        return result
 
 
 class AsyncUsers(AsyncKind["types.UserRequest", "types.UserRequestPatch", "types.User"]):
-    """Users: see the methods."""
+    """The methods of `client.users`."""
 
     async def set_password(
         self, name: str, document: types.NewPassword, *, idempotency_key: str | None = None
@@ -3080,64 +3102,66 @@ class AsyncUsers(AsyncKind["types.UserRequest", "types.UserRequestPatch", "types
 
         Users who change their own password must send the old one, and receive a new session.
         """
-        found: types.LoggedIn = await self._asks(
+        result: types.LoggedIn = await self._asks(
             "PUT", f"/api/v1/users/{name}/-/password", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncVaults(AsyncKind["types.VaultRequest", "types.VaultRequestPatch", "types.Vault"]):
-    """Vaults: see the methods."""
+    """The methods of `client.vaults`."""
 
-    async def ask(self, *, name: str | None = None) -> types.VaultAnswers:
+    async def test(self, *, name: str | None = None) -> types.VaultTestResults:
         """Test that this node can log in to one vault, or to all vaults in parallel.
 
         No secrets are read.
         """
-        found: types.VaultAnswers = await self._asks(
+        result: types.VaultTestResults = await self._asks(
             "GET", "/api/v1/vaults/-/answers", {"name": name}
         )
-        return found
+        return result
+
+    ask = test  # the former name
 
 
 class AsyncWorkflows(AsyncAsking):
-    """Workflows: see the methods."""
+    """The methods of `client.workflows`."""
 
     async def approve_step(
         self,
         ref: str,
         run: str,
         node: str,
-        document: types.StepAnswer | None = None,
+        document: types.StepDecision | None = None,
         *,
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Approve a workflow step that is waiting for approval, so that the run continues."""
-        found: types.WorkflowRun = await self._asks(
+        result: types.WorkflowRun = await self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def reject_step(
         self,
         ref: str,
         run: str,
         node: str,
-        document: types.StepAnswer | None = None,
+        document: types.StepDecision | None = None,
         *,
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Reject a workflow step that is waiting for approval, which makes the step fail."""
-        found: types.WorkflowRun = await self._asks(
+        result: types.WorkflowRun = await self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def cancel_run(
         self, ref: str, run: str, *, idempotency_key: str | None = None
@@ -3147,10 +3171,10 @@ class AsyncWorkflows(AsyncAsking):
         If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have
         ended. Cancelling the run a second time also stops the cleanup steps.
         """
-        found: types.WorkflowRun = await self._asks(
+        result: types.WorkflowRun = await self._asks(
             "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
         )
-        return found
+        return result
 
     async def restart_run(
         self,
@@ -3166,13 +3190,13 @@ class AsyncWorkflows(AsyncAsking):
         were compensated or follow a step listed in `from`. Resuming the same run a second time
         requires `force`.
         """
-        found: types.WorkflowRun = await self._asks(
+        result: types.WorkflowRun = await self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/restart",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def plan(
         self,
@@ -3192,14 +3216,14 @@ class AsyncWorkflows(AsyncAsking):
             by: Deadline for the run: an RFC 3339 time, or a time such as 06:00 in the workflow's
                 time zone.
         """
-        found: types.WorkflowPlan = await self._asks(
+        result: types.WorkflowPlan = await self._asks(
             "POST",
             "/api/v1/workflows/plan",
             {"begins": begins, "by": by},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list_runs(
         self,
@@ -3231,15 +3255,15 @@ class AsyncWorkflows(AsyncAsking):
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Run a workflow now, with the inputs given in the request body."""
-        found: types.WorkflowRun = await self._asks(
+        result: types.WorkflowRun = await self._asks(
             "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def read_run(self, ref: str, run: str) -> types.WorkflowRun:
         """Show a workflow run and the state of each of its steps."""
-        found: types.WorkflowRun = await self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
-        return found
+        result: types.WorkflowRun = await self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
+        return result
 
     async def list(
         self,
@@ -3257,12 +3281,12 @@ class AsyncWorkflows(AsyncAsking):
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
-        found: types.Workflows = await self._asks(
+        result: types.Workflows = await self._asks(
             "GET",
             "/api/v1/workflows",
             {"namespace": namespace, "q": q, "limit": limit, "offset": offset},
         )
-        return found
+        return result
 
     async def create(
         self,
@@ -3275,14 +3299,14 @@ class AsyncWorkflows(AsyncAsking):
 
         With `dry_run`, the workflow is only validated and the status is 200.
         """
-        found: types.Workflow = await self._asks(
+        result: types.Workflow = await self._asks(
             "POST",
             "/api/v1/workflows",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def update(
         self,
@@ -3301,7 +3325,7 @@ class AsyncWorkflows(AsyncAsking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.Workflow = await self._asks(
+        result: types.Workflow = await self._asks(
             "PUT",
             f"/api/v1/workflows/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -3309,7 +3333,7 @@ class AsyncWorkflows(AsyncAsking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def patch(
         self,
@@ -3326,7 +3350,7 @@ class AsyncWorkflows(AsyncAsking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.Workflow = await self._asks(
+        result: types.Workflow = await self._asks(
             "PATCH",
             f"/api/v1/workflows/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -3334,19 +3358,19 @@ class AsyncWorkflows(AsyncAsking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     async def read(self, ref: str) -> types.Workflow:
         """Show a workflow."""
-        found: types.Workflow = await self._asks("GET", f"/api/v1/workflows/{ref}")
-        return found
+        result: types.Workflow = await self._asks("GET", f"/api/v1/workflows/{ref}")
+        return result
 
     async def delete(self, ref: str, *, idempotency_key: str | None = None) -> types.Workflow:
         """Delete a workflow and cancel its runs. The run history is retained."""
-        found: types.Workflow = await self._asks(
+        result: types.Workflow = await self._asks(
             "DELETE", f"/api/v1/workflows/{ref}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class AsyncCalls(AsyncAsking):
@@ -3453,24 +3477,24 @@ class AsyncCalls(AsyncAsking):
         `completed_at` is required, and `refusals` lists the invalid rows. A 409 means that another
         import with the same label is in progress: retry.
         """
-        found: types.HistoryImported = await self._asks(
+        result: types.HistoryImported = await self._asks(
             "POST", "/api/v1/history/import", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def evaluate_replay(
-        self, document: types.ReplayQuestion, *, idempotency_key: str | None = None
-    ) -> types.ReplayPlace:
+        self, document: types.ReplayMoveRequest, *, idempotency_key: str | None = None
+    ) -> types.ReplayState:
         """Move the cursor of a replay session and return the state at the new position.
 
         The server does not store the cursor. A `session` can have up to 100,000 steps and 64 MiB.
         Later requests can send the `recording` name from the response instead. If that returns
         `NOT_FOUND`, send the session again.
         """
-        found: types.ReplayPlace = await self._asks(
+        result: types.ReplayState = await self._asks(
             "POST", "/api/v1/replay/evaluate", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def preview_schedule(
         self,
@@ -3497,7 +3521,7 @@ class AsyncCalls(AsyncAsking):
         Args:
             job: The job that the schedule is meant for, by ID or name.
         """
-        found: types.Preview = await self._asks(
+        result: types.Preview = await self._asks(
             "GET",
             "/api/v1/schedules/preview",
             {
@@ -3515,16 +3539,16 @@ class AsyncCalls(AsyncAsking):
                 "count": count,
             },
         )
-        return found
+        return result
 
     async def send_test_request(
         self, document: types.TestRequest, *, idempotency_key: str | None = None
     ) -> types.TestResponse:
         """Send a test HTTP request as a job in the namespace would, and return the response."""
-        found: types.TestResponse = await self._asks(
+        result: types.TestResponse = await self._asks(
             "POST", "/api/v1/webhooks/test", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     async def apply_documents(
         self,
@@ -3540,14 +3564,14 @@ class AsyncCalls(AsyncAsking):
         first, atomically. With `dry_run`, nothing is written. If `detail` is also set, each
         changed document is shown before and after the change.
         """
-        found: types.AppliedDocuments = await self._asks(
+        result: types.AppliedDocuments = await self._asks(
             "POST",
             "/api/v1/apply",
             {"dry_run": dry_run, "detail": detail},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     async def read_year(
         self,
@@ -3564,12 +3588,12 @@ class AsyncCalls(AsyncAsking):
             zone: IANA time zone that defines days and hours.
             job_id: Only runs of this job, given by ID or namespace/name.
         """
-        found: types.Calendar = await self._asks(
+        result: types.Calendar = await self._asks(
             "GET",
             "/api/v1/calendar",
             {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
         )
-        return found
+        return result
 
     async def list_dead_letters(
         self,
@@ -3593,7 +3617,7 @@ class AsyncCalls(AsyncAsking):
             recovered: If true, only runs whose job has succeeded since. If false, only the others.
             limit: Maximum number of rows to return.
         """
-        found: types.DeadLetters = await self._asks(
+        result: types.DeadLetters = await self._asks(
             "GET",
             "/api/v1/dead-letters",
             {
@@ -3606,7 +3630,7 @@ class AsyncCalls(AsyncAsking):
                 "limit": limit,
             },
         )
-        return found
+        return result
 
     async def list_groups(self, *, limit: int | None = None) -> types.Groups:
         """List the namespaces and tags in use, starting with those that have the most jobs.
@@ -3614,8 +3638,8 @@ class AsyncCalls(AsyncAsking):
         Args:
             limit: Maximum number of namespaces, and of tags, to return.
         """
-        found: types.Groups = await self._asks("GET", "/api/v1/groups", {"limit": limit})
-        return found
+        result: types.Groups = await self._asks("GET", "/api/v1/groups", {"limit": limit})
+        return result
 
     async def list_kinds(self) -> types.Kinds:
         """List the resource kinds, each with the JSON Schema of its fields.
@@ -3623,8 +3647,8 @@ class AsyncCalls(AsyncAsking):
         Kinds that only newer nodes support are listed under `unknown`. Their resources are kept,
         and can be viewed on those nodes.
         """
-        found: types.Kinds = await self._asks("GET", "/api/v1/kinds")
-        return found
+        result: types.Kinds = await self._asks("GET", "/api/v1/kinds")
+        return result
 
     async def list_missed(
         self, *, since: str | None = None, job: str | None = None
@@ -3635,10 +3659,10 @@ class AsyncCalls(AsyncAsking):
             since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.
             job: Only missed fire times of this job, given by ID or namespace/name.
         """
-        found: types.Missed = await self._asks(
+        result: types.Missed = await self._asks(
             "GET", "/api/v1/missed", {"since": since, "job": job}
         )
-        return found
+        return result
 
     async def overview(
         self,
@@ -3653,17 +3677,17 @@ class AsyncCalls(AsyncAsking):
             timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
             namespace: Only the jobs and runs of this namespace.
         """
-        found: types.Overview = await self._asks(
+        result: types.Overview = await self._asks(
             "GET",
             "/api/v1/overview",
             {"window": window, "timeline": timeline, "namespace": namespace},
         )
-        return found
+        return result
 
     async def list_protocols(self) -> types.Protocols:
         """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
-        found: types.Protocols = await self._asks("GET", "/api/v1/protocols")
-        return found
+        result: types.Protocols = await self._asks("GET", "/api/v1/protocols")
+        return result
 
     async def list_recommendations(
         self, *, namespace: str | None = None
@@ -3676,10 +3700,10 @@ class AsyncCalls(AsyncAsking):
         Args:
             namespace: Only jobs in this namespace.
         """
-        found: types.RankedRecommendations = await self._asks(
+        result: types.RankedRecommendations = await self._asks(
             "GET", "/api/v1/recommendations", {"namespace": namespace}
         )
-        return found
+        return result
 
     def list_risks(
         self,
@@ -3704,7 +3728,9 @@ class AsyncCalls(AsyncAsking):
             "risks",
         )
 
-    async def search(self, *, q: str | None = None, limit: int | None = None) -> types.Found:
+    async def search(
+        self, *, q: str | None = None, limit: int | None = None
+    ) -> types.SearchResults:
         """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
 
         Searching never performs an action. An action result links to the page where the user
@@ -3714,8 +3740,10 @@ class AsyncCalls(AsyncAsking):
             q: Search terms and filters, such as `failing nightly backups of team shop`, or an
                 execution ID or its prefix.
         """
-        found: types.Found = await self._asks("GET", "/api/v1/search", {"q": q, "limit": limit})
-        return found
+        result: types.SearchResults = await self._asks(
+            "GET", "/api/v1/search", {"q": q, "limit": limit}
+        )
+        return result
 
     async def timeline(
         self,
@@ -3747,7 +3775,7 @@ class AsyncCalls(AsyncAsking):
                 for future runs.
             lanes: Maximum number of lanes (chart rows) to return.
         """
-        found: types.Timeline = await self._asks(
+        result: types.Timeline = await self._asks(
             "GET",
             "/api/v1/timeline",
             {
@@ -3761,17 +3789,17 @@ class AsyncCalls(AsyncAsking):
                 "lanes": lanes,
             },
         )
-        return found
+        return result
 
     async def list_workers(self) -> types.Workers:
         """List the workers, and the labels that waiting runs need but no worker has."""
-        found: types.Workers = await self._asks("GET", "/api/v1/workers")
-        return found
+        result: types.Workers = await self._asks("GET", "/api/v1/workers")
+        return result
 
     async def read_manual(self, name: str) -> types.ManualPage:
         """Return a page of the manual as Markdown."""
-        found: types.ManualPage = await self._asks("GET", f"/api/v1/manual/{name}")
-        return found
+        result: types.ManualPage = await self._asks("GET", f"/api/v1/manual/{name}")
+        return result
 
     async def health(self) -> types.Health:
         """Report whether this node can serve requests: it knows the leader and follows the log.
@@ -3779,5 +3807,5 @@ class AsyncCalls(AsyncAsking):
         A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
         because the node restarts the task itself and can still serve.
         """
-        found: types.Health = await self._asks("GET", "/health")
-        return found
+        result: types.Health = await self._asks("GET", "/health")
+        return result

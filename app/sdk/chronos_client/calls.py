@@ -1,4 +1,4 @@
-"""The calls of the REST API, by what they are about.
+"""The methods of the synchronous client, grouped by resource.
 
 Generated from the OpenAPI document by `make generate`. Do not edit.
 """
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Assistant(Asking):
-    """Assistant: see the methods."""
+    """The methods of `client.assistant`."""
 
     def explain_schedule(
         self, document: types.Schedule, *, idempotency_key: str | None = None
@@ -25,10 +25,10 @@ class Assistant(Asking):
         """Describe a schedule in words, with its next ten fire times and daylight saving
         effects.
         """
-        found: types.ExplainedSchedule = self._asks(
+        result: types.ExplainedSchedule = self._asks(
             "POST", "/api/v1/assistant/explain-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def parse_sentence(
         self, document: types.Sentence, *, idempotency_key: str | None = None
@@ -36,10 +36,10 @@ class Assistant(Asking):
         """Draft and plan the job that a natural-language sentence describes. Nothing is
         written.
         """
-        found: types.Parsed = self._asks(
+        result: types.Parsed = self._asks(
             "POST", "/api/v1/assistant/parse", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def parse_simply(
         self, document: types.Sentence, *, idempotency_key: str | None = None
@@ -48,13 +48,13 @@ class Assistant(Asking):
 
         This is a simplified form of `POST /api/v1/assistant/parse`.
         """
-        found: types.ParseResult = self._asks(
+        result: types.ParseResult = self._asks(
             "POST", "/api/v1/assistant/parse-simple", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def plan_job(
-        self, document: types.ToPlan, *, idempotency_key: str | None = None
+        self, document: types.JobPlanRequest, *, idempotency_key: str | None = None
     ) -> types.JobPlan:
         """Preview what creating or changing a job would do. Nothing is written.
 
@@ -62,19 +62,19 @@ class Assistant(Asking):
         saving changes. To apply the plan, send its `document` to `POST /api/v1/jobs` for a new
         job, or to `PATCH /api/v1/jobs/{job_id}` with its `version` as `If-Match`.
         """
-        found: types.JobPlan = self._asks(
+        result: types.JobPlan = self._asks(
             "POST", "/api/v1/assistant/plan", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def ask_history(
         self, document: types.Question, *, idempotency_key: str | None = None
     ) -> types.Statement:
         """Translate a question about run history into SQL. Run it with `POST /api/v1/sql`."""
-        found: types.Statement = self._asks(
+        result: types.Statement = self._asks(
             "POST", "/api/v1/assistant/query", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def suggest_fix(
         self, document: types.Problem, *, idempotency_key: str | None = None
@@ -83,22 +83,22 @@ class Assistant(Asking):
 
         The job name, status code and error are extracted from the text.
         """
-        found: types.Repairs = self._asks(
+        result: types.Repairs = self._asks(
             "POST", "/api/v1/assistant/suggest-fix", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def suggest_schedule(
         self, document: types.WorkToSchedule, *, idempotency_key: str | None = None
     ) -> types.Suggested:
         """Suggest schedules for a described task, at minutes when few other jobs start."""
-        found: types.Suggested = self._asks(
+        result: types.Suggested = self._asks(
             "POST", "/api/v1/assistant/suggest-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def troubleshoot(
-        self, document: types.Trouble, *, idempotency_key: str | None = None
+        self, document: types.TroubleshootRequest, *, idempotency_key: str | None = None
     ) -> types.Repairs:
         """Suggest fixes for a failing job, each with the number of failures that support it.
 
@@ -106,23 +106,23 @@ class Assistant(Asking):
         preview it with `POST /api/v1/assistant/plan`, and apply it with `PATCH
         /api/v1/jobs/{job_id}`.
         """
-        found: types.Repairs = self._asks(
+        result: types.Repairs = self._asks(
             "POST", "/api/v1/assistant/troubleshoot", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def validate_schedule(
         self, document: types.Schedule, *, idempotency_key: str | None = None
     ) -> types.CheckedSchedule:
         """Validate a schedule, and explain what it means or what is wrong with it."""
-        found: types.CheckedSchedule = self._asks(
+        result: types.CheckedSchedule = self._asks(
             "POST", "/api/v1/assistant/validate-schedule", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Audit(Asking):
-    """Audit: see the methods."""
+    """The methods of `client.audit`."""
 
     def prove_consistency(
         self, *, before: int | None = None, size: int | None = None
@@ -133,10 +133,10 @@ class Audit(Asking):
             before: Size of the earlier tree.
             size: Size of the later tree. Defaults to all records.
         """
-        found: types.ConsistencyProof = self._asks(
+        result: types.ConsistencyProof = self._asks(
             "GET", "/api/v1/audit/consistency", {"before": before, "size": size}
         )
-        return found
+        return result
 
     def erase_person(
         self, document: types.ErasePerson, *, idempotency_key: str | None = None
@@ -144,15 +144,15 @@ class Audit(Asking):
         """Erase a former user's name and addresses, and those of their API keys, from the
         audit.
         """
-        found: types.PersonErased = self._asks(
+        result: types.PersonErased = self._asks(
             "POST", "/api/v1/audit/erase", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def show_head(self) -> types.AuditState:
         """Show the size and root hash of this node's audit log, and the latest signed head."""
-        found: types.AuditState = self._asks("GET", "/api/v1/audit/head")
-        return found
+        result: types.AuditState = self._asks("GET", "/api/v1/audit/head")
+        return result
 
     def prove_inclusion(
         self, *, record: str | None = None, size: int | None = None
@@ -163,19 +163,19 @@ class Audit(Asking):
             record: ID of the audit record to prove.
             size: Size of the tree to prove against. Defaults to the latest signed size.
         """
-        found: types.InclusionProof = self._asks(
+        result: types.InclusionProof = self._asks(
             "GET", "/api/v1/audit/inclusion", {"record": record, "size": size}
         )
-        return found
+        return result
 
     def resolve_alarm(
         self, document: types.ResolveAuditAlarm, *, idempotency_key: str | None = None
     ) -> types.AuditVerdict:
         """Close the alarms about an altered audit log. Verification fails until it is repaired."""
-        found: types.AuditVerdict = self._asks(
+        result: types.AuditVerdict = self._asks(
             "POST", "/api/v1/audit/resolve", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def show_status(self, *, thorough: bool | None = None) -> types.AuditVerdict:
         """Show whether the audit log passes verification on all nodes, and the reason.
@@ -184,10 +184,10 @@ class Audit(Asking):
             thorough: Re-read all of this node's audit records before responding, however many
                 there are.
         """
-        found: types.AuditVerdict = self._asks(
+        result: types.AuditVerdict = self._asks(
             "GET", "/api/v1/audit/status", {"thorough": thorough}
         )
-        return found
+        return result
 
     def list(
         self,
@@ -236,7 +236,7 @@ class Audit(Asking):
 
 
 class Auth(Asking):
-    """Auth: see the methods."""
+    """The methods of `client.auth`."""
 
     def can_i(self, *, permission: str | None = None, namespace: str | None = None) -> types.CanI:
         """Check whether the caller has a permission and, if not, list who can grant it.
@@ -246,28 +246,28 @@ class Auth(Asking):
             namespace: The namespace to check. If omitted, the permission is checked for the whole
                 cluster.
         """
-        found: types.CanI = self._asks(
+        result: types.CanI = self._asks(
             "GET", "/api/v1/auth/can-i", {"permission": permission, "namespace": namespace}
         )
-        return found
+        return result
 
     def log_in(
         self, document: types.Credentials, *, idempotency_key: str | None = None
     ) -> types.LoggedIn:
         """Log in with a local account. Send the returned `token` in the same way as an API key."""
-        found: types.LoggedIn = self._asks(
+        result: types.LoggedIn = self._asks(
             "POST", "/api/v1/auth/login", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def log_out(
         self, *, everywhere: bool | None = None, idempotency_key: str | None = None
     ) -> types.LoggedOut:
         """End the current session, or all of the user's sessions if `everywhere` is set."""
-        found: types.LoggedOut = self._asks(
+        result: types.LoggedOut = self._asks(
             "POST", "/api/v1/auth/logout", {"everywhere": everywhere}, key=idempotency_key
         )
-        return found
+        return result
 
     def who_can(
         self, *, permission: str | None = None, namespace: str | None = None
@@ -279,19 +279,19 @@ class Auth(Asking):
             namespace: The namespace to check. If omitted, the permission is checked for the whole
                 cluster.
         """
-        found: types.WhoCan = self._asks(
+        result: types.WhoCan = self._asks(
             "GET", "/api/v1/auth/who-can", {"permission": permission, "namespace": namespace}
         )
-        return found
+        return result
 
     def whoami(self) -> types.WhoAmI:
         """Show the caller's name and the namespaces in which they have each permission."""
-        found: types.WhoAmI = self._asks("GET", "/api/v1/auth/whoami")
-        return found
+        result: types.WhoAmI = self._asks("GET", "/api/v1/auth/whoami")
+        return result
 
 
 class Backfills(Asking):
-    """Backfills: see the methods."""
+    """The methods of `client.backfills`."""
 
     def list(self, *, job: str | None = None) -> types.Backfills:
         """List backfills, newest first.
@@ -299,68 +299,68 @@ class Backfills(Asking):
         Args:
             job: Only backfills of this job, given by ID or namespace/name.
         """
-        found: types.Backfills = self._asks("GET", "/api/v1/backfills", {"job": job})
-        return found
+        result: types.Backfills = self._asks("GET", "/api/v1/backfills", {"job": job})
+        return result
 
     def read(self, identity: str) -> types.Backfill:
         """Show a backfill's progress."""
-        found: types.Backfill = self._asks("GET", f"/api/v1/backfills/{identity}")
-        return found
+        result: types.Backfill = self._asks("GET", f"/api/v1/backfills/{identity}")
+        return result
 
     def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Backfill:
         """Cancel a backfill. No more runs are started, and runs in progress continue."""
-        found: types.Backfill = self._asks(
+        result: types.Backfill = self._asks(
             "DELETE", f"/api/v1/backfills/{identity}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Backups(Kind["types.BackupRequest", "types.BackupRequestPatch", "types.Backup"]):
-    """Backups: see the methods."""
+    """The methods of `client.backups`."""
 
     def list_folders(self) -> types.BackupFolders:
         """List the directories in which this node may store backups and cold storage."""
-        found: types.BackupFolders = self._asks("GET", "/api/v1/backups/-/folders")
-        return found
+        result: types.BackupFolders = self._asks("GET", "/api/v1/backups/-/folders")
+        return result
 
     def list_states(self) -> types.BackupStates:
         """Show the status of all backups."""
-        found: types.BackupStates = self._asks("GET", "/api/v1/backups/-/status")
-        return found
+        result: types.BackupStates = self._asks("GET", "/api/v1/backups/-/status")
+        return result
 
     def run(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
         """Back up the cluster state now, and verify the copy."""
-        found: types.BackupStatus = self._asks(
+        result: types.BackupStatus = self._asks(
             "POST", f"/api/v1/backups/{ref}/-/run", key=idempotency_key
         )
-        return found
+        return result
 
     def status(self, ref: str) -> types.BackupStatus:
         """Show the status of a backup, including the period that can be restored from it."""
-        found: types.BackupStatus = self._asks("GET", f"/api/v1/backups/{ref}/-/status")
-        return found
+        result: types.BackupStatus = self._asks("GET", f"/api/v1/backups/{ref}/-/status")
+        return result
 
 
 class Balance(Asking):
-    """Balance: see the methods."""
+    """The methods of `client.balance`."""
 
     def apply(
         self, document: types.BalanceRequest, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
         """Apply the planned start times to all jobs or the given ones, skipping edited jobs."""
-        found: types.BalanceDone = self._asks(
+        result: types.BalanceDone = self._asks(
             "POST", "/api/v1/balance/apply", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def undo(
         self, document: types.BalanceUndo, *, idempotency_key: str | None = None
     ) -> types.BalanceDone:
         """Undo a batch of start time changes. Jobs that were edited since then are skipped."""
-        found: types.BalanceDone = self._asks(
+        result: types.BalanceDone = self._asks(
             "POST", "/api/v1/balance/undo", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def read(
         self, *, switched_off: bool | None = None, namespace: str | None = None
@@ -372,19 +372,19 @@ class Balance(Asking):
             switched_off: Include disabled jobs.
             namespace: Only move jobs in this namespace.
         """
-        found: types.BalancePlan = self._asks(
+        result: types.BalancePlan = self._asks(
             "GET", "/api/v1/balance", {"switched_off": switched_off, "namespace": namespace}
         )
-        return found
+        return result
 
 
 class Baselines(Kind["types.BaselineRequest", "types.BaselineRequestPatch", "types.Baseline"]):
-    """Baselines: see the methods."""
+    """The methods of `client.baselines`."""
 
     def plan(self, ref: str) -> types.BaselinePlan:
         """Show what pushing a baseline would change on each of the clusters that it selects."""
-        found: types.BaselinePlan = self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
-        return found
+        result: types.BaselinePlan = self._asks("GET", f"/api/v1/baselines/{ref}/-/plan")
+        return result
 
     def push(
         self, ref: str, document: types.Push, *, idempotency_key: str | None = None
@@ -393,19 +393,19 @@ class Baselines(Kind["types.BaselineRequest", "types.BaselineRequestPatch", "typ
 
         A cluster that is unreachable receives it when it responds again.
         """
-        found: types.BaselineStatus = self._asks(
+        result: types.BaselineStatus = self._asks(
             "POST", f"/api/v1/baselines/{ref}/-/push", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def status(self, ref: str) -> types.BaselineStatus:
         """Show whether each cluster matches the last push of a baseline."""
-        found: types.BaselineStatus = self._asks("GET", f"/api/v1/baselines/{ref}/-/status")
-        return found
+        result: types.BaselineStatus = self._asks("GET", f"/api/v1/baselines/{ref}/-/status")
+        return result
 
 
 class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
-    """Bins: see the methods."""
+    """The methods of `client.bins`."""
 
     def diagnose_capture(
         self,
@@ -416,13 +416,13 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         idempotency_key: str | None = None,
     ) -> types.SignatureDiagnosis:
         """Verify a captured request's webhook signature, and explain what is wrong if it fails."""
-        found: types.SignatureDiagnosis = self._asks(
+        result: types.SignatureDiagnosis = self._asks(
             "POST",
             f"/api/v1/bins/{ref}/-/captures/{capture}/diagnosis",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def compare_captures(
         self, ref: str, capture: str, *, other: str | None = None, revealed: bool | None = None
@@ -433,12 +433,12 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
             other: ID of another captured request in the same bin.
             revealed: Show credentials instead of redacting them. Requires capture:reveal.
         """
-        found: types.CaptureDifferences = self._asks(
+        result: types.CaptureDifferences = self._asks(
             "GET",
             f"/api/v1/bins/{ref}/-/captures/{capture}/differences",
             {"other": other, "revealed": revealed},
         )
-        return found
+        return result
 
     def send_capture(
         self,
@@ -449,15 +449,15 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         idempotency_key: str | None = None,
     ) -> types.TestResponse:
         """Resend a captured request, optionally with changes and a new signature."""
-        found: types.TestResponse = self._asks(
+        result: types.TestResponse = self._asks(
             "POST",
             f"/api/v1/bins/{ref}/-/captures/{capture}/send",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
-    def turn_capture(
+    def convert_capture(
         self,
         ref: str,
         capture: str,
@@ -466,7 +466,7 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         name: str | None = None,
         url: str | None = None,
         job: str | None = None,
-    ) -> types.TurnedCapture:
+    ) -> types.ConvertedCapture:
         """Convert a captured request to a job, trigger, curl command or test. Nothing is saved.
 
         Args:
@@ -474,12 +474,14 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
             url: URL that the generated request calls. Defaults to the bin's URL.
             job: Job that a generated trigger starts.
         """
-        found: types.TurnedCapture = self._asks(
+        result: types.ConvertedCapture = self._asks(
             "GET",
             f"/api/v1/bins/{ref}/-/captures/{capture}/as/{form}",
             {"name": name, "url": url, "job": job},
         )
-        return found
+        return result
+
+    turn_capture = convert_capture  # the former name
 
     def list_captures(
         self,
@@ -497,34 +499,34 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
                 from each node.
             wait: How long to wait for a new request to arrive, up to 10m.
         """
-        found: types.Captures = self._asks(
+        result: types.Captures = self._asks(
             "GET", f"/api/v1/bins/{ref}/-/captures", {"limit": limit, "after": after, "wait": wait}
         )
-        return found
+        return result
 
     def capture_job_request(
-        self, ref: str, document: types.JobToAsk, *, idempotency_key: str | None = None
+        self, ref: str, document: types.JobCaptureRequest, *, idempotency_key: str | None = None
     ) -> types.CaptureDocument:
         """Store in a request bin the request that a job would send now.
 
         Nothing leaves the node, and secret references are not resolved.
         """
-        found: types.CaptureDocument = self._asks(
+        result: types.CaptureDocument = self._asks(
             "POST", f"/api/v1/bins/{ref}/-/captures", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def clear(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
         """Delete all requests that a bin has captured so far, on all nodes."""
-        found: types.Bin = self._asks(
+        result: types.Bin = self._asks(
             "DELETE", f"/api/v1/bins/{ref}/-/captures", key=idempotency_key
         )
-        return found
+        return result
 
     def renew_address(self, ref: str, *, idempotency_key: str | None = None) -> types.Bin:
         """Give a request bin a new URL. The old URL stops accepting requests."""
-        found: types.Bin = self._asks("POST", f"/api/v1/bins/{ref}/-/renew", key=idempotency_key)
-        return found
+        result: types.Bin = self._asks("POST", f"/api/v1/bins/{ref}/-/renew", key=idempotency_key)
+        return result
 
     def read_capture(
         self, ref: str, capture: str, *, revealed: bool | None = None
@@ -534,21 +536,21 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         Args:
             revealed: Show credentials instead of redacting them. Requires capture:reveal.
         """
-        found: types.CaptureDocument = self._asks(
+        result: types.CaptureDocument = self._asks(
             "GET", f"/api/v1/bins/{ref}/-/captures/{capture}", {"revealed": revealed}
         )
-        return found
+        return result
 
 
 class Bulk(Asking):
-    """Bulk: see the methods."""
+    """The methods of `client.bulk`."""
 
     def list_batches(self) -> types.BulkBatches:
         """List the bulk changes that can be undone, newest first."""
-        found: types.BulkBatches = self._asks("GET", "/api/v1/bulk")
-        return found
+        result: types.BulkBatches = self._asks("GET", "/api/v1/bulk")
+        return result
 
-    def act_on_many(
+    def apply(
         self,
         document: types.BulkRequest,
         *,
@@ -556,24 +558,26 @@ class Bulk(Asking):
         idempotency_key: str | None = None,
     ) -> types.BulkDone:
         """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
-        found: types.BulkDone = self._asks(
+        result: types.BulkDone = self._asks(
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
+
+    act_on_many = apply  # the former name
 
 
 class Calendars(Asking):
-    """Calendars: see the methods."""
+    """The methods of `client.calendars`."""
 
     def list_countries(self) -> types.Countries:
         """List the countries whose public holidays are available, with their subdivision codes."""
-        found: types.Countries = self._asks("GET", "/api/v1/calendars/countries")
-        return found
+        result: types.Countries = self._asks("GET", "/api/v1/calendars/countries")
+        return result
 
     def list(self) -> types.BusinessCalendars:
         """List business calendars by name, without their closed periods."""
-        found: types.BusinessCalendars = self._asks("GET", "/api/v1/calendars")
-        return found
+        result: types.BusinessCalendars = self._asks("GET", "/api/v1/calendars")
+        return result
 
     def create(
         self,
@@ -583,19 +587,19 @@ class Calendars(Asking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
-        found: types.BusinessCalendar = self._asks(
+        result: types.BusinessCalendar = self._asks(
             "POST",
             "/api/v1/calendars",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def read(self, name: str) -> types.BusinessCalendar:
         """Show a business calendar, its closed periods and the jobs that use it."""
-        found: types.BusinessCalendar = self._asks("GET", f"/api/v1/calendars/{name}")
-        return found
+        result: types.BusinessCalendar = self._asks("GET", f"/api/v1/calendars/{name}")
+        return result
 
     def update(
         self,
@@ -606,14 +610,14 @@ class Calendars(Asking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Replace a business calendar. The jobs that use it follow the new version from now on."""
-        found: types.BusinessCalendar = self._asks(
+        result: types.BusinessCalendar = self._asks(
             "PUT",
             f"/api/v1/calendars/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def patch(
         self,
@@ -624,25 +628,25 @@ class Calendars(Asking):
         idempotency_key: str | None = None,
     ) -> types.BusinessCalendar:
         """Update some fields of a business calendar with a merge patch (RFC 7396)."""
-        found: types.BusinessCalendar = self._asks(
+        result: types.BusinessCalendar = self._asks(
             "PATCH",
             f"/api/v1/calendars/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def delete(self, name: str, *, idempotency_key: str | None = None) -> types.BusinessCalendar:
         """Delete a business calendar that no job uses."""
-        found: types.BusinessCalendar = self._asks(
+        result: types.BusinessCalendar = self._asks(
             "DELETE", f"/api/v1/calendars/{name}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Capacity(Asking):
-    """Capacity: see the methods."""
+    """The methods of `client.capacity`."""
 
     def backtest(
         self,
@@ -667,7 +671,7 @@ class Capacity(Asking):
             runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
             max_workers: Maximum number of workers. Defaults to 100.
         """
-        found: types.CapacityBacktest = self._asks(
+        result: types.CapacityBacktest = self._asks(
             "GET",
             "/api/v1/capacity/backtest",
             {
@@ -680,7 +684,7 @@ class Capacity(Asking):
                 "max_workers": max_workers,
             },
         )
-        return found
+        return result
 
     def plan(
         self,
@@ -703,7 +707,7 @@ class Capacity(Asking):
             runs_per_worker: Number of runs that one worker handles at once. Defaults to 1.
             max_workers: Maximum number of workers. Defaults to 100.
         """
-        found: types.CapacityPlan = self._asks(
+        result: types.CapacityPlan = self._asks(
             "GET",
             "/api/v1/capacity/plan",
             {
@@ -715,11 +719,11 @@ class Capacity(Asking):
                 "max_workers": max_workers,
             },
         )
-        return found
+        return result
 
 
 class Channels(Kind["types.ChannelRequest", "types.ChannelRequestPatch", "types.Channel"]):
-    """Channels: see the methods."""
+    """The methods of `client.channels`."""
 
     def test_unsaved(
         self, document: types.UnsavedChannel, *, idempotency_key: str | None = None
@@ -728,21 +732,21 @@ class Channels(Kind["types.ChannelRequest", "types.ChannelRequestPatch", "types.
 
         The caller needs the permissions both to save the channel and to test it.
         """
-        found: types.Sent = self._asks(
+        result: types.Sent = self._asks(
             "POST", "/api/v1/channels/-/test", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def test(self, ref: str, *, idempotency_key: str | None = None) -> types.Sent:
         """Send a test message to a notification channel, and report whether it was delivered."""
-        found: types.Sent = self._asks(
+        result: types.Sent = self._asks(
             "POST", f"/api/v1/channels/{ref}/-/test", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Cluster(Asking):
-    """Cluster: see the methods."""
+    """The methods of `client.cluster`."""
 
     def release_node(
         self, document: types.Release, *, idempotency_key: str | None = None
@@ -752,22 +756,22 @@ class Cluster(Asking):
         By default it catches up on missed runs. With `from_now`, it skips them and cancels open
         runs.
         """
-        found: types.Released = self._asks(
+        result: types.Released = self._asks(
             "POST", "/api/v1/cluster/release", document=document, key=idempotency_key
         )
-        return found
+        return result
 
-    def set_time_back(self, *, idempotency_key: str | None = None) -> types.SetBack:
+    def set_time_back(self, *, idempotency_key: str | None = None) -> types.TimeCorrection:
         """Reset schedules to the current time after a wrong clock moved them into the future."""
-        found: types.SetBack = self._asks(
+        result: types.TimeCorrection = self._asks(
             "POST", "/api/v1/cluster/set-time-back", key=idempotency_key
         )
-        return found
+        return result
 
     def status(self) -> types.ClusterStatus:
         """Show the status of this node, its peers and the Raft log, and the next runs."""
-        found: types.ClusterStatus = self._asks("GET", "/api/v1/cluster/status")
-        return found
+        result: types.ClusterStatus = self._asks("GET", "/api/v1/cluster/status")
+        return result
 
     def transfer_leadership(
         self, document: types.Transfer, *, idempotency_key: str | None = None
@@ -777,14 +781,14 @@ class Cluster(Asking):
         This is best effort: nothing happens while the successor lacks the newest log entry. Check
         `leader` in the response, and repeat if necessary.
         """
-        found: types.Transferred = self._asks(
+        result: types.Transferred = self._asks(
             "POST", "/api/v1/cluster/transfer", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Comments(Asking):
-    """Comments: see the methods."""
+    """The methods of `client.comments`."""
 
     def list(self, *, about: str | None = None) -> types.Comments:
         """List the comments on a job, run or anomaly, oldest first.
@@ -792,15 +796,17 @@ class Comments(Asking):
         Args:
             about: What is commented on: job/ID, run/ID, or finding/ID for an anomaly.
         """
-        found: types.Comments = self._asks("GET", "/api/v1/comments", {"about": about})
-        return found
+        result: types.Comments = self._asks("GET", "/api/v1/comments", {"about": about})
+        return result
 
-    def add(self, document: types.NewComment, *, idempotency_key: str | None = None) -> types.Said:
+    def add(
+        self, document: types.NewComment, *, idempotency_key: str | None = None
+    ) -> types.CommentAdded:
         """Add a comment, and notify the users who are mentioned as @NAME."""
-        found: types.Said = self._asks(
+        result: types.CommentAdded = self._asks(
             "POST", "/api/v1/comments", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def remove(
         self, comment_id: str, *, about: str | None = None, idempotency_key: str | None = None
@@ -810,19 +816,19 @@ class Comments(Asking):
         Args:
             about: What is commented on: job/ID, run/ID, or finding/ID for an anomaly.
         """
-        found: types.Comments = self._asks(
+        result: types.Comments = self._asks(
             "DELETE", f"/api/v1/comments/{comment_id}", {"about": about}, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Compliance(Asking):
-    """Compliance: see the methods."""
+    """The methods of `client.compliance`."""
 
     def list_frameworks(self) -> types.Frameworks:
         """List the compliance frameworks, with the number of controls in each status."""
-        found: types.Frameworks = self._asks("GET", "/api/v1/compliance")
-        return found
+        result: types.Frameworks = self._asks("GET", "/api/v1/compliance")
+        return result
 
     def read_framework(self, framework: str, *, format: str | None = None) -> types.FrameworkReport:
         """Evaluate the controls of a compliance framework, and return them with their evidence.
@@ -830,16 +836,16 @@ class Compliance(Asking):
         Args:
             format: Output format: json, html, pdf, xlsx or csv.
         """
-        found: types.FrameworkReport = self._asks(
+        result: types.FrameworkReport = self._asks(
             "GET", f"/api/v1/compliance/{framework}", {"format": format}
         )
-        return found
+        return result
 
 
 class Connections(
     Kind["types.ConnectionRequest", "types.ConnectionRequestPatch", "types.Connection"]
 ):
-    """Connections: see the methods."""
+    """The methods of `client.connections`."""
 
     def test(self, ref: str, *, idempotency_key: str | None = None) -> types.WorkingConnection:
         """Test a connection by connecting and logging in to its server from this node.
@@ -847,14 +853,14 @@ class Connections(
         A failure is returned as 409 with the reason. Only the connection's own server is
         contacted, and no job is sent to it.
         """
-        found: types.WorkingConnection = self._asks(
+        result: types.WorkingConnection = self._asks(
             "POST", f"/api/v1/connections/{ref}/-/test", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Cost(Asking):
-    """Cost: see the methods."""
+    """The methods of `client.cost`."""
 
     def job(
         self, ref: str, *, period: str | None = None, timezone: str | None = None
@@ -866,10 +872,10 @@ class Cost(Asking):
                 date such as 2026-11 or 2026.
             timezone: IANA time zone that defines days and periods.
         """
-        found: types.JobCost = self._asks(
+        result: types.JobCost = self._asks(
             "GET", f"/api/v1/cost/jobs/{ref}/report", {"period": period, "timezone": timezone}
         )
-        return found
+        return result
 
     def list_alerts(self, *, unacknowledged: bool | None = None) -> types.CostAlerts:
         """List budget alerts. They are incidents, and are acknowledged like any other incident.
@@ -877,15 +883,15 @@ class Cost(Asking):
         Args:
             unacknowledged: Only alerts that have not been acknowledged.
         """
-        found: types.CostAlerts = self._asks(
+        result: types.CostAlerts = self._asks(
             "GET", "/api/v1/cost/alerts", {"unacknowledged": unacknowledged}
         )
-        return found
+        return result
 
     def list_budget_states(self) -> types.BudgetStates:
         """Show each budget's spending, and the day on which it is forecast to be exceeded."""
-        found: types.BudgetStates = self._asks("GET", "/api/v1/cost/budgets")
-        return found
+        result: types.BudgetStates = self._asks("GET", "/api/v1/cost/budgets")
+        return result
 
     def calibrate_rate(
         self,
@@ -904,12 +910,12 @@ class Cost(Asking):
             since: Start of the billed period (RFC 3339).
             until: End of the billed period (RFC 3339).
         """
-        found: types.Calibration = self._asks(
+        result: types.Calibration = self._asks(
             "GET",
             "/api/v1/cost/calibration",
             {"rate": rate, "billed": billed, "since": since, "until": until},
         )
-        return found
+        return result
 
     def chargeback(
         self,
@@ -928,17 +934,17 @@ class Cost(Asking):
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.ChargebackReport = self._asks(
+        result: types.ChargebackReport = self._asks(
             "GET",
             "/api/v1/cost/chargeback",
             {"group_by": group_by, "period": period, "timezone": timezone, "namespace": namespace},
         )
-        return found
+        return result
 
     def list_prices(self) -> types.PriceBooks:
         """List the cloud services in the price books, with the source and date of each price."""
-        found: types.PriceBooks = self._asks("GET", "/api/v1/cost/prices")
-        return found
+        result: types.PriceBooks = self._asks("GET", "/api/v1/cost/prices")
+        return result
 
     def reasons(
         self,
@@ -957,17 +963,17 @@ class Cost(Asking):
             limit: Maximum number of reasons to return.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.CostReasons = self._asks(
+        result: types.CostReasons = self._asks(
             "GET",
             "/api/v1/cost/reasons",
             {"period": period, "timezone": timezone, "limit": limit, "namespace": namespace},
         )
-        return found
+        return result
 
     def list_savings(self) -> types.Savings:
         """List suggested cost savings. Each was backtested on later runs."""
-        found: types.Savings = self._asks("GET", "/api/v1/cost/savings")
-        return found
+        result: types.Savings = self._asks("GET", "/api/v1/cost/savings")
+        return result
 
     def summary(
         self,
@@ -984,21 +990,21 @@ class Cost(Asking):
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
-        found: types.CostSummary = self._asks(
+        result: types.CostSummary = self._asks(
             "GET",
             "/api/v1/cost/summary",
             {"period": period, "timezone": timezone, "namespace": namespace},
         )
-        return found
+        return result
 
     def execution(self, execution_id: str) -> types.ExecutionCost:
         """Show the cost of a finished run and its breakdown."""
-        found: types.ExecutionCost = self._asks("GET", f"/api/v1/cost/executions/{execution_id}")
-        return found
+        result: types.ExecutionCost = self._asks("GET", f"/api/v1/cost/executions/{execution_id}")
+        return result
 
 
 class Demo(Asking):
-    """Demo: see the methods."""
+    """The methods of `client.demo`."""
 
     def load(
         self,
@@ -1017,38 +1023,38 @@ class Demo(Asking):
             company: Instead of the example jobs, load a fictional company that uses every main
                 feature. Its history covers 90 days unless `history` is given.
         """
-        found: types.DemoLoaded = self._asks(
+        result: types.DemoLoaded = self._asks(
             "POST", "/api/v1/demo", {"history": history, "company": company}, key=idempotency_key
         )
-        return found
+        return result
 
     def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
         """Delete the jobs that have the demo tag, and the resources of the demo company.
 
         Other jobs and resources, and all history, are kept.
         """
-        found: types.DemoCleared = self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
-        return found
+        result: types.DemoCleared = self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
+        return result
 
 
 class Depots(Kind["types.DepotRequest", "types.DepotRequestPatch", "types.Depot"]):
-    """Depots: see the methods."""
+    """The methods of `client.depots`."""
 
     def list_states(self) -> types.DepotStates:
         """Show the status of all cold storage locations."""
-        found: types.DepotStates = self._asks("GET", "/api/v1/depots/-/status")
-        return found
+        result: types.DepotStates = self._asks("GET", "/api/v1/depots/-/status")
+        return result
 
     def status(self, ref: str) -> types.DepotStatus:
         """Show the contents of a cold storage location (`depot`), as known to the responding
         node.
         """
-        found: types.DepotStatus = self._asks("GET", f"/api/v1/depots/{ref}/-/status")
-        return found
+        result: types.DepotStatus = self._asks("GET", f"/api/v1/depots/{ref}/-/status")
+        return result
 
 
 class Events(Asking):
-    """Events: see the methods."""
+    """The methods of `client.events`."""
 
     def recent(
         self,
@@ -1067,12 +1073,12 @@ class Events(Asking):
             kind: Only events of these kinds. Repeat the parameter or separate kinds with commas.
             q: Only events with these words in the job name or the text.
         """
-        found: types.Events = self._asks(
+        result: types.Events = self._asks(
             "GET",
             "/api/v1/events/recent",
             {"after": after, "limit": limit, "kind": kind, "namespace": namespace, "q": q},
         )
-        return found
+        return result
 
     def send(
         self,
@@ -1096,34 +1102,34 @@ class Events(Asking):
             type: Default `type` for events that do not specify one.
             dry_run: Show what the events would trigger, without starting anything.
         """
-        found: types.ReceivedEvents = self._asks(
+        result: types.ReceivedEvents = self._asks(
             "POST",
             "/api/v1/events",
             {"namespace": namespace, "source": source, "type": type, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class Exceptions(
     Kind["types.ExceptionRequest", "types.ExceptionRequestPatch", "types.PolicyException"]
 ):
-    """Exceptions: see the methods."""
+    """The methods of `client.exceptions`."""
 
     def approve(self, ref: str, *, idempotency_key: str | None = None) -> types.PolicyException:
         """Approve a policy exception, which then applies until it expires.
 
         The user who requested or owns the exception cannot approve it.
         """
-        found: types.PolicyException = self._asks(
+        result: types.PolicyException = self._asks(
             "POST", f"/api/v1/exceptions/{ref}/-/approve", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Executions(Asking):
-    """Executions: see the methods."""
+    """The methods of `client.executions`."""
 
     def cancel(
         self, execution_id: str, *, idempotency_key: str | None = None
@@ -1133,10 +1139,10 @@ class Executions(Asking):
         A running command is terminated first. If its node or worker does not confirm that within a
         few seconds, the run is returned as still running, and is cancelled shortly afterwards.
         """
-        found: types.CancelledExecution = self._asks(
+        result: types.CancelledExecution = self._asks(
             "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
         )
-        return found
+        return result
 
     def read_output(
         self, execution_id: str, *, after: str | None = None, wait: str | None = None
@@ -1150,10 +1156,10 @@ class Executions(Asking):
             after: The `next` value from the previous response.
             wait: How long to wait for more output, at most 10m.
         """
-        found: types.Output = self._asks(
+        result: types.Output = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/output", {"after": after, "wait": wait}
         )
-        return found
+        return result
 
     def replay(
         self,
@@ -1168,14 +1174,14 @@ class Executions(Asking):
         With `dry_run`, nothing runs: the response shows the request that would be sent and how it
         differs from the original.
         """
-        found: types.Replayed = self._asks(
+        result: types.Replayed = self._asks(
             "POST",
             f"/api/v1/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def read_recording(
         self, execution_id: str, *, first: int | None = None, limit: int | None = None
@@ -1186,10 +1192,10 @@ class Executions(Asking):
             first: Number of the first step to return.
             limit: Maximum number of steps to return. By default, all steps are returned.
         """
-        found: types.ReplayRecording = self._asks(
+        result: types.ReplayRecording = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/replay", {"first": first, "limit": limit}
         )
-        return found
+        return result
 
     def download_written_report(
         self, execution_id: str, *, format: str | None = None, table: str | None = None
@@ -1203,17 +1209,17 @@ class Executions(Asking):
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
         """
-        found: types.ReportDocument = self._asks(
+        result: types.ReportDocument = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/report", {"format": format, "table": table}
         )
-        return found
+        return result
 
     def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
         """Compare two runs side by side and identify their first difference."""
-        found: types.ExecutionsCompared = self._asks(
+        result: types.ExecutionsCompared = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )
-        return found
+        return result
 
     def list(
         self,
@@ -1254,54 +1260,56 @@ class Executions(Asking):
 
     def read(self, execution_id: str) -> types.ExecutionDetail:
         """Show a run with its attempts and their recorded steps."""
-        found: types.ExecutionDetail = self._asks("GET", f"/api/v1/executions/{execution_id}")
-        return found
+        result: types.ExecutionDetail = self._asks("GET", f"/api/v1/executions/{execution_id}")
+        return result
 
 
 class Experiments(
     Kind["types.ExperimentRequest", "types.ExperimentRequestPatch", "types.Experiment"]
 ):
-    """Experiments: see the methods."""
+    """The methods of `client.experiments`."""
 
     def list_states(self) -> types.ExperimentStates:
         """Show the status of all chaos experiments."""
-        found: types.ExperimentStates = self._asks("GET", "/api/v1/experiments/-/status")
-        return found
+        result: types.ExperimentStates = self._asks("GET", "/api/v1/experiments/-/status")
+        return result
 
     def stop_all(self, *, idempotency_key: str | None = None) -> types.ExperimentStates:
         """Stop all chaos experiments immediately."""
-        found: types.ExperimentStates = self._asks(
+        result: types.ExperimentStates = self._asks(
             "POST", "/api/v1/experiments/-/stop-all", key=idempotency_key
         )
-        return found
+        return result
 
     def run(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
         """Start a chaos experiment."""
-        found: types.ExperimentStatus = self._asks(
+        result: types.ExperimentStatus = self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/run", key=idempotency_key
         )
-        return found
+        return result
 
     def status(self, ref: str) -> types.ExperimentStatus:
         """Show the status of a chaos experiment's latest run."""
-        found: types.ExperimentStatus = self._asks("GET", f"/api/v1/experiments/{ref}/-/status")
-        return found
+        result: types.ExperimentStatus = self._asks("GET", f"/api/v1/experiments/{ref}/-/status")
+        return result
 
     def stop(self, ref: str, *, idempotency_key: str | None = None) -> types.ExperimentStatus:
         """Stop a chaos experiment immediately."""
-        found: types.ExperimentStatus = self._asks(
+        result: types.ExperimentStatus = self._asks(
             "POST", f"/api/v1/experiments/{ref}/-/stop", key=idempotency_key
         )
-        return found
+        return result
 
     def timeline(self, ref: str) -> types.ExperimentTimeline:
         """Show run delays and failures over a chaos experiment, and when its fault was active."""
-        found: types.ExperimentTimeline = self._asks("GET", f"/api/v1/experiments/{ref}/-/timeline")
-        return found
+        result: types.ExperimentTimeline = self._asks(
+            "GET", f"/api/v1/experiments/{ref}/-/timeline"
+        )
+        return result
 
 
 class Findings(Asking):
-    """Findings: see the methods."""
+    """The methods of `client.findings`."""
 
     def anomaly_precision(self, *, namespace: str | None = None) -> types.AnomalyPrecision:
         """Show how many anomalies of the last 30 days were false positives, by job and
@@ -1310,10 +1318,10 @@ class Findings(Asking):
         Args:
             namespace: Only anomalies of jobs in this namespace.
         """
-        found: types.AnomalyPrecision = self._asks(
+        result: types.AnomalyPrecision = self._asks(
             "GET", "/api/v1/findings/-/precision", {"namespace": namespace}
         )
-        return found
+        return result
 
     def give_feedback(
         self,
@@ -1327,13 +1335,13 @@ class Findings(Asking):
 
         To undo this, reopen the anomaly.
         """
-        found: types.Finding = self._asks(
+        result: types.Finding = self._asks(
             "POST",
             f"/api/v1/findings/{finding_id}/feedback",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list(
         self,
@@ -1375,10 +1383,10 @@ class Findings(Asking):
 
     def read(self, finding_id: str) -> types.Finding:
         """Show an anomaly."""
-        found: types.Finding = self._asks("GET", f"/api/v1/findings/{finding_id}")
-        return found
+        result: types.Finding = self._asks("GET", f"/api/v1/findings/{finding_id}")
+        return result
 
-    def judge(
+    def update_status(
         self,
         finding_id: str,
         action: Literal["acknowledge", "mute", "resolve", "reopen"],
@@ -1394,14 +1402,16 @@ class Findings(Asking):
         Args:
             note: A note on the reason, stored with the anomaly.
         """
-        found: types.Finding = self._asks(
+        result: types.Finding = self._asks(
             "POST", f"/api/v1/findings/{finding_id}/{action}", {"note": note}, key=idempotency_key
         )
-        return found
+        return result
+
+    judge = update_status  # the former name
 
 
 class Fleet(Asking):
-    """Fleet: see the methods."""
+    """The methods of `client.fleet`."""
 
     def upgrade_order(self, *, version: str | None = None) -> types.UpgradeOrder:
         """Show which clusters can be upgraded now, and what the others are waiting for.
@@ -1409,17 +1419,17 @@ class Fleet(Asking):
         Args:
             version: The target version. Defaults to this node's version.
         """
-        found: types.UpgradeOrder = self._asks("GET", "/api/v1/fleet/order", {"version": version})
-        return found
+        result: types.UpgradeOrder = self._asks("GET", "/api/v1/fleet/order", {"version": version})
+        return result
 
     def show(self) -> types.Fleet:
         """Show the status of each cluster in the fleet, starting with those that have problems."""
-        found: types.Fleet = self._asks("GET", "/api/v1/fleet")
-        return found
+        result: types.Fleet = self._asks("GET", "/api/v1/fleet")
+        return result
 
 
 class Forecasts(Asking):
-    """Forecasts: see the methods."""
+    """The methods of `client.forecasts`."""
 
     def load_accuracy(
         self, *, kind: Literal["load_runs", "load_busy"] | None = None, days: int | None = None
@@ -1430,10 +1440,10 @@ class Forecasts(Asking):
             kind: Runs or busy seconds per hour.
             days: The number of past days to compare.
         """
-        found: types.ForecastAccuracy = self._asks(
+        result: types.ForecastAccuracy = self._asks(
             "GET", "/api/v1/forecasts/accuracy", {"kind": kind, "days": days}
         )
-        return found
+        return result
 
     def batch(
         self,
@@ -1465,7 +1475,7 @@ class Forecasts(Asking):
             disabled: Include disabled jobs, as if they were enabled.
             all_day: Include jobs that run all day. Jobs selected by name are always included.
         """
-        found: types.BatchForecast = self._asks(
+        result: types.BatchForecast = self._asks(
             "GET",
             "/api/v1/forecasts/batch",
             {
@@ -1481,7 +1491,7 @@ class Forecasts(Asking):
                 "all_day": all_day,
             },
         )
-        return found
+        return result
 
     def load(self, *, horizon: str | None = None) -> types.LoadForecast:
         """Forecast the cluster's hourly load, and show the last seven days for comparison.
@@ -1489,19 +1499,19 @@ class Forecasts(Asking):
         Args:
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
-        found: types.LoadForecast = self._asks(
+        result: types.LoadForecast = self._asks(
             "GET", "/api/v1/forecasts/load", {"horizon": horizon}
         )
-        return found
+        return result
 
 
 class Imports(Asking):
-    """Imports: see the methods."""
+    """The methods of `client.imports`."""
 
     def list_systems(self) -> types.ImportSystems:
         """List the systems that jobs can be imported from, and how to export from each."""
-        found: types.ImportSystems = self._asks("GET", "/api/v1/imports")
-        return found
+        result: types.ImportSystems = self._asks("GET", "/api/v1/imports")
+        return result
 
     def jobs(
         self,
@@ -1541,7 +1551,7 @@ class Imports(Asking):
                 host for commands.
             user: The user to run commands as, if the source does not specify one.
         """
-        found: types.ImportReport = self._asks(
+        result: types.ImportReport = self._asks(
             "POST",
             f"/api/v1/imports/{system}",
             {
@@ -1561,11 +1571,11 @@ class Imports(Asking):
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class Incidents(Asking):
-    """Incidents: see the methods."""
+    """The methods of `client.incidents`."""
 
     def list(
         self,
@@ -1584,19 +1594,19 @@ class Incidents(Asking):
             namespace: Only incidents that involve a job in this namespace, or no job at all.
             limit: Maximum number of rows to return.
         """
-        found: types.Incidents = self._asks(
+        result: types.Incidents = self._asks(
             "GET",
             "/api/v1/incidents",
             {"state": state, "job_id": job_id, "namespace": namespace, "limit": limit},
         )
-        return found
+        return result
 
     def read(self, incident_id: str) -> types.Incident:
         """Show an incident and the notifications sent for it."""
-        found: types.Incident = self._asks("GET", f"/api/v1/incidents/{incident_id}")
-        return found
+        result: types.Incident = self._asks("GET", f"/api/v1/incidents/{incident_id}")
+        return result
 
-    def answer(
+    def update_status(
         self,
         incident_id: str,
         action: Literal["acknowledge", "resolve"],
@@ -1609,14 +1619,16 @@ class Incidents(Asking):
         Args:
             note: A note to store with the incident.
         """
-        found: types.Incident = self._asks(
+        result: types.Incident = self._asks(
             "POST", f"/api/v1/incidents/{incident_id}/{action}", {"note": note}, key=idempotency_key
         )
-        return found
+        return result
+
+    answer = update_status  # the former name
 
 
 class Jobs(Asking):
-    """Jobs: see the methods."""
+    """The methods of `client.jobs`."""
 
     def raise_canary(
         self,
@@ -1626,10 +1638,10 @@ class Jobs(Asking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Advance a canary to its next percentage of runs, without waiting for its conditions."""
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/next", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def promote_canary(
         self,
@@ -1639,10 +1651,10 @@ class Jobs(Asking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Promote a canary, so that the new version of the job handles all runs."""
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/promote", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def roll_back_canary(
         self,
@@ -1652,10 +1664,10 @@ class Jobs(Asking):
         idempotency_key: str | None = None,
     ) -> types.Job:
         """Roll back a canary. The previous version becomes the newest and handles all runs."""
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary/rollback", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def apply_recommendations(
         self,
@@ -1674,22 +1686,22 @@ class Jobs(Asking):
             part: Which part of the recommendation to apply.
             note: Reason for the change, stored with the new job version.
         """
-        found: types.AppliedAdvice = self._asks(
+        result: types.AppliedAdvice = self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/recommendations/apply",
             {"part": part, "note": note},
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def preview_recommendations(self, ref: str) -> types.WhatIf:
         """Simulate a job's last 30 days with the recommended schedule.
 
         The response shows which fire times would move, and the expected load and risk of failure.
         """
-        found: types.WhatIf = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
-        return found
+        result: types.WhatIf = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
+        return result
 
     def upgrade(
         self, ref: str, document: types.UpgradeRequest, *, idempotency_key: str | None = None
@@ -1704,10 +1716,10 @@ class Jobs(Asking):
         and `theirs` is the new version with its values filled in. `needs` lists the variables that
         must first be given in `values`.
         """
-        found: types.TemplateUpgrade = self._asks(
+        result: types.TemplateUpgrade = self._asks(
             "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def replay_execution(
         self,
@@ -1723,14 +1735,14 @@ class Jobs(Asking):
         With `dry_run`, nothing runs: the response shows the request that would be sent and how it
         differs from the original.
         """
-        found: types.Replayed = self._asks(
+        result: types.Replayed = self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def apply(
         self,
@@ -1745,14 +1757,14 @@ class Jobs(Asking):
         With `dry_run`, nothing is written. If `detail` is also set, each changed job is shown
         before and after the change.
         """
-        found: types.Applied = self._asks(
+        result: types.Applied = self._asks(
             "POST",
             "/api/v1/jobs/apply",
             {"dry_run": dry_run, "detail": detail},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def create_batch(
         self,
@@ -1762,14 +1774,14 @@ class Jobs(Asking):
         idempotency_key: str | None = None,
     ) -> types.Created:
         """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
-        found: types.Created = self._asks(
+        result: types.Created = self._asks(
             "POST",
             "/api/v1/jobs/batch",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def accuracy(self, ref: str, *, days: int | None = None) -> types.ForecastAccuracy:
         """Compare past forecasts of a job's durations with its successful runs, in
@@ -1778,10 +1790,10 @@ class Jobs(Asking):
         Args:
             days: The number of past days to compare.
         """
-        found: types.ForecastAccuracy = self._asks(
+        result: types.ForecastAccuracy = self._asks(
             "GET", f"/api/v1/jobs/{ref}/accuracy", {"days": days}
         )
-        return found
+        return result
 
     def anomalies(
         self, ref: str, *, detector: str | None = None, runs: int | None = None
@@ -1794,10 +1806,10 @@ class Jobs(Asking):
         Args:
             detector: Name of the detector. Defaults to the one that suits the job best.
         """
-        found: types.Anomalies = self._asks(
+        result: types.Anomalies = self._asks(
             "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
         )
-        return found
+        return result
 
     def start_backfill(
         self,
@@ -1811,14 +1823,14 @@ class Jobs(Asking):
 
         With `dry_run`, only preview the backfill.
         """
-        found: types.BackfillPreview | types.Backfill = self._asks(
+        result: types.BackfillPreview | types.Backfill = self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/backfill",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def start_canary(
         self, ref: str, document: types.CanaryRequest, *, idempotency_key: str | None = None
@@ -1827,27 +1839,27 @@ class Jobs(Asking):
 
         The current version handles the rest.
         """
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def read_canary(self, ref: str) -> types.Canary:
         """Compare a job's canary with its previous version, using the runs since it started."""
-        found: types.Canary = self._asks("GET", f"/api/v1/jobs/{ref}/canary")
-        return found
+        result: types.Canary = self._asks("GET", f"/api/v1/jobs/{ref}/canary")
+        return result
 
     def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
-        found: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key)
-        return found
+        result: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key)
+        return result
 
     def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Enable a job, so that it runs on its schedule. Has no effect if it is already
         enabled.
         """
-        found: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key)
-        return found
+        result: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key)
+        return result
 
     def list_executions(
         self, ref: str, *, status: Sequence[str] | None = None, limit: int | None = None
@@ -1870,10 +1882,10 @@ class Jobs(Asking):
         Args:
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
-        found: types.JobForecast = self._asks(
+        result: types.JobForecast = self._asks(
             "GET", f"/api/v1/jobs/{ref}/forecast", {"horizon": horizon}
         )
-        return found
+        return result
 
     def next_fires(
         self, ref: str, *, count: int | None = None, past: int | None = None
@@ -1883,35 +1895,35 @@ class Jobs(Asking):
         Args:
             past: Number of past fire times to include.
         """
-        found: types.NextFires = self._asks(
+        result: types.NextFires = self._asks(
             "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
         )
-        return found
+        return result
 
     def recommendations(self, ref: str) -> types.Recommendations:
         """Recommend a schedule and retry policy for a job, based on its run history.
 
         If the job has too few runs for a recommendation, the response says so.
         """
-        found: types.Recommendations = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations")
-        return found
+        result: types.Recommendations = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations")
+        return result
 
     def risk(self, ref: str) -> types.JobRisks:
         """Show the probability that a job's next run fails or is slow or late, with the
         reasons.
         """
-        found: types.JobRisks = self._asks("GET", f"/api/v1/jobs/{ref}/risk")
-        return found
+        result: types.JobRisks = self._asks("GET", f"/api/v1/jobs/{ref}/risk")
+        return result
 
     def read_statistics(self, ref: str) -> types.JobStatistics:
         """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
-        found: types.JobStatistics = self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
-        return found
+        result: types.JobStatistics = self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+        return result
 
     def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
         """Show a job's run statistics for a time window that ends now."""
-        found: types.JobStats = self._asks("GET", f"/api/v1/jobs/{ref}/stats", {"window": window})
-        return found
+        result: types.JobStats = self._asks("GET", f"/api/v1/jobs/{ref}/stats", {"window": window})
+        return result
 
     def trigger(
         self,
@@ -1932,19 +1944,19 @@ class Jobs(Asking):
                 200.
             version: The job version to run during a canary. 0 means the previous version.
         """
-        found: types.ExecutionDetail | types.Execution = self._asks(
+        result: types.ExecutionDetail | types.Execution = self._asks(
             "POST",
             f"/api/v1/jobs/{ref}/trigger",
             {"wait": wait, "version": version},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list_versions(self, ref: str) -> types.JobVersions:
         """List the versions of a job, newest first."""
-        found: types.JobVersions = self._asks("GET", f"/api/v1/jobs/{ref}/versions")
-        return found
+        result: types.JobVersions = self._asks("GET", f"/api/v1/jobs/{ref}/versions")
+        return result
 
     def explain(self, ref: str, *, at: str | None = None) -> types.Why:
         """Explain from recorded facts why a job did or did not run at a time, or whether it
@@ -1953,15 +1965,15 @@ class Jobs(Asking):
         Args:
             at: The time to explain (RFC 3339). Defaults to the job's latest fire time.
         """
-        found: types.Why = self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
-        return found
+        result: types.Why = self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
+        return result
 
     def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
         """Show one of a job's runs with its attempts and their recorded steps."""
-        found: types.ExecutionDetail = self._asks(
+        result: types.ExecutionDetail = self._asks(
             "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
         )
-        return found
+        return result
 
     def roll_back(
         self, ref: str, number: int, *, idempotency_key: str | None = None
@@ -1970,15 +1982,15 @@ class Jobs(Asking):
 
         Secrets keep their current values.
         """
-        found: types.RolledBack = self._asks(
+        result: types.RolledBack = self._asks(
             "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
         )
-        return found
+        return result
 
     def read_version(self, ref: str, number: int) -> types.JobVersion:
         """Show one version of a job."""
-        found: types.JobVersion = self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
-        return found
+        result: types.JobVersion = self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
+        return result
 
     def list(
         self,
@@ -2036,24 +2048,24 @@ class Jobs(Asking):
         idempotency_key: str | None = None,
     ) -> types.EditedJob | types.Job:
         """Create a job. With `dry_run`, only validate it and show the result (200)."""
-        found: types.EditedJob | types.Job = self._asks(
+        result: types.EditedJob | types.Job = self._asks(
             "POST", "/api/v1/jobs", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def read(self, ref: str) -> types.Job:
         """Show a job, given by ID or `namespace/name`."""
-        found: types.Job = self._asks("GET", f"/api/v1/jobs/{ref}")
-        return found
+        result: types.Job = self._asks("GET", f"/api/v1/jobs/{ref}")
+        return result
 
     def delete(
         self, ref: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
     ) -> types.Job:
         """Delete a job and cancel its open runs. Its history is kept."""
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key, if_match=if_match
         )
-        return found
+        return result
 
     def update(
         self,
@@ -2074,7 +2086,7 @@ class Jobs(Asking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.EditedJob = self._asks(
+        result: types.EditedJob = self._asks(
             "PUT",
             f"/api/v1/jobs/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -2082,7 +2094,7 @@ class Jobs(Asking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def patch(
         self,
@@ -2101,7 +2113,7 @@ class Jobs(Asking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.EditedJob = self._asks(
+        result: types.EditedJob = self._asks(
             "PATCH",
             f"/api/v1/jobs/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -2109,11 +2121,11 @@ class Jobs(Asking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
 
 class Keys(Kind["types.KeyRequest", "types.KeyRequestPatch", "types.Key"]):
-    """Keys: see the methods."""
+    """The methods of `client.keys`."""
 
     def create(
         self,
@@ -2127,10 +2139,10 @@ class Keys(Kind["types.KeyRequest", "types.KeyRequestPatch", "types.Key"]):
         Users without `admin:users` can only create keys for themselves, which never have more
         permissions than they do.
         """
-        found: types.KeySecret = self._asks(
+        result: types.KeySecret = self._asks(
             "POST", "/api/v1/keys", {"comment": comment}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def rotate(
         self, name: str, *, overlap: str | None = None, idempotency_key: str | None = None
@@ -2142,26 +2154,26 @@ class Keys(Kind["types.KeyRequest", "types.KeyRequestPatch", "types.Key"]):
         Args:
             overlap: How long the old secret remains valid. 0s revokes it immediately.
         """
-        found: types.KeySecret = self._asks(
+        result: types.KeySecret = self._asks(
             "POST", f"/api/v1/keys/{name}/-/rotate", {"overlap": overlap}, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Models(Asking):
-    """Models: see the methods."""
+    """The methods of `client.models`."""
 
     def train(
         self, document: types.Training, *, idempotency_key: str | None = None
-    ) -> types.TrainingAsked:
+    ) -> types.PendingTraining:
         """Request immediate training of one job's models, or of all models.
 
         The leader trains them in the background, and the results appear in the model cards.
         """
-        found: types.TrainingAsked = self._asks(
+        result: types.PendingTraining = self._asks(
             "POST", "/api/v1/models/train", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list(
         self,
@@ -2188,21 +2200,23 @@ class Models(Asking):
 
     def read(self, model_id: str) -> types.ModelDetail:
         """Show a model card with its parameters and the other versions of the model."""
-        found: types.ModelDetail = self._asks("GET", f"/api/v1/models/{model_id}")
-        return found
+        result: types.ModelDetail = self._asks("GET", f"/api/v1/models/{model_id}")
+        return result
 
 
 class Namespaces(Kind["types.NamespaceRequest", "types.NamespaceRequestPatch", "types.Namespace"]):
-    """Namespaces: see the methods."""
+    """The methods of `client.namespaces`."""
 
-    def use_of(self) -> types.NamespacesUse:
+    def usage(self) -> types.NamespacesUse:
         """Show each namespace's quota usage and its number of waiting runs."""
-        found: types.NamespacesUse = self._asks("GET", "/api/v1/namespaces/-/usage")
-        return found
+        result: types.NamespacesUse = self._asks("GET", "/api/v1/namespaces/-/usage")
+        return result
+
+    use_of = usage  # the former name
 
 
 class Owners(Asking):
-    """Owners: see the methods."""
+    """The methods of `client.owners`."""
 
     def transfer_ownership(
         self, document: types.TransferRequest, *, idempotency_key: str | None = None
@@ -2211,10 +2225,10 @@ class Owners(Asking):
 
         The new owner must have the permissions that they use.
         """
-        found: types.OwnedResources = self._asks(
+        result: types.OwnedResources = self._asks(
             "POST", "/api/v1/owners/-/transfer", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list_owned_resources(
         self, *, owner: str | None = None, suspended: bool | None = None
@@ -2225,48 +2239,52 @@ class Owners(Asking):
             owner: Only jobs and resources of this owner.
             suspended: Only jobs and resources that are suspended.
         """
-        found: types.OwnedResources = self._asks(
+        result: types.OwnedResources = self._asks(
             "GET", "/api/v1/owners", {"owner": owner, "suspended": suspended}
         )
-        return found
+        return result
 
 
 class Pauses(Asking):
-    """Pauses: see the methods."""
+    """The methods of `client.pauses`."""
 
     def list(self, *, past: bool | None = None) -> types.Pauses:
         """List active and planned pauses, newest first.
 
         Set `past` to include pauses that have ended.
         """
-        found: types.Pauses = self._asks("GET", "/api/v1/pauses", {"past": past})
-        return found
+        result: types.Pauses = self._asks("GET", "/api/v1/pauses", {"past": past})
+        return result
 
-    def jobs(
+    def create(
         self, document: types.PauseRequest, *, idempotency_key: str | None = None
     ) -> types.Pause:
         """Pause one job, all jobs with a tag, a namespace, or every job.
 
         The pause starts now or at a later time.
         """
-        found: types.Pause = self._asks(
+        result: types.Pause = self._asks(
             "POST", "/api/v1/pauses", document=document, key=idempotency_key
         )
-        return found
+        return result
+
+    jobs = create  # the former name
 
     def end(self, identity: str, *, idempotency_key: str | None = None) -> types.Pause:
         """End a pause, or cancel it if it has not started yet.
 
         The response shows the pause as it was before this request.
         """
-        found: types.Pause = self._asks("DELETE", f"/api/v1/pauses/{identity}", key=idempotency_key)
-        return found
+        result: types.Pause = self._asks(
+            "DELETE", f"/api/v1/pauses/{identity}", key=idempotency_key
+        )
+        return result
 
 
 class Plugins(Kind["types.PluginRequest", "types.PluginRequestPatch", "types.Plugin"]):
-    """Plugins: see the methods."""
+    """The methods of `client.plugins`."""
 
-    def send_module(
+    def upload_module(
         self, document: bytes | str, *, idempotency_key: str | None = None
     ) -> types.PluginModule:
         """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
@@ -2274,27 +2292,29 @@ class Plugins(Kind["types.PluginRequest", "types.PluginRequestPatch", "types.Plu
         Uploading the same bytes again is safe. A 503 response can also mean that the module is
         still being compiled.
         """
-        found: types.PluginModule = self._asks(
+        result: types.PluginModule = self._asks(
             "POST",
             "/api/v1/plugins/-/modules",
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
         )
-        return found
+        return result
+
+    send_module = upload_module  # the former name
 
     def list_states(self) -> types.PluginStates:
         """Show the status of each plugin on all nodes, and how much time it takes."""
-        found: types.PluginStates = self._asks("GET", "/api/v1/plugins/-/status")
-        return found
+        result: types.PluginStates = self._asks("GET", "/api/v1/plugins/-/status")
+        return result
 
 
 class Policies(Kind["types.PolicyRequest", "types.PolicyRequestPatch", "types.Policy"]):
-    """Policies: see the methods."""
+    """The methods of `client.policies`."""
 
-    def list_library(self) -> types.PolicyShelf:
+    def list_library(self) -> types.PolicyLibrary:
         """List the policies bundled with Chronos, as documents that are ready to save."""
-        found: types.PolicyShelf = self._asks("GET", "/api/v1/policies/-/library")
-        return found
+        result: types.PolicyLibrary = self._asks("GET", "/api/v1/policies/-/library")
+        return result
 
     def preview(
         self, document: types.PolicyRequest, *, idempotency_key: str | None = None
@@ -2303,14 +2323,14 @@ class Policies(Kind["types.PolicyRequest", "types.PolicyRequestPatch", "types.Po
 
         The response also points out rules that look mistaken. At most 50,000 jobs are checked.
         """
-        found: types.PolicyPreview = self._asks(
+        result: types.PolicyPreview = self._asks(
             "POST", "/api/v1/policies/-/preview", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Queries(Asking):
-    """Queries: see the methods."""
+    """The methods of `client.queries`."""
 
     def run(
         self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
@@ -2319,10 +2339,10 @@ class Queries(Asking):
 
         The `Accept` header selects the format of the rows, as it does for ad hoc SQL.
         """
-        found: types.SqlRows = self._asks(
+        result: types.SqlRows = self._asks(
             "POST", f"/api/v1/queries/{name}/run", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list(self, *, q: str | None = None, namespace: str | None = None) -> types.Queries:
         """List saved queries, with user-defined queries before the built-in ones.
@@ -2331,24 +2351,24 @@ class Queries(Asking):
             q: Only queries whose name, title or description contains all of these words.
             namespace: Only user-defined queries in this namespace.
         """
-        found: types.Queries = self._asks(
+        result: types.Queries = self._asks(
             "GET", "/api/v1/queries", {"q": q, "namespace": namespace}
         )
-        return found
+        return result
 
     def create(
         self, document: types.QueryRequest, *, idempotency_key: str | None = None
     ) -> types.Query:
         """Save a new query."""
-        found: types.Query = self._asks(
+        result: types.Query = self._asks(
             "POST", "/api/v1/queries", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def read(self, name: str) -> types.Query:
         """Show a saved query."""
-        found: types.Query = self._asks("GET", f"/api/v1/queries/{name}")
-        return found
+        result: types.Query = self._asks("GET", f"/api/v1/queries/{name}")
+        return result
 
     def update(
         self,
@@ -2363,14 +2383,14 @@ class Queries(Asking):
         To detect concurrent edits, send the version that you read in the `If-Match` header or,
         failing that, as `version` in the body.
         """
-        found: types.Query = self._asks(
+        result: types.Query = self._asks(
             "PUT",
             f"/api/v1/queries/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def patch(
         self,
@@ -2381,27 +2401,27 @@ class Queries(Asking):
         idempotency_key: str | None = None,
     ) -> types.Query:
         """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
-        found: types.Query = self._asks(
+        result: types.Query = self._asks(
             "PATCH",
             f"/api/v1/queries/{name}",
             document=document,
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def delete(
         self, name: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
     ) -> types.QueryDeleted:
         """Delete a saved query."""
-        found: types.QueryDeleted = self._asks(
+        result: types.QueryDeleted = self._asks(
             "DELETE", f"/api/v1/queries/{name}", key=idempotency_key, if_match=if_match
         )
-        return found
+        return result
 
 
 class Redrives(Asking):
-    """Redrives: see the methods."""
+    """The methods of `client.redrives`."""
 
     def start(
         self,
@@ -2414,35 +2434,35 @@ class Redrives(Asking):
 
         With `dry_run`, only report how many runs there are and how long they would take.
         """
-        found: types.Redrive = self._asks(
+        result: types.Redrive = self._asks(
             "POST", "/api/v1/redrives", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list(self) -> types.Redrives:
         """List redrives, newest first."""
-        found: types.Redrives = self._asks("GET", "/api/v1/redrives")
-        return found
+        result: types.Redrives = self._asks("GET", "/api/v1/redrives")
+        return result
 
     def cancel(self, identity: str, *, idempotency_key: str | None = None) -> types.Redrive:
         """Cancel a redrive. No more runs are started, and runs in progress continue."""
-        found: types.Redrive = self._asks(
+        result: types.Redrive = self._asks(
             "DELETE", f"/api/v1/redrives/{identity}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Region"]):
-    """Regions: see the methods."""
+    """The methods of `client.regions`."""
 
     def conflicts(
         self, *, limit: int | None = None, offset: int | None = None
     ) -> types.RegionConflicts:
         """List conflicts between concurrent edits in different regions, with their outcomes."""
-        found: types.RegionConflicts = self._asks(
+        result: types.RegionConflicts = self._asks(
             "GET", "/api/v1/regions/-/conflicts", {"limit": limit, "offset": offset}
         )
-        return found
+        return result
 
     def decide_conflict(
         self, document: types.Decision, *, idempotency_key: str | None = None
@@ -2451,22 +2471,22 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
 
         Either keep the current document (`present`) or apply the edit that was overruled (`edit`).
         """
-        found: types.DecidedConflict = self._asks(
+        result: types.DecidedConflict = self._asks(
             "POST", "/api/v1/regions/-/conflicts", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def shared_documents(
-        self, document: types.Things, *, idempotency_key: str | None = None
+        self, document: types.SharedDocumentsRequest, *, idempotency_key: str | None = None
     ) -> types.SharedDocuments:
         """Return shared documents that another region is missing.
 
         The response may omit some; the calling region then requests those again.
         """
-        found: types.SharedDocuments = self._asks(
+        result: types.SharedDocuments = self._asks(
             "POST", "/api/v1/regions/-/documents", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def edits(self, *, after: int | None = None) -> types.RegionEdits:
         """List the edits made in this region or received from others, for replication.
@@ -2474,8 +2494,8 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
         Args:
             after: Cursor: the `upto` value of the previous response.
         """
-        found: types.RegionEdits = self._asks("GET", "/api/v1/regions/-/edits", {"after": after})
-        return found
+        result: types.RegionEdits = self._asks("GET", "/api/v1/regions/-/edits", {"after": after})
+        return result
 
     def placed_jobs(
         self,
@@ -2497,7 +2517,7 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
             owner: Only jobs owned by this region, wherever they currently run.
             namespace: Only jobs in this namespace.
         """
-        found: types.PlacedJobs = self._asks(
+        result: types.PlacedJobs = self._asks(
             "GET",
             "/api/v1/regions/-/jobs",
             {
@@ -2510,16 +2530,16 @@ class Regions(Kind["types.RegionRequest", "types.RegionRequestPatch", "types.Reg
                 "offset": offset,
             },
         )
-        return found
+        return result
 
     def states(self) -> types.RegionStates:
         """Show the status of each region and the number of jobs that it runs."""
-        found: types.RegionStates = self._asks("GET", "/api/v1/regions/-/status")
-        return found
+        result: types.RegionStates = self._asks("GET", "/api/v1/regions/-/status")
+        return result
 
 
 class Reports(Asking):
-    """Reports: see the methods."""
+    """The methods of `client.reports`."""
 
     def list_written(
         self,
@@ -2538,17 +2558,17 @@ class Reports(Asking):
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
-        found: types.WrittenReports = self._asks(
+        result: types.WrittenReports = self._asks(
             "GET",
             "/api/v1/reports/written",
             {"job": job, "namespace": namespace, "limit": limit, "offset": offset},
         )
-        return found
+        return result
 
     def list(self) -> types.ReportKinds:
         """List the available report types, output formats and parameters."""
-        found: types.ReportKinds = self._asks("GET", "/api/v1/reports")
-        return found
+        result: types.ReportKinds = self._asks("GET", "/api/v1/reports")
+        return result
 
     def write(
         self,
@@ -2578,7 +2598,7 @@ class Reports(Asking):
             table: For csv and parquet, the single table to return. By default, all tables are
                 returned in a zip file.
         """
-        found: types.ReportDocument = self._asks(
+        result: types.ReportDocument = self._asks(
             "GET",
             f"/api/v1/reports/{kind}",
             {
@@ -2593,27 +2613,27 @@ class Reports(Asking):
                 "table": table,
             },
         )
-        return found
+        return result
 
 
 class Repositories(
     Kind["types.RepositoryRequest", "types.RepositoryRequestPatch", "types.Repository"]
 ):
-    """Repositories: see the methods."""
+    """The methods of `client.repositories`."""
 
     def preview(
         self, document: types.UnsavedRepository, *, idempotency_key: str | None = None
     ) -> types.RepositoryPlan:
         """Connect to a repository and show what syncing it would change, without saving it."""
-        found: types.RepositoryPlan = self._asks(
+        result: types.RepositoryPlan = self._asks(
             "POST", "/api/v1/repositories/-/preview", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def list_states(self) -> types.RepositoryStates:
         """Show the sync status of all Git repositories."""
-        found: types.RepositoryStates = self._asks("GET", "/api/v1/repositories/-/status")
-        return found
+        result: types.RepositoryStates = self._asks("GET", "/api/v1/repositories/-/status")
+        return result
 
     def plan(self, ref: str, *, branch: str | None = None) -> types.RepositoryPlan:
         """Show what syncing a repository's latest commit would change, without applying it.
@@ -2621,37 +2641,37 @@ class Repositories(
         Args:
             branch: Branch to plan as if it were merged, or a ref such as refs/pull/7/head.
         """
-        found: types.RepositoryPlan = self._asks(
+        result: types.RepositoryPlan = self._asks(
             "GET", f"/api/v1/repositories/{ref}/-/plan", {"branch": branch}
         )
-        return found
+        return result
 
     def promote_branch(
         self, ref: str, document: types.Promote, *, idempotency_key: str | None = None
     ) -> types.Promotion:
         """Promote another branch into the repository's branch, by pull request or direct merge."""
-        found: types.Promotion = self._asks(
+        result: types.Promotion = self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/promote", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def status(self, ref: str) -> types.RepositoryStatus:
         """Show the sync status of a Git repository."""
-        found: types.RepositoryStatus = self._asks("GET", f"/api/v1/repositories/{ref}/-/status")
-        return found
+        result: types.RepositoryStatus = self._asks("GET", f"/api/v1/repositories/{ref}/-/status")
+        return result
 
     def sync(
         self, ref: str, document: types.Sync, *, idempotency_key: str | None = None
     ) -> types.RepositoryStatus:
         """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
-        found: types.RepositoryStatus = self._asks(
+        result: types.RepositoryStatus = self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Rules(Kind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"]):
-    """Rules: see the methods."""
+    """The methods of `client.rules`."""
 
     def list_recipients(self, *, job: str | None = None) -> types.Recipients:
         """List the channels that alert rules notify when a job fails.
@@ -2662,26 +2682,26 @@ class Rules(Kind["types.RuleRequest", "types.RuleRequestPatch", "types.Rule"]):
         Args:
             job: The job, by ID or as namespace/name.
         """
-        found: types.Recipients = self._asks("GET", "/api/v1/rules/-/recipients", {"job": job})
-        return found
+        result: types.Recipients = self._asks("GET", "/api/v1/rules/-/recipients", {"job": job})
+        return result
 
 
 class Scalers(Kind["types.ScalerRequest", "types.ScalerRequestPatch", "types.Scaler"]):
-    """Scalers: see the methods."""
+    """The methods of `client.scalers`."""
 
     def list_states(self) -> types.ScalerStates:
         """Show the status of all autoscalers."""
-        found: types.ScalerStates = self._asks("GET", "/api/v1/scalers/-/status")
-        return found
+        result: types.ScalerStates = self._asks("GET", "/api/v1/scalers/-/status")
+        return result
 
     def status(self, ref: str) -> types.ScalerStatus:
         """Show the number of workers that an autoscaler requests."""
-        found: types.ScalerStatus = self._asks("GET", f"/api/v1/scalers/{ref}/-/status")
-        return found
+        result: types.ScalerStatus = self._asks("GET", f"/api/v1/scalers/{ref}/-/status")
+        return result
 
 
 class Secrets(Kind["types.SecretRequest", "types.SecretRequestPatch", "types.Secret"]):
-    """Secrets: see the methods."""
+    """The methods of `client.secrets`."""
 
     def move(
         self,
@@ -2691,32 +2711,34 @@ class Secrets(Kind["types.SecretRequest", "types.SecretRequestPatch", "types.Sec
         idempotency_key: str | None = None,
     ) -> types.MovedSecretList:
         """Move inline secrets from jobs to the secret store, replacing them with references."""
-        found: types.MovedSecretList = self._asks(
+        result: types.MovedSecretList = self._asks(
             "POST",
             "/api/v1/secrets/-/move",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class Semaphores(Kind["types.SemaphoreRequest", "types.SemaphoreRequestPatch", "types.Semaphore"]):
-    """Semaphores: see the methods."""
+    """The methods of `client.semaphores`."""
 
-    def use_of(self) -> types.SemaphoresUse:
+    def usage(self) -> types.SemaphoresUse:
         """Show which runs hold a permit of each semaphore, and which are waiting for one."""
-        found: types.SemaphoresUse = self._asks("GET", "/api/v1/semaphores/-/usage")
-        return found
+        result: types.SemaphoresUse = self._asks("GET", "/api/v1/semaphores/-/usage")
+        return result
+
+    use_of = usage  # the former name
 
 
 class Sql(Asking):
-    """Sql: see the methods."""
+    """The methods of `client.sql`."""
 
     def list_running(self) -> types.SqlRunning:
         """List the SQL queries that are running on this node, oldest first."""
-        found: types.SqlRunning = self._asks("GET", "/api/v1/sql/running")
-        return found
+        result: types.SqlRunning = self._asks("GET", "/api/v1/sql/running")
+        return result
 
     def describe_tables(self, *, facts: bool | None = None) -> types.SqlSchema:
         """Describe the stable tables and columns that SQL queries can use.
@@ -2724,11 +2746,11 @@ class Sql(Asking):
         Args:
             facts: Also return each table's row count, time range and sample values.
         """
-        found: types.SqlSchema = self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
-        return found
+        result: types.SqlSchema = self._asks("GET", "/api/v1/sql/schema", {"facts": facts})
+        return result
 
     def run(
-        self, document: types.SqlQuestion, *, idempotency_key: str | None = None
+        self, document: types.SqlRequest, *, idempotency_key: str | None = None
     ) -> types.SqlRows:
         """Run one read-only SQL statement, or show its query plan.
 
@@ -2740,40 +2762,40 @@ class Sql(Asking):
         Without a `limit`, CSV, Arrow and Parquet are streamed and have all rows. If the query
         fails midway, the connection is closed before the response is complete.
         """
-        found: types.SqlRows = self._asks(
+        result: types.SqlRows = self._asks(
             "POST", "/api/v1/sql", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def cancel(self, query_id: str, *, idempotency_key: str | None = None) -> types.SqlCancelled:
         """Cancel a running SQL query by killing its process.
 
         Send this request to the node that is running the query.
         """
-        found: types.SqlCancelled = self._asks(
+        result: types.SqlCancelled = self._asks(
             "DELETE", f"/api/v1/sql/{query_id}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Subscriptions(
     Kind["types.SubscriptionRequest", "types.SubscriptionRequestPatch", "types.Subscription"]
 ):
-    """Subscriptions: see the methods."""
+    """The methods of `client.subscriptions`."""
 
     def list_states(self) -> types.SubscriptionStates:
         """Show the delivery status of all event subscriptions."""
-        found: types.SubscriptionStates = self._asks("GET", "/api/v1/subscriptions/-/status")
-        return found
+        result: types.SubscriptionStates = self._asks("GET", "/api/v1/subscriptions/-/status")
+        return result
 
     def resend_events(
         self, ref: str, document: types.Resend, *, idempotency_key: str | None = None
     ) -> types.SubscriptionStatus:
         """Redeliver a subscription's events: all since a given time, or only the failed ones."""
-        found: types.SubscriptionStatus = self._asks(
+        result: types.SubscriptionStatus = self._asks(
             "POST", f"/api/v1/subscriptions/{ref}/-/resend", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def status(self, ref: str, *, limit: int | None = None) -> types.SubscriptionStatus:
         """Show a subscription's delivery status and the events that could not be delivered.
@@ -2781,28 +2803,28 @@ class Subscriptions(
         Args:
             limit: Maximum number of rows to return.
         """
-        found: types.SubscriptionStatus = self._asks(
+        result: types.SubscriptionStatus = self._asks(
             "GET", f"/api/v1/subscriptions/{ref}/-/status", {"limit": limit}
         )
-        return found
+        return result
 
 
 class Targets(Kind["types.TargetRequest", "types.TargetRequestPatch", "types.Target"]):
-    """Targets: see the methods."""
+    """The methods of `client.targets`."""
 
-    def use_of(
-        self, *, target: str | None = None, namespace: str | None = None
-    ) -> types.TargetsUse:
+    def usage(self, *, target: str | None = None, namespace: str | None = None) -> types.TargetsUse:
         """Show the health and number of waiting runs of each recently called target.
 
         Args:
             target: Show only this target, with all of the jobs that call it.
             namespace: Show only the targets that a job in this namespace calls.
         """
-        found: types.TargetsUse = self._asks(
+        result: types.TargetsUse = self._asks(
             "GET", "/api/v1/targets/-/usage", {"target": target, "namespace": namespace}
         )
-        return found
+        return result
+
+    use_of = usage  # the former name
 
     def switch(
         self,
@@ -2816,14 +2838,14 @@ class Targets(Kind["types.TargetRequest", "types.TargetRequestPatch", "types.Tar
         While it is open, runs for the target wait. While it is closed, all runs are sent even if
         they fail.
         """
-        found: types.Switched = self._asks(
+        result: types.Switched = self._asks(
             "POST", f"/api/v1/targets/-/{action}", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Templates(Asking):
-    """Templates: see the methods."""
+    """The methods of `client.templates`."""
 
     def list_instances(
         self, *, template: str | None = None, namespace: str | None = None
@@ -2833,10 +2855,10 @@ class Templates(Asking):
         Args:
             template: Only jobs from this template, given as `category/name`.
         """
-        found: types.TemplateInstances = self._asks(
+        result: types.TemplateInstances = self._asks(
             "GET", "/api/v1/templates/instances", {"template": template, "namespace": namespace}
         )
-        return found
+        return result
 
     def install(
         self,
@@ -2855,14 +2877,14 @@ class Templates(Asking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.Job = self._asks(
+        result: types.Job = self._asks(
             "POST",
             f"/api/v1/templates/{category}/{name}/install",
             {"namespace": namespace},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def preview(
         self,
@@ -2881,14 +2903,14 @@ class Templates(Asking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.TemplatePreview = self._asks(
+        result: types.TemplatePreview = self._asks(
             "POST",
             f"/api/v1/templates/{category}/{name}/preview",
             {"namespace": namespace},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list(
         self,
@@ -2905,12 +2927,12 @@ class Templates(Asking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.Templates = self._asks(
+        result: types.Templates = self._asks(
             "GET",
             "/api/v1/templates",
             {"q": q, "category": category, "tag": tag, "namespace": namespace},
         )
-        return found
+        return result
 
     def publish(
         self,
@@ -2929,14 +2951,14 @@ class Templates(Asking):
             namespace: Namespace whose custom templates to use. They take precedence over built-in
                 templates.
         """
-        found: types.TemplateDetail = self._asks(
+        result: types.TemplateDetail = self._asks(
             "POST",
             "/api/v1/templates",
             {"namespace": namespace, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def read(
         self, category: str, name: str, *, namespace: str | None = None, version: str | None = None
@@ -2948,12 +2970,12 @@ class Templates(Asking):
                 templates.
             version: Version of the template. Defaults to the newest.
         """
-        found: types.TemplateDetail = self._asks(
+        result: types.TemplateDetail = self._asks(
             "GET",
             f"/api/v1/templates/{category}/{name}",
             {"namespace": namespace, "version": version},
         )
-        return found
+        return result
 
     def withdraw(
         self,
@@ -2971,17 +2993,17 @@ class Templates(Asking):
         Args:
             version: The version to withdraw. By default, all versions are withdrawn.
         """
-        found: types.TemplateWithdrawn = self._asks(
+        result: types.TemplateWithdrawn = self._asks(
             "DELETE",
             f"/api/v1/templates/{category}/{name}",
             {"namespace": namespace, "version": version},
             key=idempotency_key,
         )
-        return found
+        return result
 
 
 class Triggers(Kind["types.TriggerRequest", "types.TriggerRequestPatch", "types.Trigger"]):
-    """Triggers: see the methods."""
+    """The methods of `client.triggers`."""
 
     def list_event_log(
         self, *, namespace: str | None = None, limit: int | None = None
@@ -2994,17 +3016,17 @@ class Triggers(Kind["types.TriggerRequest", "types.TriggerRequestPatch", "types.
             namespace: Only the events of triggers in this namespace.
             limit: Maximum number of rows to return.
         """
-        found: types.EventLog = self._asks(
+        result: types.EventLog = self._asks(
             "GET", "/api/v1/triggers/-/events", {"namespace": namespace, "limit": limit}
         )
-        return found
+        return result
 
     def list_sources(self) -> types.TriggerSources:
         """Show the status of the servers that triggers read, and which triggers have gone
         silent.
         """
-        found: types.TriggerSources = self._asks("GET", "/api/v1/triggers/-/sources")
-        return found
+        result: types.TriggerSources = self._asks("GET", "/api/v1/triggers/-/sources")
+        return result
 
     def list_events(self, ref: str, *, limit: int | None = None) -> types.TriggerEvents:
         """List the latest events that a trigger accepted or ignored.
@@ -3014,14 +3036,14 @@ class Triggers(Kind["types.TriggerRequest", "types.TriggerRequestPatch", "types.
         Args:
             limit: Maximum number of rows to return.
         """
-        found: types.TriggerEvents = self._asks(
+        result: types.TriggerEvents = self._asks(
             "GET", f"/api/v1/triggers/{ref}/-/events", {"limit": limit}
         )
-        return found
+        return result
 
 
 class Users(Kind["types.UserRequest", "types.UserRequestPatch", "types.User"]):
-    """Users: see the methods."""
+    """The methods of `client.users`."""
 
     def set_password(
         self, name: str, document: types.NewPassword, *, idempotency_key: str | None = None
@@ -3030,62 +3052,66 @@ class Users(Kind["types.UserRequest", "types.UserRequestPatch", "types.User"]):
 
         Users who change their own password must send the old one, and receive a new session.
         """
-        found: types.LoggedIn = self._asks(
+        result: types.LoggedIn = self._asks(
             "PUT", f"/api/v1/users/{name}/-/password", document=document, key=idempotency_key
         )
-        return found
+        return result
 
 
 class Vaults(Kind["types.VaultRequest", "types.VaultRequestPatch", "types.Vault"]):
-    """Vaults: see the methods."""
+    """The methods of `client.vaults`."""
 
-    def ask(self, *, name: str | None = None) -> types.VaultAnswers:
+    def test(self, *, name: str | None = None) -> types.VaultTestResults:
         """Test that this node can log in to one vault, or to all vaults in parallel.
 
         No secrets are read.
         """
-        found: types.VaultAnswers = self._asks("GET", "/api/v1/vaults/-/answers", {"name": name})
-        return found
+        result: types.VaultTestResults = self._asks(
+            "GET", "/api/v1/vaults/-/answers", {"name": name}
+        )
+        return result
+
+    ask = test  # the former name
 
 
 class Workflows(Asking):
-    """Workflows: see the methods."""
+    """The methods of `client.workflows`."""
 
     def approve_step(
         self,
         ref: str,
         run: str,
         node: str,
-        document: types.StepAnswer | None = None,
+        document: types.StepDecision | None = None,
         *,
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Approve a workflow step that is waiting for approval, so that the run continues."""
-        found: types.WorkflowRun = self._asks(
+        result: types.WorkflowRun = self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def reject_step(
         self,
         ref: str,
         run: str,
         node: str,
-        document: types.StepAnswer | None = None,
+        document: types.StepDecision | None = None,
         *,
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Reject a workflow step that is waiting for approval, which makes the step fail."""
-        found: types.WorkflowRun = self._asks(
+        result: types.WorkflowRun = self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def cancel_run(
         self, ref: str, run: str, *, idempotency_key: str | None = None
@@ -3095,10 +3121,10 @@ class Workflows(Asking):
         If the workflow has a `cleanup_timeout`, the run stays open until its cleanup steps have
         ended. Cancelling the run a second time also stops the cleanup steps.
         """
-        found: types.WorkflowRun = self._asks(
+        result: types.WorkflowRun = self._asks(
             "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
         )
-        return found
+        return result
 
     def restart_run(
         self,
@@ -3114,13 +3140,13 @@ class Workflows(Asking):
         were compensated or follow a step listed in `from`. Resuming the same run a second time
         requires `force`.
         """
-        found: types.WorkflowRun = self._asks(
+        result: types.WorkflowRun = self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/restart",
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def plan(
         self,
@@ -3140,14 +3166,14 @@ class Workflows(Asking):
             by: Deadline for the run: an RFC 3339 time, or a time such as 06:00 in the workflow's
                 time zone.
         """
-        found: types.WorkflowPlan = self._asks(
+        result: types.WorkflowPlan = self._asks(
             "POST",
             "/api/v1/workflows/plan",
             {"begins": begins, "by": by},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def list_runs(
         self,
@@ -3179,15 +3205,15 @@ class Workflows(Asking):
         idempotency_key: str | None = None,
     ) -> types.WorkflowRun:
         """Run a workflow now, with the inputs given in the request body."""
-        found: types.WorkflowRun = self._asks(
+        result: types.WorkflowRun = self._asks(
             "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def read_run(self, ref: str, run: str) -> types.WorkflowRun:
         """Show a workflow run and the state of each of its steps."""
-        found: types.WorkflowRun = self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
-        return found
+        result: types.WorkflowRun = self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
+        return result
 
     def list(
         self,
@@ -3205,12 +3231,12 @@ class Workflows(Asking):
             offset: Number of rows to skip. Prefer `cursor`, which is not affected by added or
                 deleted rows.
         """
-        found: types.Workflows = self._asks(
+        result: types.Workflows = self._asks(
             "GET",
             "/api/v1/workflows",
             {"namespace": namespace, "q": q, "limit": limit, "offset": offset},
         )
-        return found
+        return result
 
     def create(
         self,
@@ -3223,14 +3249,14 @@ class Workflows(Asking):
 
         With `dry_run`, the workflow is only validated and the status is 200.
         """
-        found: types.Workflow = self._asks(
+        result: types.Workflow = self._asks(
             "POST",
             "/api/v1/workflows",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def update(
         self,
@@ -3249,7 +3275,7 @@ class Workflows(Asking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.Workflow = self._asks(
+        result: types.Workflow = self._asks(
             "PUT",
             f"/api/v1/workflows/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -3257,7 +3283,7 @@ class Workflows(Asking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def patch(
         self,
@@ -3274,7 +3300,7 @@ class Workflows(Asking):
         Args:
             comment: A comment to store with the new job version.
         """
-        found: types.Workflow = self._asks(
+        result: types.Workflow = self._asks(
             "PATCH",
             f"/api/v1/workflows/{ref}",
             {"comment": comment, "dry_run": dry_run},
@@ -3282,19 +3308,19 @@ class Workflows(Asking):
             key=idempotency_key,
             if_match=if_match,
         )
-        return found
+        return result
 
     def read(self, ref: str) -> types.Workflow:
         """Show a workflow."""
-        found: types.Workflow = self._asks("GET", f"/api/v1/workflows/{ref}")
-        return found
+        result: types.Workflow = self._asks("GET", f"/api/v1/workflows/{ref}")
+        return result
 
     def delete(self, ref: str, *, idempotency_key: str | None = None) -> types.Workflow:
         """Delete a workflow and cancel its runs. The run history is retained."""
-        found: types.Workflow = self._asks(
+        result: types.Workflow = self._asks(
             "DELETE", f"/api/v1/workflows/{ref}", key=idempotency_key
         )
-        return found
+        return result
 
 
 class Calls(Asking):
@@ -3401,24 +3427,24 @@ class Calls(Asking):
         `completed_at` is required, and `refusals` lists the invalid rows. A 409 means that another
         import with the same label is in progress: retry.
         """
-        found: types.HistoryImported = self._asks(
+        result: types.HistoryImported = self._asks(
             "POST", "/api/v1/history/import", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def evaluate_replay(
-        self, document: types.ReplayQuestion, *, idempotency_key: str | None = None
-    ) -> types.ReplayPlace:
+        self, document: types.ReplayMoveRequest, *, idempotency_key: str | None = None
+    ) -> types.ReplayState:
         """Move the cursor of a replay session and return the state at the new position.
 
         The server does not store the cursor. A `session` can have up to 100,000 steps and 64 MiB.
         Later requests can send the `recording` name from the response instead. If that returns
         `NOT_FOUND`, send the session again.
         """
-        found: types.ReplayPlace = self._asks(
+        result: types.ReplayState = self._asks(
             "POST", "/api/v1/replay/evaluate", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def preview_schedule(
         self,
@@ -3445,7 +3471,7 @@ class Calls(Asking):
         Args:
             job: The job that the schedule is meant for, by ID or name.
         """
-        found: types.Preview = self._asks(
+        result: types.Preview = self._asks(
             "GET",
             "/api/v1/schedules/preview",
             {
@@ -3463,16 +3489,16 @@ class Calls(Asking):
                 "count": count,
             },
         )
-        return found
+        return result
 
     def send_test_request(
         self, document: types.TestRequest, *, idempotency_key: str | None = None
     ) -> types.TestResponse:
         """Send a test HTTP request as a job in the namespace would, and return the response."""
-        found: types.TestResponse = self._asks(
+        result: types.TestResponse = self._asks(
             "POST", "/api/v1/webhooks/test", document=document, key=idempotency_key
         )
-        return found
+        return result
 
     def apply_documents(
         self,
@@ -3488,14 +3514,14 @@ class Calls(Asking):
         first, atomically. With `dry_run`, nothing is written. If `detail` is also set, each
         changed document is shown before and after the change.
         """
-        found: types.AppliedDocuments = self._asks(
+        result: types.AppliedDocuments = self._asks(
             "POST",
             "/api/v1/apply",
             {"dry_run": dry_run, "detail": detail},
             document=document,
             key=idempotency_key,
         )
-        return found
+        return result
 
     def read_year(
         self,
@@ -3512,12 +3538,12 @@ class Calls(Asking):
             zone: IANA time zone that defines days and hours.
             job_id: Only runs of this job, given by ID or namespace/name.
         """
-        found: types.Calendar = self._asks(
+        result: types.Calendar = self._asks(
             "GET",
             "/api/v1/calendar",
             {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
         )
-        return found
+        return result
 
     def list_dead_letters(
         self,
@@ -3541,7 +3567,7 @@ class Calls(Asking):
             recovered: If true, only runs whose job has succeeded since. If false, only the others.
             limit: Maximum number of rows to return.
         """
-        found: types.DeadLetters = self._asks(
+        result: types.DeadLetters = self._asks(
             "GET",
             "/api/v1/dead-letters",
             {
@@ -3554,7 +3580,7 @@ class Calls(Asking):
                 "limit": limit,
             },
         )
-        return found
+        return result
 
     def list_groups(self, *, limit: int | None = None) -> types.Groups:
         """List the namespaces and tags in use, starting with those that have the most jobs.
@@ -3562,8 +3588,8 @@ class Calls(Asking):
         Args:
             limit: Maximum number of namespaces, and of tags, to return.
         """
-        found: types.Groups = self._asks("GET", "/api/v1/groups", {"limit": limit})
-        return found
+        result: types.Groups = self._asks("GET", "/api/v1/groups", {"limit": limit})
+        return result
 
     def list_kinds(self) -> types.Kinds:
         """List the resource kinds, each with the JSON Schema of its fields.
@@ -3571,8 +3597,8 @@ class Calls(Asking):
         Kinds that only newer nodes support are listed under `unknown`. Their resources are kept,
         and can be viewed on those nodes.
         """
-        found: types.Kinds = self._asks("GET", "/api/v1/kinds")
-        return found
+        result: types.Kinds = self._asks("GET", "/api/v1/kinds")
+        return result
 
     def list_missed(self, *, since: str | None = None, job: str | None = None) -> types.Missed:
         """List the fire times that the scheduler missed and did not catch up on.
@@ -3581,8 +3607,8 @@ class Calls(Asking):
             since: Only missed fire times recorded since this time (RFC 3339). Default: a week ago.
             job: Only missed fire times of this job, given by ID or namespace/name.
         """
-        found: types.Missed = self._asks("GET", "/api/v1/missed", {"since": since, "job": job})
-        return found
+        result: types.Missed = self._asks("GET", "/api/v1/missed", {"since": since, "job": job})
+        return result
 
     def overview(
         self,
@@ -3597,17 +3623,17 @@ class Calls(Asking):
             timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
             namespace: Only the jobs and runs of this namespace.
         """
-        found: types.Overview = self._asks(
+        result: types.Overview = self._asks(
             "GET",
             "/api/v1/overview",
             {"window": window, "timeline": timeline, "namespace": namespace},
         )
-        return found
+        return result
 
     def list_protocols(self) -> types.Protocols:
         """List the protocols that jobs can use besides HTTP and reports, with option schemas."""
-        found: types.Protocols = self._asks("GET", "/api/v1/protocols")
-        return found
+        result: types.Protocols = self._asks("GET", "/api/v1/protocols")
+        return result
 
     def list_recommendations(self, *, namespace: str | None = None) -> types.RankedRecommendations:
         """List schedule and retry recommendations across jobs, the largest gain first.
@@ -3618,10 +3644,10 @@ class Calls(Asking):
         Args:
             namespace: Only jobs in this namespace.
         """
-        found: types.RankedRecommendations = self._asks(
+        result: types.RankedRecommendations = self._asks(
             "GET", "/api/v1/recommendations", {"namespace": namespace}
         )
-        return found
+        return result
 
     def list_risks(
         self,
@@ -3646,7 +3672,7 @@ class Calls(Asking):
             "risks",
         )
 
-    def search(self, *, q: str | None = None, limit: int | None = None) -> types.Found:
+    def search(self, *, q: str | None = None, limit: int | None = None) -> types.SearchResults:
         """Search jobs, runs, anomalies, templates, the manual and actions, best match first.
 
         Searching never performs an action. An action result links to the page where the user
@@ -3656,8 +3682,8 @@ class Calls(Asking):
             q: Search terms and filters, such as `failing nightly backups of team shop`, or an
                 execution ID or its prefix.
         """
-        found: types.Found = self._asks("GET", "/api/v1/search", {"q": q, "limit": limit})
-        return found
+        result: types.SearchResults = self._asks("GET", "/api/v1/search", {"q": q, "limit": limit})
+        return result
 
     def timeline(
         self,
@@ -3689,7 +3715,7 @@ class Calls(Asking):
                 for future runs.
             lanes: Maximum number of lanes (chart rows) to return.
         """
-        found: types.Timeline = self._asks(
+        result: types.Timeline = self._asks(
             "GET",
             "/api/v1/timeline",
             {
@@ -3703,17 +3729,17 @@ class Calls(Asking):
                 "lanes": lanes,
             },
         )
-        return found
+        return result
 
     def list_workers(self) -> types.Workers:
         """List the workers, and the labels that waiting runs need but no worker has."""
-        found: types.Workers = self._asks("GET", "/api/v1/workers")
-        return found
+        result: types.Workers = self._asks("GET", "/api/v1/workers")
+        return result
 
     def read_manual(self, name: str) -> types.ManualPage:
         """Return a page of the manual as Markdown."""
-        found: types.ManualPage = self._asks("GET", f"/api/v1/manual/{name}")
-        return found
+        result: types.ManualPage = self._asks("GET", f"/api/v1/manual/{name}")
+        return result
 
     def health(self) -> types.Health:
         """Report whether this node can serve requests: it knows the leader and follows the log.
@@ -3721,5 +3747,5 @@ class Calls(Asking):
         A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
         because the node restarts the task itself and can still serve.
         """
-        found: types.Health = self._asks("GET", "/health")
-        return found
+        result: types.Health = self._asks("GET", "/health")
+        return result

@@ -1,4 +1,4 @@
-"""The documents of the REST API, as dictionaries with known keys.
+"""Typed dictionaries for the requests and responses of the REST API.
 
 Generated from the OpenAPI document by `make generate`. Do not edit.
 """
@@ -31,7 +31,9 @@ class AdviceBackTest(TypedDict):
     """
 
     learned: int
+    """Number of runs from which the recommendation was derived."""
     judged: int
+    """Number of other runs on which the recommendation was tested."""
     holds: bool
     time_saved: float
     failures_saved: float
@@ -53,7 +55,9 @@ class Anomalies(TypedDict):
     detector: str
     unit: str
     least: int
+    """Minimum number of runs that the detector needs."""
     enough: bool
+    """Whether the job has enough runs for the detector to compute an expected range."""
     verdict: Verdict
     detectors: list[dict[str, Any]]
     back_tests: list[dict[str, Any]]
@@ -167,7 +171,7 @@ class AttemptDetail(TypedDict):
 
 
 class Attestation(TypedDict):
-    """See Attestation."""
+    """A statement that a compliance activity was performed, with its date and evidence."""
 
     kind: str
     version: int
@@ -190,7 +194,7 @@ class Attestation(TypedDict):
 
 
 class AttestationRequest(TypedDict):
-    """See AttestationRequest."""
+    """A statement that a compliance activity was performed, with its date and evidence."""
 
     name: str
     deed: Literal["access_review", "restore", "incident_drill", "risk_assessment"]
@@ -425,7 +429,7 @@ class Backfills(TypedDict):
 
 
 class Backup(TypedDict):
-    """See Backup."""
+    """Continuous backups of the cluster to a bucket or directory, for point-in-time restore."""
 
     kind: str
     version: int
@@ -471,7 +475,7 @@ class BackupFolders(TypedDict):
 
 
 class BackupRequest(TypedDict):
-    """See BackupRequest."""
+    """Continuous backups of the cluster to a bucket or directory, for point-in-time restore."""
 
     name: str
     place: str
@@ -614,7 +618,7 @@ class BalanceUndo(TypedDict):
 
 
 class Baseline(TypedDict):
-    """See Baseline."""
+    """A set of documents, such as policies and jobs, applied to the clusters of a fleet."""
 
     kind: str
     version: int
@@ -656,7 +660,7 @@ class BaselinePlan(TypedDict):
 
 
 class BaselineRequest(TypedDict):
-    """See BaselineRequest."""
+    """A set of documents, such as policies and jobs, applied to the clusters of a fleet."""
 
     name: str
     documents: list[dict[str, Any]]
@@ -693,7 +697,7 @@ class BaselineStatus(TypedDict):
     """Whether the last push matches the baseline's current content and clusters."""
     pushed_version: int | None
     """The version of the baseline that is being enforced."""
-    clusters: list[ClusterKeeps]
+    clusters: list[ClusterBaselineStatus]
 
 
 class Batch(TypedDict):
@@ -730,9 +734,11 @@ class BatchForecast(TypedDict):
     finished: NotRequired[bool]
     """Whether no run is left, so that `p50` is the real end."""
     by_share: float | None
+    """Probability of finishing by the deadline. Null if there is no deadline."""
     jobs: int
     fires: int
     switched_off: int
+    """Number of selected jobs that are disabled."""
     deciders: list[BatchDecider]
     unknown: list[ForecastJob]
     level_shifts: NotRequired[list[BatchLevelShift]]
@@ -792,7 +798,7 @@ class BatchWarning(TypedDict):
 
 
 class Bin(TypedDict):
-    """See Bin."""
+    """A request bin, which records requests so you can inspect, resend or turn them into jobs."""
 
     kind: str
     version: int
@@ -807,7 +813,7 @@ class Bin(TypedDict):
     """Why the resource is suspended. Set while its owner lacks a required permission."""
     name: str
     namespace: str
-    answers: NotRequired[list[PlayedAnswer]]
+    answers: NotRequired[list[BinResponse]]
     """The responses to send, in order; the last one repeats. Each can set status, headers,
     body, delay, body_time and drop. Each node follows the list separately, and starts again
     after an edit. If empty, the bin responds with 200.
@@ -835,11 +841,11 @@ class Bin(TypedDict):
 
 
 class BinRequest(TypedDict):
-    """See BinRequest."""
+    """A request bin, which records requests so you can inspect, resend or turn them into jobs."""
 
     name: str
     namespace: NotRequired[str]
-    answers: NotRequired[list[PlayedAnswer]]
+    answers: NotRequired[list[BinResponse]]
     """The responses to send, in order; the last one repeats. Each can set status, headers,
     body, delay, body_time and drop. Each node follows the list separately, and starts again
     after an edit. If empty, the bin responds with 200.
@@ -870,7 +876,7 @@ class BinRequestPatch(TypedDict):
 
     name: NotRequired[str | None]
     namespace: NotRequired[str | None]
-    answers: NotRequired[list[PlayedAnswer] | None]
+    answers: NotRequired[list[BinResponse] | None]
     webhook: NotRequired[
         Literal[""]
         | Literal[
@@ -885,7 +891,7 @@ class BinRequestPatch(TypedDict):
     description: NotRequired[str | None]
 
 
-class BrokenThing(TypedDict):
+class ViolatingResource(TypedDict):
     """An existing job or resource that violates a policy."""
 
     name: str
@@ -894,7 +900,7 @@ class BrokenThing(TypedDict):
 
 
 class Budget(TypedDict):
-    """See Budget."""
+    """A spending limit that alerts before it is exceeded; without filters, it covers all jobs."""
 
     kind: str
     version: int
@@ -929,7 +935,7 @@ class Budget(TypedDict):
 
 
 class BudgetRequest(TypedDict):
-    """See BudgetRequest."""
+    """A spending limit that alerts before it is exceeded; without filters, it covers all jobs."""
 
     name: str
     amount: float
@@ -986,6 +992,7 @@ class BudgetState(TypedDict):
     state: str
     """State of the budget: kept (within budget), nearly spent, will be exceeded or exceeded."""
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
     filters: AttributionFilters
@@ -1167,11 +1174,12 @@ class Calibration(TypedDict):
     or no discount would be enough.
     """
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
 
 
-class CalledRequest(TypedDict):
+class RunRequest(TypedDict):
     """The request that a run sent to its target, with secrets redacted."""
 
     url: str
@@ -1203,6 +1211,7 @@ class Canary(TypedDict):
     after: str
     roll_back: bool
     may_take: float
+    """How many times as long as the current version the canary may take. 0 means no limit."""
     before: CanarySide
     new: CanarySide
     is_worse: bool
@@ -1284,7 +1293,7 @@ class CancelledExecution(TypedDict):
     duration: int
     node_id: str
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
-    request: CalledRequest | None
+    request: RunRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
     """The changes to the request, if this run is a modified replay."""
@@ -1356,6 +1365,7 @@ class CapacityPlan(TypedDict):
     or a minute if no job has run.
     """
     most: int
+    """The highest number of workers."""
     worker_hours: float
     cost: float | None
     """Cost of the plan at the autoscaler's `price`. Null if it has no price."""
@@ -1502,7 +1512,7 @@ class ChangeDocument(TypedDict):
 
 
 class Channel(TypedDict):
-    """See Channel."""
+    """A destination for notifications, such as email, Slack or PagerDuty."""
 
     kind: str
     version: int
@@ -1525,7 +1535,7 @@ class Channel(TypedDict):
 
 
 class ChannelRequest(TypedDict):
-    """See ChannelRequest."""
+    """A destination for notifications, such as email, Slack or PagerDuty."""
 
     name: str
     namespace: NotRequired[str]
@@ -1574,7 +1584,7 @@ class ChargebackReport(TypedDict):
 
 
 class Chat(TypedDict):
-    """See Chat."""
+    """A Slack or Teams integration from which users run commands with their own permissions."""
 
     kind: str
     version: int
@@ -1596,7 +1606,7 @@ class Chat(TypedDict):
 
 
 class ChatRequest(TypedDict):
-    """See ChatRequest."""
+    """A Slack or Teams integration from which users run commands with their own permissions."""
 
     name: str
     service: Literal["slack", "teams"]
@@ -1704,7 +1714,7 @@ class CloudRunPatch(TypedDict):
 
 
 class Cluster(TypedDict):
-    """See Cluster."""
+    """Another Chronos cluster that this cluster manages as part of its fleet."""
 
     kind: str
     version: int
@@ -1738,7 +1748,7 @@ class Cluster(TypedDict):
     """A free-text description."""
 
 
-class ClusterKeeps(TypedDict):
+class ClusterBaselineStatus(TypedDict):
     """Whether a cluster matches the last push of a baseline."""
 
     cluster: str
@@ -1780,7 +1790,7 @@ class ClusterPlan(TypedDict):
 
 
 class ClusterRequest(TypedDict):
-    """See ClusterRequest."""
+    """Another Chronos cluster that this cluster manages as part of its fleet."""
 
     name: str
     connection: str
@@ -1970,7 +1980,7 @@ Condition = TypedDict(
 
 
 class Connection(TypedDict):
-    """See Connection."""
+    """A server's address and credentials, which jobs refer to in their `connection` field."""
 
     kind: str
     version: int
@@ -2039,7 +2049,7 @@ class Connection(TypedDict):
 
 
 class ConnectionRequest(TypedDict):
-    """See ConnectionRequest."""
+    """A server's address and credentials, which jobs refer to in their `connection` field."""
 
     name: str
     namespace: NotRequired[str]
@@ -2260,6 +2270,7 @@ class CostCause(TypedDict):
     """
     change: float
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
 
@@ -2281,6 +2292,7 @@ class CostReason(TypedDict):
     cost: float
     change: float
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
     causes: list[CostCause]
@@ -2492,7 +2504,7 @@ class DependenciesPatch(TypedDict):
 
 
 class Depot(TypedDict):
-    """See Depot."""
+    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
 
     kind: str
     version: int
@@ -2521,7 +2533,7 @@ class Depot(TypedDict):
 
 
 class DepotRequest(TypedDict):
-    """See DepotRequest."""
+    """Cold storage that moves the attempts of old runs from the nodes to a bucket or directory."""
 
     name: str
     place: str
@@ -2618,7 +2630,7 @@ class DifferingField(TypedDict):
 
 
 class Discussion(TypedDict):
-    """See Discussion."""
+    """A comment thread on a job, a run or an anomaly, written with `chronosctl job comment`."""
 
     kind: str
     version: int
@@ -2640,7 +2652,7 @@ class Discussion(TypedDict):
 
 
 class DiscussionRequest(TypedDict):
-    """See DiscussionRequest."""
+    """A comment thread on a job, a run or an anomaly, written with `chronosctl job comment`."""
 
     name: str
     namespace: NotRequired[str]
@@ -2739,7 +2751,7 @@ class DocumentsToApply(TypedDict):
     """The documents to apply. A document without `kind` is a job."""
 
 
-class DoneBy(TypedDict):
+class DeadlineOptions(TypedDict):
     """Alternative ways for a workflow run to meet its deadline. Any one of them suffices."""
 
     late_ms: float
@@ -2789,6 +2801,7 @@ class DriftedField(TypedDict):
     git: Any
     """The field's value in Git."""
     here: Any
+    """The field's value in the cluster."""
     by: str
     """Who changed the field. Fields that are not listed still come from the repository."""
 
@@ -2977,7 +2990,7 @@ class Events(TypedDict):
 
 
 class PolicyException(TypedDict):
-    """See Exception."""
+    """A temporary exemption from a policy, requested by one user and approved by another."""
 
     kind: str
     version: int
@@ -3009,7 +3022,7 @@ class PolicyException(TypedDict):
 
 
 class ExceptionRequest(TypedDict):
-    """See ExceptionRequest."""
+    """A temporary exemption from a policy, requested by one user and approved by another."""
 
     name: str
     namespace: NotRequired[str]
@@ -3071,7 +3084,7 @@ class Execution(TypedDict):
     duration: int
     node_id: str
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
-    request: CalledRequest | None
+    request: RunRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
     """The changes to the request, if this run is a modified replay."""
@@ -3123,7 +3136,7 @@ class ExecutionDetail(TypedDict):
     duration: int
     node_id: str
     trigger: Literal["schedule", "manual", "replay", "event", "workflow", "backfill"]
-    request: CalledRequest | None
+    request: RunRequest | None
     replay_of: str
     change: NotRequired[ChangeDocument | None]
     """The changes to the request, if this run is a modified replay."""
@@ -3138,7 +3151,7 @@ class ExecutionDetail(TypedDict):
     """Up to 50 replays of this run, oldest first."""
     trace_url: NotRequired[str]
     """URL at which the run's trace can be viewed. Empty if it has no trace."""
-    step_of: NotRequired[StepOf | None]
+    step_of: NotRequired[StepReference | None]
     """The workflow run that this run is a step of, if any."""
     progress: NotRequired[Progress | None]
     """Progress of the run, if it is still running and reports progress."""
@@ -3166,7 +3179,7 @@ class ExecutionsCompared(TypedDict):
 
 
 class Experiment(TypedDict):
-    """See Experiment."""
+    """A chaos experiment, which injects a fault to check that a namespace's jobs tolerate it."""
 
     kind: str
     version: int
@@ -3240,7 +3253,7 @@ class Experiment(TypedDict):
 
 
 class ExperimentRequest(TypedDict):
-    """See ExperimentRequest."""
+    """A chaos experiment, which injects a fault to check that a namespace's jobs tolerate it."""
 
     name: str
     namespace: NotRequired[str]
@@ -3435,7 +3448,9 @@ class FieldChange(TypedDict):
     field: str
     """Path of the field in the job document, such as `webhook.url`."""
     here: Any
+    """The field's current value in Chronos."""
     there: Any
+    """The field's value in the imported source."""
 
 
 class FieldChanged(TypedDict):
@@ -3609,7 +3624,7 @@ class ForecastPoint(TypedDict):
     high: float
 
 
-class Found(TypedDict):
+class SearchResults(TypedDict):
     """The best search results, best first."""
 
     results: list[SearchResult]
@@ -3659,7 +3674,7 @@ class Frameworks(TypedDict):
     frameworks: list[FrameworkSummary]
 
 
-class GivenUp(TypedDict):
+class AbandonedEvent(TypedDict):
     """An event whose delivery was abandoned because the subscriber rejected it too often."""
 
     at: str
@@ -3809,7 +3824,7 @@ class HistoryStatus(TypedDict):
 
 
 class Hold(TypedDict):
-    """See Hold."""
+    """A legal hold, which blocks the expiry of runs and the erasure of users while it exists."""
 
     kind: str
     version: int
@@ -3854,7 +3869,7 @@ class HoldProtection(TypedDict):
 
 
 class HoldRequest(TypedDict):
-    """See HoldRequest."""
+    """A legal hold, which blocks the expiry of runs and the erasure of users while it exists."""
 
     name: str
     reason: NotRequired[str]
@@ -3892,7 +3907,7 @@ class ImportReport(TypedDict):
     counts: dict[str, int]
     remarks: list[str]
     """Notes that apply to all imported items."""
-    items: list[ImportedThing]
+    items: list[ImportedItem]
     missing_connections: NotRequired[list[MissingConnection]]
     """The connections to create before the import."""
     command_jobs: NotRequired[int]
@@ -3920,7 +3935,7 @@ class ImportSystems(TypedDict):
     systems: list[ImportSystem]
 
 
-class ImportedThing(TypedDict):
+class ImportedItem(TypedDict):
     """One item from the source scheduler, and the result of importing it."""
 
     name: str
@@ -4298,7 +4313,7 @@ class JobForecast(TypedDict):
 
 
 class JobOptions(TypedDict):
-    """What a job's document may say besides its name, its schedule and its target."""
+    """The optional fields of a job, other than its name, schedule and target."""
 
     namespace: NotRequired[str]
     """The namespace that the job belongs to."""
@@ -4428,6 +4443,7 @@ class JobStatistics(TypedDict):
     failure_rates: list[RatePoint]
     drift: Drift | None
     drift_words: str
+    """The value of `drift` in plain English."""
 
 
 class JobStats(TypedDict):
@@ -4442,7 +4458,7 @@ class JobStats(TypedDict):
     series: list[dict[str, Any]]
 
 
-class JobToAsk(TypedDict):
+class JobCaptureRequest(TypedDict):
     """The job whose request is sent to a request bin."""
 
     job: str
@@ -4519,7 +4535,7 @@ class KafkaPatch(TypedDict):
 
 
 class Key(TypedDict):
-    """See Key."""
+    """An API key for a program. The key is shown only at creation, and stored as a hash."""
 
     kind: str
     version: int
@@ -4554,7 +4570,7 @@ class Key(TypedDict):
 
 
 class KeyRequest(TypedDict):
-    """See KeyRequest."""
+    """An API key for a program. The key is shown only at creation, and stored as a hash."""
 
     name: str
     description: NotRequired[str]
@@ -4589,7 +4605,7 @@ class KeyRequestPatch(TypedDict):
 
 
 class KeySecret(TypedDict):
-    """See KeySecret."""
+    """A new or rotated API key, with its secret."""
 
     kind: str
     version: int
@@ -4625,7 +4641,7 @@ class KeySecret(TypedDict):
     """The secret that clients send to authenticate. It is not stored and cannot be shown again."""
 
 
-class KindOfThing(TypedDict):
+class ResourceKind(TypedDict):
     """A resource kind, with the number of resources of that kind."""
 
     name: str
@@ -4642,7 +4658,7 @@ class KindOfThing(TypedDict):
 class Kinds(TypedDict):
     """The kinds of resources that users can define in addition to jobs."""
 
-    kinds: list[KindOfThing]
+    kinds: list[ResourceKind]
     unknown: list[UnknownKind]
 
 
@@ -4748,6 +4764,7 @@ class Lane(TypedDict):
     failed: int
     cell_s: float
     planned_more: bool
+    """Whether the lane has more planned runs than it shows."""
     marks: list[Mark]
 
 
@@ -4866,6 +4883,7 @@ class ListedJob(TypedDict):
     suspended_reason: NotRequired[str]
     """Why the job is suspended. Set while its owner lacks a required permission."""
     words: NotRequired[str | None]
+    """A summary in plain English."""
     recent_runs: NotRequired[list[RecentRun]]
     """The job's latest runs, oldest first."""
 
@@ -4889,6 +4907,7 @@ class LoadForecast(TypedDict):
     horizon: str
     jobs: int
     young: int
+    """Number of jobs that are too new to be part of the forecast."""
     measures: list[Load]
 
 
@@ -4966,12 +4985,12 @@ class Missed(TypedDict):
     `fires` is the total number of fire times in them.
     """
 
-    missed: list[MissedStretch]
+    missed: list[MissedRange]
     fires: int
     more: bool
 
 
-class MissedStretch(TypedDict):
+class MissedRange(TypedDict):
     """A range of fire times that the cluster missed and did not catch up on."""
 
     execution_id: str
@@ -5121,7 +5140,9 @@ class MqttPatch(TypedDict):
 
 
 class Namespace(TypedDict):
-    """See Namespace."""
+    """A group of jobs with an owner and quotas. An undeclared namespace works and has no
+    quotas.
+    """
 
     kind: str
     version: int
@@ -5159,7 +5180,9 @@ class Namespace(TypedDict):
 
 
 class NamespaceRequest(TypedDict):
-    """See NamespaceRequest."""
+    """A group of jobs with an owner and quotas. An undeclared namespace works and has no
+    quotas.
+    """
 
     name: str
     title: NotRequired[str]
@@ -5593,7 +5616,7 @@ class PlacedRun(TypedDict):
 
 
 class Placement(TypedDict):
-    """See Placement."""
+    """A rule for which regions share and run jobs. Of several matches, the first by name wins."""
 
     kind: str
     version: int
@@ -5648,7 +5671,7 @@ class Placement(TypedDict):
 
 
 class PlacementRequest(TypedDict):
-    """See PlacementRequest."""
+    """A rule for which regions share and run jobs. Of several matches, the first by name wins."""
 
     name: str
     namespaces: NotRequired[list[str]]
@@ -5734,9 +5757,10 @@ class PlannedCost(TypedDict):
     before: float
     after: float
     words: str
+    """A summary in plain English."""
 
 
-class PlayedAnswer(TypedDict):
+class BinResponse(TypedDict):
     """A request bin's response: its content, its timing and any simulated connection failure."""
 
     status: NotRequired[int]
@@ -5754,7 +5778,7 @@ class PlayedAnswer(TypedDict):
 
 
 class Plugin(TypedDict):
-    """See Plugin."""
+    """A WebAssembly module that validates jobs and modifies their requests and responses."""
 
     kind: str
     version: int
@@ -5806,6 +5830,7 @@ class PluginCalls(TypedDict):
     p50_us: int
     p99_us: int
     most_us: int
+    """Duration of the slowest recent call, in microseconds."""
     instructions: int
 
 
@@ -5820,7 +5845,7 @@ class PluginModule(TypedDict):
 
 
 class PluginRequest(TypedDict):
-    """See PluginRequest."""
+    """A WebAssembly module that validates jobs and modifies their requests and responses."""
 
     name: str
     module: str
@@ -5877,6 +5902,7 @@ class PluginState(TypedDict):
     module: str
     size: int
     ready_on: list[str]
+    """The nodes on which the plugin is ready to be called."""
     calls: dict[str, PluginCalls]
     counts: dict[str, float]
     """Counter metrics that the plugin reports."""
@@ -5906,7 +5932,7 @@ class PluginStates(TypedDict):
 
 
 class Policy(TypedDict):
-    """See Policy."""
+    """A set of rules that jobs, runs or resources of another kind must satisfy."""
 
     kind: str
     version: int
@@ -5970,7 +5996,7 @@ class PolicyPreview(TypedDict):
     denied: int
     excepted: int
     rules: list[RuleCount]
-    first: list[BrokenThing]
+    first: list[ViolatingResource]
     """The first jobs or resources that violate a rule, including those with a policy exception."""
     advice: list[RuleAdvice]
     unknown_fields: list[UnknownField]
@@ -5979,7 +6005,7 @@ class PolicyPreview(TypedDict):
 
 
 class PolicyRequest(TypedDict):
-    """See PolicyRequest."""
+    """A set of rules that jobs, runs or resources of another kind must satisfy."""
 
     id: str
     name: NotRequired[str]
@@ -6055,7 +6081,7 @@ class PolicyRule(TypedDict):
     """The message shown when the rule is violated."""
 
 
-class PolicyShelf(TypedDict):
+class PolicyLibrary(TypedDict):
     """The policies bundled with Chronos, as documents that are ready to save."""
 
     policies: list[dict[str, Any]]
@@ -6383,7 +6409,7 @@ class RankedRecommendations(TypedDict):
 
 
 class Rate(TypedDict):
-    """See Rate."""
+    """Prices for computing run costs. A match by job name takes precedence over one by tag."""
 
     kind: str
     version: int
@@ -6445,7 +6471,7 @@ class RatePoint(TypedDict):
 
 
 class RateRequest(TypedDict):
-    """See RateRequest."""
+    """Prices for computing run costs. A match by job name takes precedence over one by tag."""
 
     name: str
     jobs: NotRequired[list[str]]
@@ -6566,6 +6592,7 @@ class Recommendations(TypedDict):
     version: int
     runs: int
     enough: bool
+    """Whether the job has enough runs for a recommendation."""
     schedule: str
     timezone: str
     optimal_time_slots: list[TimeSlot]
@@ -6701,7 +6728,7 @@ class RefusedRow(TypedDict):
 
 
 class Region(TypedDict):
-    """See Region."""
+    """A cluster that shares jobs with others. A region without a connection is this cluster."""
 
     kind: str
     version: int
@@ -6818,7 +6845,7 @@ class RegionEdits(TypedDict):
 
 
 class RegionRequest(TypedDict):
-    """See RegionRequest."""
+    """A cluster that shares jobs with others. A region without a connection is this cluster."""
 
     name: str
     connection: NotRequired[str]
@@ -6972,7 +6999,7 @@ class ReplayLink(TypedDict):
     scheduled_time: str
 
 
-class ReplayPlace(TypedDict):
+class ReplayState(TypedDict):
     """The full state of a replay session at its cursor."""
 
     execution: dict[str, Any]
@@ -6990,7 +7017,7 @@ class ReplayPlace(TypedDict):
     around: list[ReplayStepShort]
 
 
-class ReplayQuestion(TypedDict):
+class ReplayMoveRequest(TypedDict):
     """The position of a replay session and the move to make from there.
 
     Identify the recording with exactly one of `execution_id`, `session` and `recording`.
@@ -7063,7 +7090,7 @@ class Replayed(TypedDict):
     original_execution_id: str
     message: str
     differences: NotRequired[list[FieldChanged]]
-    request: NotRequired[CalledRequest | None]
+    request: NotRequired[RunRequest | None]
     """For a dry run, the request that would be sent."""
 
 
@@ -7122,7 +7149,7 @@ class ReportToWritePatch(TypedDict):
 
 
 class Repository(TypedDict):
-    """See Repository."""
+    """A Git repository whose documents the cluster applies and keeps in sync (GitOps)."""
 
     kind: str
     version: int
@@ -7215,7 +7242,7 @@ class RepositoryPlan(TypedDict):
 
 
 class RepositoryRequest(TypedDict):
-    """See RepositoryRequest."""
+    """A Git repository whose documents the cluster applies and keeps in sync (GitOps)."""
 
     name: str
     url: str
@@ -7436,14 +7463,12 @@ class RetryPolicyPatch(TypedDict):
 
 
 class RetrySuggestion(TypedDict):
-    """A recommended retry policy, or the reason why none is recommended.
-
-    `cures` counts, for each attempt number, how often it was tried and how often it succeeded.
-    """
+    """A recommended retry policy, or the reason why none is recommended."""
 
     suggested: RetryPolicy | None
     why: str
     cures: list[dict[str, int]]
+    """For each `attempt` number, how often it was `tried` and how often it succeeded (`cured`)."""
 
 
 class RiskReason(TypedDict):
@@ -7466,10 +7491,11 @@ class Risks(TypedDict):
     total: int
     next_cursor: str | None
     silent: int
+    """Number of jobs that have a model, but currently no prediction."""
 
 
 class Role(TypedDict):
-    """See Role."""
+    """A named set of permissions that can be given to users and API keys."""
 
     kind: str
     version: int
@@ -7498,7 +7524,7 @@ class Role(TypedDict):
 
 
 class RoleRequest(TypedDict):
-    """See RoleRequest."""
+    """A named set of permissions that can be given to users and API keys."""
 
     name: str
     description: NotRequired[str]
@@ -7548,7 +7574,7 @@ class RolledBackResource(TypedDict):
 
 
 class Rota(TypedDict):
-    """See Rota."""
+    """An on-call schedule of channels. Alert rules use it as `@NAME` instead of a channel."""
 
     kind: str
     version: int
@@ -7576,7 +7602,7 @@ class Rota(TypedDict):
 
 
 class RotaRequest(TypedDict):
-    """See RotaRequest."""
+    """An on-call schedule of channels. Alert rules use it as `@NAME` instead of a channel."""
 
     name: str
     namespace: NotRequired[str]
@@ -7605,7 +7631,7 @@ class RotaRequestPatch(TypedDict):
 
 
 class Rule(TypedDict):
-    """See Rule."""
+    """An alert rule that routes problems to channels; by default for all jobs and the cluster."""
 
     kind: str
     version: int
@@ -7692,7 +7718,7 @@ class RuleCount(TypedDict):
 
 
 class RuleRequest(TypedDict):
-    """See RuleRequest."""
+    """An alert rule that routes problems to channels; by default for all jobs and the cluster."""
 
     name: str
     namespace: NotRequired[str]
@@ -7795,7 +7821,7 @@ class RunInputs(TypedDict):
     """Input values by name. The job refers to them as `${{ inputs.NAME }}`."""
 
 
-class Said(TypedDict):
+class CommentAdded(TypedDict):
     """The comments on a job, run or anomaly after a new one was added."""
 
     about: str
@@ -7818,6 +7844,7 @@ class Saving(TypedDict):
     saves: float
     """The amount that the recommendation would have saved in the analyzed days."""
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
     tested: str
@@ -7834,7 +7861,7 @@ class Savings(TypedDict):
 
 
 class Scaler(TypedDict):
-    """See Scaler."""
+    """An autoscaler, which computes how many workers jobs need and scales them in time."""
 
     kind: str
     version: int
@@ -7898,7 +7925,7 @@ class Scaler(TypedDict):
 
 
 class ScalerRequest(TypedDict):
-    """See ScalerRequest."""
+    """An autoscaler, which computes how many workers jobs need and scales them in time."""
 
     name: str
     namespace: NotRequired[str]
@@ -8016,7 +8043,7 @@ class Schedule(TypedDict):
 
 
 class Schema(TypedDict):
-    """See Schema."""
+    """A JSON Schema for the data of some event types. Events that do not match are rejected."""
 
     kind: str
     version: int
@@ -8039,7 +8066,7 @@ class Schema(TypedDict):
 
 
 class SchemaRequest(TypedDict):
-    """See SchemaRequest."""
+    """A JSON Schema for the data of some event types. Events that do not match are rejected."""
 
     name: str
     event_types: list[str]
@@ -8086,7 +8113,7 @@ class SearchResult(TypedDict):
 
 
 class Secret(TypedDict):
-    """See Secret."""
+    """A confidential value for a job's target. Jobs refer to it as `${secret:NAME}`."""
 
     kind: str
     version: int
@@ -8111,7 +8138,7 @@ class Secret(TypedDict):
 
 
 class SecretRequest(TypedDict):
-    """See SecretRequest."""
+    """A confidential value for a job's target. Jobs refer to it as `${secret:NAME}`."""
 
     name: str
     namespace: NotRequired[str]
@@ -8136,7 +8163,7 @@ class SecretRequestPatch(TypedDict):
 
 
 class Semaphore(TypedDict):
-    """See Semaphore."""
+    """A limit on concurrent runs, shared by all jobs that list it under `semaphores`."""
 
     kind: str
     version: int
@@ -8158,7 +8185,7 @@ class Semaphore(TypedDict):
 
 
 class SemaphoreRequest(TypedDict):
-    """See SemaphoreRequest."""
+    """A limit on concurrent runs, shared by all jobs that list it under `semaphores`."""
 
     name: str
     namespace: NotRequired[str]
@@ -8188,6 +8215,7 @@ class SemaphoreUse(TypedDict):
     description: str
     permits: int
     taken: int
+    """Number of permits in use."""
     waiting: int
     holders: list[PlacedRun]
     line: list[PlacedRun]
@@ -8250,7 +8278,7 @@ class Sentence(TypedDict):
     """Namespace to use if the sentence does not specify one."""
 
 
-class SetBack(TypedDict):
+class TimeCorrection(TypedDict):
     """The result of setting the cluster's time back."""
 
     seconds: float
@@ -8334,7 +8362,7 @@ class SqlPatch(TypedDict):
     read_only: NotRequired[bool | None]
 
 
-class SqlQuestion(TypedDict):
+class SqlRequest(TypedDict):
     """A read-only SQL query that returns at most `limit` rows.
 
     Without a `limit`, JSON has at most 1,000 rows, and CSV, Arrow and Parquet have all rows.
@@ -8451,13 +8479,13 @@ class Step(TypedDict):
     detail: dict[str, Any]
 
 
-class StepAnswer(TypedDict):
+class StepDecision(TypedDict):
     """An optional note that accompanies the approval or rejection of a workflow step."""
 
     note: NotRequired[str]
 
 
-class StepOf(TypedDict):
+class StepReference(TypedDict):
     """The workflow run and step that a run belongs to."""
 
     run_id: str
@@ -8476,7 +8504,7 @@ class StepPlan(TypedDict):
 
 
 class Subscription(TypedDict):
-    """See Subscription."""
+    """A subscription that delivers events to a program over HTTP or through a message broker."""
 
     kind: str
     version: int
@@ -8527,7 +8555,7 @@ class Subscription(TypedDict):
 
 
 class SubscriptionRequest(TypedDict):
-    """See SubscriptionRequest."""
+    """A subscription that delivers events to a program over HTTP or through a message broker."""
 
     name: str
     namespace: NotRequired[str]
@@ -8634,7 +8662,7 @@ class SubscriptionStatus(TypedDict):
     """Whether events whose delivery was abandoned are being redelivered."""
     again: bool
     """Former name of `redelivering`."""
-    undelivered: list[GivenUp]
+    undelivered: list[AbandonedEvent]
 
 
 class Suggested(TypedDict):
@@ -8707,7 +8735,7 @@ class Sync(TypedDict):
 
 
 class Target(TypedDict):
-    """See Target."""
+    """Rate, concurrency and circuit breaker limits for a target, replacing the defaults."""
 
     kind: str
     version: int
@@ -8751,7 +8779,7 @@ class Target(TypedDict):
 
 
 class TargetRequest(TypedDict):
-    """See TargetRequest."""
+    """Rate, concurrency and circuit breaker limits for a target, replacing the defaults."""
 
     name: str
     address: str
@@ -8836,7 +8864,7 @@ class TargetsUse(TypedDict):
 
 
 class Team(TypedDict):
-    """See Team."""
+    """A group of users who share namespaces, each with a role in them."""
 
     kind: str
     version: int
@@ -8861,7 +8889,7 @@ class Team(TypedDict):
 
 
 class TeamRequest(TypedDict):
-    """See TeamRequest."""
+    """A group of users who share namespaces, each with a role in them."""
 
     name: str
     title: NotRequired[str]
@@ -8907,7 +8935,9 @@ class TemplateChange(TypedDict):
     field: str
     base: Any
     mine: Any
+    """The field's current value in the job."""
     theirs: Any
+    """The field's value according to the new template version."""
     result: Any
     kind: Literal["updated", "kept", "agreed", "conflict"]
 
@@ -9029,6 +9059,7 @@ class TemplateUpgrade(TypedDict):
     from_version: str
     to_version: str
     news: list[dict[str, str]]
+    """The `version` and `changes` of each template version that the upgrade includes."""
     changes: list[TemplateChange]
     conflicts: list[str]
     needs: list[dict[str, Any]]
@@ -9121,7 +9152,7 @@ class TestResponse(TypedDict):
     """The request that was sent, with credentials redacted."""
 
 
-class Things(TypedDict):
+class SharedDocumentsRequest(TypedDict):
     """The shared jobs and resources that another region requests."""
 
     things: list[str]
@@ -9138,6 +9169,7 @@ class TimeSlot(TypedDict):
     score: float
     success_rate: float
     success_low: float
+    """Lower bound of the 95% confidence interval of the success rate."""
     runs: int
     failures: int
     duration_ms: float | None
@@ -9155,9 +9187,10 @@ class Timeline(TypedDict):
     lanes: list[Lane]
     lanes_total: int
     open_more: int
+    """Number of runs in progress that the timeline omits."""
 
 
-class ToPlan(TypedDict):
+class JobPlanRequest(TypedDict):
     """A job document to plan. If `job` is set, it holds only the fields to change."""
 
     document: dict[str, Any]
@@ -9180,7 +9213,7 @@ class Training(TypedDict):
     """The job, by ID or as namespace/name. Omit it to train all models."""
 
 
-class TrainingAsked(TypedDict):
+class PendingTraining(TypedDict):
     """A request to train forecast models that is waiting for the leader to process it."""
 
     job_id: str
@@ -9271,7 +9304,9 @@ class TrialRuns(TypedDict):
 
 
 class Trigger(TypedDict):
-    """See Trigger."""
+    """A trigger that starts a job for each matching event, or for a batch or sequence of
+    events.
+    """
 
     kind: str
     version: int
@@ -9388,7 +9423,9 @@ class TriggerEvents(TypedDict):
 
 
 class TriggerRequest(TypedDict):
-    """See TriggerRequest."""
+    """A trigger that starts a job for each matching event, or for a batch or sequence of
+    events.
+    """
 
     name: str
     namespace: NotRequired[str]
@@ -9522,7 +9559,7 @@ class TriggerSources(TypedDict):
     total: int
 
 
-class Trouble(TypedDict):
+class TroubleshootRequest(TypedDict):
     """A failure to diagnose, given as a job or just as an error."""
 
     job_id: NotRequired[str]
@@ -9532,7 +9569,7 @@ class Trouble(TypedDict):
     status_code: NotRequired[int]
 
 
-class TurnedCapture(TypedDict):
+class ConvertedCapture(TypedDict):
     """A captured request converted to another form, such as a job document."""
 
     text: str
@@ -9593,7 +9630,7 @@ class UpgradeRequest(TypedDict):
 
 
 class User(TypedDict):
-    """See User."""
+    """A person who can log in. Team membership grants additional roles."""
 
     kind: str
     version: int
@@ -9640,7 +9677,7 @@ class User(TypedDict):
 
 
 class UserRequest(TypedDict):
-    """See UserRequest."""
+    """A person who can log in. Team membership grants additional roles."""
 
     name: str
     title: NotRequired[str]
@@ -9687,7 +9724,7 @@ class UserRequestPatch(TypedDict):
 
 
 class Vault(TypedDict):
-    """See Vault."""
+    """An external secret store. Jobs refer to its secrets as `${secret:VAULT/PATH#FIELD}`."""
 
     kind: str
     version: int
@@ -9745,7 +9782,7 @@ class Vault(TypedDict):
     """A description of the vault."""
 
 
-class VaultAnswer(TypedDict):
+class VaultTestResult(TypedDict):
     """The result of testing one node's access to a secret vault."""
 
     vault: str
@@ -9757,14 +9794,14 @@ class VaultAnswer(TypedDict):
     """Former name of `error`."""
 
 
-class VaultAnswers(TypedDict):
+class VaultTestResults(TypedDict):
     """The test results of all vaults that the caller may see, sorted by name."""
 
-    vaults: list[VaultAnswer]
+    vaults: list[VaultTestResult]
 
 
 class VaultRequest(TypedDict):
-    """See VaultRequest."""
+    """An external secret store. Jobs refer to its secrets as `${secret:VAULT/PATH#FIELD}`."""
 
     name: str
     provider: Literal["vault", "aws", "google", "azure", "kubernetes"]
@@ -9980,6 +10017,7 @@ class WhatIf(TypedDict):
     today: Outlook
     suggested: Outlook | None
     gone: list[str]
+    """The fire times that the change removes."""
     added: list[str]
 
 
@@ -10032,6 +10070,7 @@ class Why(TypedDict):
         "unrecorded",
     ]
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
     execution_id: str
@@ -10045,6 +10084,7 @@ class WhyFact(TypedDict):
 
     at: str
     summary: str
+    """A summary in plain English."""
     words: str
     """Former name of `summary`."""
 
@@ -10360,7 +10400,8 @@ class WorkflowPlan(TypedDict):
     """Steps with no recent successful run, assumed to take no time."""
     steps: dict[str, StepPlan]
     by: str | None
-    quicker: DoneBy | None
+    quicker: DeadlineOptions | None
+    """How the run could meet the requested deadline. Null if no deadline was given."""
     warnings: NotRequired[list[str]]
     """The pauses, policies and dependencies that will block the run or a step. The predicted
     times ignore them.
@@ -10456,3 +10497,32 @@ class WrittenReports(TypedDict):
     reports: list[dict[str, Any]]
     total: int
     next_cursor: str | None
+
+
+# Former names, which remain valid.
+BrokenThing = ViolatingResource
+CalledRequest = RunRequest
+ClusterKeeps = ClusterBaselineStatus
+DoneBy = DeadlineOptions
+Found = SearchResults
+GivenUp = AbandonedEvent
+ImportedThing = ImportedItem
+JobToAsk = JobCaptureRequest
+KindOfThing = ResourceKind
+MissedStretch = MissedRange
+PlayedAnswer = BinResponse
+PolicyShelf = PolicyLibrary
+ReplayPlace = ReplayState
+ReplayQuestion = ReplayMoveRequest
+Said = CommentAdded
+SetBack = TimeCorrection
+SqlQuestion = SqlRequest
+StepAnswer = StepDecision
+StepOf = StepReference
+Things = SharedDocumentsRequest
+ToPlan = JobPlanRequest
+TrainingAsked = PendingTraining
+Trouble = TroubleshootRequest
+TurnedCapture = ConvertedCapture
+VaultAnswer = VaultTestResult
+VaultAnswers = VaultTestResults

@@ -193,6 +193,12 @@ def test_the_type_of_a_query_parameter_is_optional_only_in_requests() -> None:
         assert (get_origin(hint) is NotRequired) == is_optional
 
 
+def test_former_names_are_aliases() -> None:
+    pauses = client(paged).pauses
+    assert pauses.jobs == pauses.create
+    assert types.KindOfThing is types.ResourceKind
+
+
 def test_generated_calls_match_the_api() -> None:
     for path, text in client_calls.modules():
         assert path.read_text(encoding="utf-8") == text, "run: make generate"

@@ -76,7 +76,7 @@ def pause_jobs(
         document["note"] = note
 
     def carry_out(client: ApiClient, key: str) -> types.Pause:
-        return client.pauses.jobs(document, idempotency_key=key)
+        return client.pauses.create(document, idempotency_key=key)
 
     end = f"for {length}" if length else f"until {until or 'it is resumed'}"
     return Change(f"Pause {api_scope} ({counted(jobs, 'job')}) {end}", carry_out, note, basis=jobs)
