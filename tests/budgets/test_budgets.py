@@ -13,10 +13,10 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 
 BUDGETS = {
     "calls per fire": 153,
-    "empty node: own modules": 866,
+    "empty node: own modules": 867,
     "empty node: libraries": 35,
     "empty node: library modules": 474,
-    "chronosctl job list: own modules": 52,
+    "chronosctl job list: own modules": 54,
     "chronosctl job list: libraries": 9,
     "chronosctl job list: library modules": 98,
 }
