@@ -14,7 +14,7 @@ from hypothesis.internal.conjecture import providers
 from tests.kit.cloud_isolation import isolate_cloud_credentials
 from tests.kit.cluster import Node
 from tests.kit.console import CONSOLE_MODULES, Console
-from tests.kit.forks import NODE_MODULES, Forks
+from tests.kit.forks import NODE_MODULES, ONE_THREAD, Forks
 
 pytest_plugins = [
     "tests.kit.suites",
@@ -22,6 +22,7 @@ pytest_plugins = [
     "tests.kit.flaky",
     "tests.kit.cpu_report",
     "tests.kit.leftovers",
+    "tests.kit.forked_workers",
     "tests.kit.fixtures.api",
     "tests.kit.fixtures.browser",
     "tests.kit.fixtures.cli",
@@ -37,6 +38,9 @@ structlog.get_config()["processors"][-1].exception_formatter = structlog.dev.pla
 
 # Also for tests that import ONNX Runtime without `app.features.search.embedding_worker`.
 os.environ["ORT_DISABLE_TELEMETRY"] = "1"
+
+# Idle threads of numeric libraries spin, and the test workers already use every core.
+os.environ.update(ONE_THREAD)
 
 isolate_cloud_credentials()
 

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from functools import cache, partial
 from pathlib import Path
-from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 from typing import Any
 
@@ -48,8 +48,6 @@ from engine.dispatch.worker import Worker
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.history import Queries
 from engine.history.sandbox.pool import SqlSandbox
-from engine.history.storage.database import open_database
-from engine.history.store import History
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
 from engine.raft.replica import Replica, Sink
@@ -60,16 +58,14 @@ from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from engine.state.origin import origin_of
 from engine.state.view import View
+from tests.kit.clocks import FixedStartClock
+from tests.kit.lazy_history import LazyHistory
 from tests.kit.shapes import ResponseValidator
 
 
 @cache
-def _empty_history() -> bytes:
-    """A migrated history file. Copying it is faster than running the migrations for every test."""
-    with TemporaryDirectory() as folder:
-        connection, _ = open_database(Path(folder), SystemClock(), alone=False)
-        connection.close()
-        return Path(folder, "history.duckdb").read_bytes()
+def _default_config(_environment: tuple[tuple[str, str], ...]) -> Config:
+    return load_config(None, {})
 
 
 class LogStore:
@@ -115,12 +111,13 @@ class LogStore:
 class Door:
     """The REST API on an in-memory log, with methods that stand in for the dispatcher."""
 
-    def __init__(self, data_dir: Path, config: Config | None = None):
-        self.clock = SystemClock()
-        config = config or load_config(None, {})
+    def __init__(self, data_dir: Path, config: Config | None = None, clock: Clock | None = None):
+        self.clock = clock or SystemClock()
+        settings = tuple(item for item in os.environ.items() if item[0].startswith("CHRONOS"))
+        config = config or _default_config(settings)
         cluster = config.cluster.model_copy(update={"data_dir": data_dir})
         self.config = config.model_copy(update={"cluster": cluster})
-        self.history = History(data_dir, node="chronos-1", clock=self.clock)
+        self.history = LazyHistory(data_dir, node="chronos-1", clock=self.clock)
         self.replica = Replica(watermark=lambda: self.history.watermark, on_gap=lambda *_: None)
         self.replica.subscribe(self.history.project)
         self.store = LogStore(self.replica, self.clock)
@@ -225,10 +222,6 @@ class Door:
         )
 
     def start(self) -> None:
-        file = self.history.data_dir / "history.duckdb"
-        if not file.exists():
-            file.parent.mkdir(parents=True, exist_ok=True)
-            file.write_bytes(_empty_history())
         self.history.start()
         self.live.start()
         claimed = self.store.apply(ClaimLeadership(node="chronos-1", nonce="n"))
@@ -327,6 +320,7 @@ class Door:
 
     def export(self) -> None:
         """Export the whole history for SQL. This stops the exporter, so only one writes files."""
+        self.history.open()
         exporter = self.history._exporter
         assert exporter is not None
         exporter.stop()
@@ -337,10 +331,13 @@ class Door:
 
 @asynccontextmanager
 async def open_door(
-    data_dir: Path, config: Config | None = None
+    data_dir: Path, config: Config | None = None, clock: Clock | None = None
 ) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    """Yield a running in-memory node, and an in-process client for it."""
-    door = Door(data_dir, config)
+    """Yield a running in-memory node, and an in-process client for it.
+
+    Its clock starts at a fixed date, unless another is given.
+    """
+    door = Door(data_dir, config, clock or FixedStartClock())
     door.start()
     transport = httpx.ASGITransport(app=ResponseValidator(door.app))
     try:

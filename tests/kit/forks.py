@@ -24,7 +24,11 @@ from pathlib import Path
 from typing import IO, Any
 
 ROOT = Path(__file__).resolve().parents[2]
-ONE_THREAD = {"OPENBLAS_NUM_THREADS": "1", "JE_ARROW_MALLOC_CONF": "background_thread:false"}
+ONE_THREAD = {
+    "OMP_NUM_THREADS": "1",
+    "OPENBLAS_NUM_THREADS": "1",
+    "JE_ARROW_MALLOC_CONF": "background_thread:false",
+}
 """Else NumPy and Arrow begin threads when they are imported, and a fork would lose them."""
 NODE_MODULES = (
     "app.node.process",
@@ -44,10 +48,12 @@ class Forked:
         self.pid = pid
         self.returncode: int | None = None
         self._server = server
+        self._polling = threading.RLock()
 
     def poll(self) -> int | None:
-        if self.returncode is None:
-            self.returncode = self._server.ask({"ended": self.pid})
+        with self._polling:
+            if self.returncode is None:
+                self.returncode = self._server.ask({"ended": self.pid})
         return self.returncode
 
     def wait(self, timeout: float | None = None) -> int:
@@ -59,8 +65,9 @@ class Forked:
         return code
 
     def send_signal(self, number: int) -> None:
-        if self.poll() is None:  # until then nobody else can have its id
-            os.kill(self.pid, number)
+        with self._polling:
+            if self.poll() is None:  # until then, no other process can have its ID
+                os.kill(self.pid, number)
 
     def terminate(self) -> None:
         self.send_signal(signal.SIGTERM)
@@ -82,6 +89,11 @@ class Server:
             stdout=subprocess.PIPE,
         )
 
+    def fork(self, module, arguments, streams, environment, new_session) -> int:
+        """Start a module, and return its PID. `streams` are the paths of its standard streams."""
+        request = {"module": module, "arguments": list(arguments), "streams": streams}
+        return self.ask(request | {"environment": environment, "new_session": new_session})
+
     def ask(self, request: dict[str, Any]) -> Any:
         stdin, stdout = self._process.stdin, self._process.stdout
         assert stdin is not None
@@ -99,7 +111,7 @@ class Server:
 
 
 class Forks:
-    """Starts programs whose imports take long; the servers begin with the first.
+    """Starts programs whose imports take long; each server starts when it is first used.
 
     By default there are two, used in turn: children of one have the same hash seed, so replicas
     that depend on the order of a set would agree by chance.
@@ -119,24 +131,29 @@ class Forks:
         self._new_session = new_session
         self._modules = modules
         self._count = servers
-        self._servers: list[Server] = []
+        self._servers: dict[int, Server] = {}
+        self._starting = threading.Lock()
         self._turns = itertools.count()
 
     def start(
         self, module: str, arguments: Sequence[str], log: IO[bytes], **environment: str
     ) -> Forked:
         """As `python -m module arguments` in the root folder, writing to the end of `log`."""
-        if not self._servers:
-            self._servers = [Server(self._modules, self._environment) for _ in range(self._count)]
-        server = self._servers[next(self._turns) % self._count]
-        request = {"module": module, "arguments": list(arguments), "log": log.name}
-        options = {"environment": os.environ | environment, "new_session": self._new_session}
-        return Forked(server, server.ask(request | options))
+        server = self.server(next(self._turns) % self._count)
+        streams = [os.devnull, log.name, log.name]
+        pid = server.fork(module, arguments, streams, os.environ | environment, self._new_session)
+        return Forked(server, pid)
+
+    def server(self, number: int) -> Server:
+        with self._starting:
+            if number not in self._servers:
+                self._servers[number] = Server(self._modules, self._environment)
+            return self._servers[number]
 
     def close(self) -> None:
-        for server in self._servers:
+        for server in self._servers.values():
             server.close()
-        self._servers = []
+        self._servers = {}
 
 
 def _serve() -> dict[str, Any] | None:
@@ -147,7 +164,7 @@ def _serve() -> dict[str, Any] | None:
         if "ended" in asked:
             pid, status = os.waitpid(asked["ended"], os.WNOHANG)
             answer = os.waitstatus_to_exitcode(status) if pid else None
-        elif (answer := os.fork()) == 0:
+        elif (answer := _fork(*asked["streams"])) == 0:
             # Not what was before: a shell has what it runs in the background ignore it.
             signal.signal(signal.SIGINT, signal.default_int_handler)
             return asked
@@ -156,16 +173,22 @@ def _serve() -> dict[str, Any] | None:
     return None
 
 
+def _fork(stdin: str, *outputs: str) -> int:
+    """Fork a child with these standard streams. They are open by the time this returns."""
+    streams = [os.open(stdin, os.O_RDONLY)]
+    streams += [os.open(path, os.O_WRONLY | os.O_APPEND) for path in outputs]
+    pid = os.fork()
+    for number, stream in enumerate(streams):
+        if not pid:
+            os.dup2(stream, number)
+        os.close(stream)
+    return pid
+
+
 def _become(asked: dict[str, Any]) -> None:
     """Run the module as if this process had been started for it."""
     if asked["new_session"]:
         os.setsid()
-    nothing = os.open(os.devnull, os.O_RDONLY)
-    log = os.open(asked["log"], os.O_WRONLY | os.O_APPEND)
-    for old, new in ((nothing, 0), (log, 1), (log, 2)):
-        os.dup2(old, new)
-    os.close(nothing)
-    os.close(log)
     os.environ.clear()
     os.environ.update(asked["environment"])
     time.tzset()

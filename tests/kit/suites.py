@@ -93,6 +93,14 @@ def _has_marker(item, names):
     return any(marker.name in names for marker in item.iter_markers())
 
 
+def pytest_ignore_collect(collection_path, config):
+    """Spare the quick suite the import of modules that are marked as extended as a whole."""
+    if config.getoption("suite") == "quick" and collection_path.match("test_*.py"):
+        pattern = rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b"
+        return bool(re.search(pattern, collection_path.read_text(), re.MULTILINE)) or None
+    return None
+
+
 def _suites(item):
     if _has_marker(item, EXTENDED):
         return {"extended"}

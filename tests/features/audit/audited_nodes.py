@@ -23,7 +23,7 @@ from engine.state.messages import Command, Result
 from engine.state.messages.audit import Attempt, ErasePerson, NoteAttempts
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
 from engine.state.origin import origin_of
-from tests.kit.door import _empty_history
+from tests.kit.lazy_history import empty_history
 
 
 class ShiftedClock(SystemClock):
@@ -40,7 +40,7 @@ class AuditedNode:
         self.group, self.name, self.folder = group, name, group.folder / name
         if not self.folder.exists():
             self.folder.mkdir(parents=True)
-            (self.folder / "history.duckdb").write_bytes(_empty_history())
+            (self.folder / "history.duckdb").write_bytes(empty_history())
         self.history = History(self.folder, node=name, clock=group.clock, export_every_s=0)
         self.history.start()
         self.start()
