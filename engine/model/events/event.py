@@ -34,7 +34,7 @@ TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
 PREFIX: Final = "ce-"
-SPEC_VERSIONS: Final = ("1.0", "0.3")
+_SPEC_VERSION: Final = re.compile(r"0\.[1-3]|1(\.\d+){0,2}")
 DEFAULT_SOURCE: Final = "/api/v1/events"
 DEFAULT_TYPE: Final = "untyped"
 """CloudEvents requires a source and a type, so events that are sent without them get these."""
@@ -116,8 +116,9 @@ def event_of(
         for name in _TEXTS
         if name in event and not (isinstance(event[name], str) and len(event[name]) <= TEXT_MAX)
     ]
-    event["specversion"] = str(event["specversion"])  # some senders write the number 1.0
-    if event["specversion"] not in SPEC_VERSIONS:
+    version = str(event["specversion"])  # some senders write the number 1.0
+    event["specversion"] = "0.3" if version == "0.3" else "1.0"  # all that CloudEvents SDKs accept
+    if not _SPEC_VERSION.fullmatch(version):
         problems.append(Problem("specversion", "is not a known CloudEvents version", 'send "1.0"'))
     if not event["id"]:
         problems.append(Problem("id", "is empty"))

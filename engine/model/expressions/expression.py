@@ -11,6 +11,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cache, lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final
@@ -94,7 +95,20 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     except OverflowError:
         raise ExpressionError(f"{text[:60]!r} uses a number that is too large") from None
     try:
-        result = program.eval(data=named)
+        return _run(program, text, named)
+    except ExpressionError:
+        from engine.model.expressions.compatibility import with_numeric_outputs  # rarely needed
+
+        steps = named.get("steps", {})
+        if (numeric := with_numeric_outputs(steps)) != steps:
+            with suppress(ExpressionError):  # the first error describes the actual values
+                return _run(program, text, named | {"steps": numeric})
+        raise
+
+
+def _run(program: Expression, text: str, variables: dict[str, Any]) -> Any:
+    try:
+        result = program.eval(data=variables)
     except RuntimeError as error:
         raise ExpressionError(_error_message(text, str(error))) from None
     value = result.plain_value()
@@ -254,12 +268,15 @@ def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
 
 @lru_cache(4_096)
 def _compiled(text: str) -> Expression:
+    # Imported here because most jobs have no expressions.
+    from engine.model.expressions.compatibility import with_event_defaults
+
     if len(text) > LENGTH_MAX:
         raise ExpressionError(f"an expression can have at most {LENGTH_MAX:,} characters")
     if not text.strip():
         raise ExpressionError("the expression is empty")
     try:
-        return _env().compile(text)
+        return _env().compile(with_event_defaults(text))
     except RuntimeError as error:
         raise ExpressionError(_error_message(text, str(error))) from None
 

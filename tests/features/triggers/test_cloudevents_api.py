@@ -37,6 +37,37 @@ async def test_plain_json_becomes_an_event_that_the_sdk_accepts(client: httpx.As
     assert (event.get_source(), event.get_type()) == (EVENTS, "untyped")
 
 
+async def test_filters_recognize_a_missing_source_or_type_in_both_forms(
+    client: httpx.AsyncClient,
+) -> None:
+    filters = {
+        "empty": "event.type == '' && \"\" == event['source']",
+        "default": f"event.type == 'untyped' && event.source == '{EVENTS}'",
+        "present": 'event.source != ""',
+        "quoted": "size(\"event.type == ''\") == 16",
+    }
+    await post_ok(client, "jobs", JOB | {"webhook": {"url": "http://127.0.0.1:9"}})
+    for name, text in filters.items():
+        trigger = {"name": name, "job": "invoice", "event_types": ["*"], "filter": text}
+        await post_ok(client, "triggers", trigger)
+
+    async def started_by(body: Any) -> set[str]:
+        (event,) = await send(client, body)
+        started = (result for result in event["results"] if result["execution_id"])
+        return {result["trigger"].removeprefix("default/") for result in started}
+
+    assert await started_by({"total": 7}) == {"empty", "default", "quoted"}
+    assert await started_by(ORDER) == {"present", "quoted"}
+
+
+@pytest.mark.parametrize("version", [1, "1.0.2", "0.2"])
+async def test_other_spellings_of_the_version_are_read_as_1_0(
+    client: httpx.AsyncClient, version: Any
+) -> None:
+    stored = await stored_event(client, ORDER | {"specversion": version}, {})
+    assert (stored["specversion"], stored["data"]) == ("1.0", ORDER["data"])
+
+
 def test_an_event_without_a_source_keeps_the_identity_of_earlier_releases() -> None:
     assert identity_of(event_of({}, identity="7", now="")) == ("", "7")
 
@@ -68,7 +99,7 @@ async def test_a_structured_event_may_repeat_attributes_in_headers(
         (json.dumps(ORDER | {"specversion": "9"}), {}, "specversion"),
         ("{}", BINARY | {"ce-specversion": "9"}, "specversion"),
         ("{}", BINARY | {"ce-subject": "%C0%A0"}, "ce-subject"),
-        ("country: no", {"Content-Type": "application/yaml"}, "would be read as false"),
+        ("version: 1.10", {"Content-Type": "application/yaml"}, "would be read as 1.1"),
     ],
 )
 async def test_invalid_events_are_refused(

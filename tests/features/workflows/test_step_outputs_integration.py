@@ -91,3 +91,14 @@ def test_an_output_over_the_limit_fails_the_step_that_refers_to_it(node, tmp_pat
         assert steps[name]["status"] == "success"
         error = steps[f"use-{name}"]["error"]
         assert error.startswith(f"the output of step {name} exceeds the limit of 1 MiB")
+
+
+def test_a_number_that_stays_text_can_be_used_in_arithmetic(node):
+    readers = {
+        "compare": expression("steps.price.output > 2.0"),
+        "multiply": expression("steps['price'].output * 2.0"),
+        "label": expression("'$' + steps.price.output"),
+    }
+    nodes = {"price": script("echo 10.50")} | readers
+    steps = final_steps(node, *start(node, "prices", nodes, [f"price -> {n}" for n in readers]))
+    assert [steps[name]["output"] for name in readers] == [True, 21.0, "$10.50"]
