@@ -2,11 +2,13 @@
 
 YAML reads `no` as false, `007` as 7 and `1.10` as 1.1. A boolean or numeric field expects that, and
 a text field rejects the result. A free-form field, such as a workflow's `inputs`, would store a
-value that its author may not have meant, so such spellings are refused there.
+value that its author may not have meant, so numbers whose digits would change are refused there.
+Words such as `no` are refused only where text is usually meant, as in a policy's `value`.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
@@ -16,6 +18,7 @@ from yaml.representer import SafeRepresenter
 
 _BOOLEAN, _INTEGER, _FLOAT = (f"tag:yaml.org,2002:{name}" for name in ("bool", "int", "float"))
 _ALL_TAGS: Final = frozenset({_BOOLEAN, _INTEGER, _FLOAT})
+_NUMBER_TAGS: Final = frozenset({_INTEGER, _FLOAT})
 _NO_TAGS: Final[frozenset[str]] = frozenset()
 
 FREE_FORM_FIELDS: Final = frozenset(
@@ -28,6 +31,8 @@ FREE_FORM_FIELDS: Final = frozenset(
 _NAMED_ENTRIES: Final = frozenset({"nodes", "properties", "$defs"})
 """Fields whose keys are names that users choose, so that a step may be called `data`."""
 _TYPED_BY_SIBLING: Final = frozenset({"default", "example", "examples", "choices", "enum", "const"})
+_USUALLY_TEXT: Final = _TYPED_BY_SIBLING | {"value"}
+_THOUSANDS: Final = re.compile(r"-?[1-9]\d{0,2}(_\d{3})+")
 _NON_TEXT_TYPES: Final = frozenset({"boolean", "integer", "double", "number"})
 _ORDERING_OPERATORS: Final = frozenset(
     {"greater_than", "greater_or_equal", "less_than", "less_or_equal"}
@@ -60,7 +65,8 @@ def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
             pending += _object_contents(node)
         elif isinstance(node, ScalarNode) and node.tag in refused_tags and not node.style:
             explicit = _explicit_spelling(node)
-            if explicit != node.value.lower():
+            is_grouped = refused_tags == _NUMBER_TAGS and _THOUSANDS.fullmatch(node.value)
+            if explicit != node.value.lower() and not is_grouped:
                 found[id(node)] = AmbiguousValue(node, explicit)
     return sorted(found.values(), key=lambda value: value.node.start_mark.index)
 
@@ -90,8 +96,10 @@ def _field_contents(
     elif name == "values":
         # Template variables are typed, but 1.10 would select the choice "1.1".
         yield value, frozenset({_FLOAT})
+    elif _is_free_form(name, value, siblings):
+        yield value, _ALL_TAGS if name in _USUALLY_TEXT else _NUMBER_TAGS
     elif name != "manifest":
-        yield value, _ALL_TAGS if _is_free_form(name, value, siblings) else _NO_TAGS
+        yield value, _NO_TAGS
 
 
 def _template_text_fields(job: MappingNode) -> Iterator[Node]:

@@ -273,7 +273,7 @@ def with_explicit_values(text: str) -> str:
     """Respell the ambiguous values in a stored YAML text as what they have always meant.
 
     >>> with_explicit_values("inputs: {dry: no, n: 007} # mine")
-    'inputs: {dry: false, n: 7} # mine'
+    'inputs: {dry: no, n: 7} # mine'
 
     Raises:
         InvalidDocument: the text is not YAML.

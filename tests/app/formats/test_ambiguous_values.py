@@ -1,4 +1,4 @@
-"""Tests for the rule that YAML never silently retypes values such as `no`, `007` and `1.10`."""
+"""Tests for the rule that refuses ambiguous YAML values such as `no`, `007` and `1.10`."""
 
 from __future__ import annotations
 
@@ -16,22 +16,24 @@ from app.formats.workflow_text import workflow_source_text
 from engine.model.kinds import KINDS
 from engine.model.targets import PROTOCOLS
 
-FREE_FORM = [
+DATA = [
     "inputs: {a: %s}",
     "variables: {a: [{enabled: %s}]}",
-    "rules: [{condition: {field: tags.pii, operator: not_equals, value: %s}}]",
     "nodes: {a: {type: transform, config: {output: %s}}}",
     "nodes: {a: {type: sub_workflow, config: {inputs: {a: %s}}}}",
     "dispatch: {sql: {parameters: {a: %s}}}",
+    "settings: {a: %s}",
+    "job: {webhook: {body: {a: %s}}}",
+    "{inputs: {<<: {a: %s}}}",
+]
+USUALLY_TEXT = [
+    "rules: [{condition: {field: tags.pii, operator: not_equals, value: %s}}]",
     "parameters: [{name: a, default: %s}]",
     "definition: {properties: {a: {enum: [%s]}}}",
-    "settings: {a: %s}",
     "{job: {}, variables: {a: {type: enum, choices: [%s]}}}",
-    "job: {webhook: {body: {a: %s}}}",
     "job: {webhook: {headers: {a: %s}}}",
     "job: {tags: {a: %s}}",
     "job: {dispatch: {type: kafka, kafka: {topic: %s}}}",
-    "{inputs: {<<: {a: %s}}}",
 ]
 SCALARS = st.sampled_from(["yes", "No", "on", "OFF", "NO", "true", "22:00", "0x1F", "0b11"]) | (
     st.from_regex(r"[-+]?[0-9][0-9_]{0,3}(\.[0-9]{0,5})?(e[-+][0-9])?", fullmatch=True)
@@ -47,8 +49,10 @@ def only_leaf(value: Any, placeholder: Any) -> Any:
     return only_leaf(value[key], placeholder[key])
 
 
-@given(st.sampled_from(FREE_FORM), SCALARS)
-def test_a_free_form_value_keeps_its_spelling_or_is_refused(shape: str, written: str) -> None:
+@given(st.sampled_from(USUALLY_TEXT), SCALARS)
+def test_a_value_that_is_usually_text_keeps_its_spelling_or_is_refused(
+    shape: str, written: str
+) -> None:
     try:
         documents = parse(shape % written, "x")
     except AmbiguousValuesError:
@@ -67,7 +71,15 @@ def test_what_chronos_writes_is_never_ambiguous(value: Any) -> None:
     assert parse(write_yaml(document), "x") == [document]
 
 
-@pytest.mark.parametrize("shape", FREE_FORM)
+@pytest.mark.parametrize("shape", DATA)
+def test_data_is_converted_unless_that_changes_its_digits(shape: str) -> None:
+    assert parse(shape % "[yes, off, 10_000]", "x") == parse(shape % "[true, false, 10000]", "x")
+    for written in ("007", "1.10", "2027_01", "0x1F"):
+        with pytest.raises(AmbiguousValuesError):
+            parse(shape % written, "x")
+
+
+@pytest.mark.parametrize("shape", USUALLY_TEXT)
 def test_the_error_gives_the_line_and_both_spellings(shape: str) -> None:
     with pytest.raises(AmbiguousValuesError, match=r'x:2: .* as "yes", or write true'):
         parse("# first\n" + shape % "yes", "x")
@@ -118,7 +130,7 @@ def test_a_stored_workflow_keeps_its_meaning_and_its_comments() -> None:
     source = "name: w # für uns\ninputs: {dry: no, n: 007, v: 1.10}\nnodes: {a: {type: join}}\n"
     (stored,) = parse(source, "x", allow_ambiguous=True)
     text = workflow_source_text(stored | {"source": source})
-    assert text.startswith("name: w # für uns\ninputs: {dry: false, n: 7, v: 1.1}\n")
+    assert text.startswith("name: w # für uns\ninputs: {dry: no, n: 7, v: 1.1}\n")
 
 
 def test_a_template_reads_the_same_once_it_is_stored() -> None:
@@ -128,7 +140,7 @@ def test_a_template_reads_the_same_once_it_is_stored() -> None:
 
 
 def test_git_sync_refuses_ambiguous_values_only_in_chronos_documents() -> None:
-    github = b"on: {workflow_dispatch: {inputs: {a: {default: no}}}}"
+    github = b"on: {workflow_dispatch: {inputs: {a: {default: 1.10}}}}"
     assert all(entry.ignored for entry in _documents_of("ci.yaml", "1", github))
     with pytest.raises(AmbiguousValuesError, match=r"w\.yaml:2"):
-        list(_documents_of("w.yaml", "1", b"kind: workflow\ninputs: {a: no}"))
+        list(_documents_of("w.yaml", "1", b"kind: workflow\ninputs: {a: 1.10}"))
