@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, Final
 
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import Problem
 
 KUBERNETES: Final = "it has a document with an apiVersion"
 NO_KIND: Final = "it has a document without a kind"
@@ -28,27 +28,21 @@ def flatten(documents: Iterable[Any]) -> list[Any]:
     return flat
 
 
-def reason_to_ignore(document: object, path: str) -> str:
-    """Return why a document is not meant for Chronos, or "" if it is.
-
-    Raises:
-        InvalidDocument: the document seems meant for Chronos, so ignoring it would hide a mistake.
-    """
+def reason_to_ignore(document: object, path: str) -> Problem | None:
+    """Return why a document is skipped, with a hint if it seems meant for Chronos."""
     if not isinstance(document, dict):
-        return NO_KIND
+        return Problem(path, NO_KIND)
     if "apiVersion" in document:
         if _is_our_kind(document.get("kind")):
             reason = f"has a {document['kind']} with an apiVersion"
-            raise InvalidDocument([Problem(path, reason, "remove the apiVersion")])
-        return KUBERNETES
+            return Problem(path, reason, "remove the apiVersion")
+        return Problem(path, KUBERNETES)
     if "kind" in document:
-        return ""
+        return None
     if _resembles_ours(document):
-        reason = f"{document.get('name', 'a document')} has no kind"
-        raise InvalidDocument(
-            [Problem(path, reason, "add the kind in lower case, such as kind: job")]
-        )
-    return NO_KIND
+        reason = f"{document.get('name', 'a document')!s:.100} has no kind"
+        return Problem(path, reason, "add the kind in lower case, such as kind: job")
+    return Problem(path, NO_KIND)
 
 
 def _resembles_ours(document: object) -> bool:

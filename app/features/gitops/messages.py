@@ -34,11 +34,12 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     """One result of reading a branch: the commit, a document, or a known file's `digest`.
 
     The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in
-    `ignored`.
+    `ignored`. If it seems meant for Chronos, `hint` says how to correct it.
     """
 
     commit: str = ""
     path: str = ""
     digest: str = ""
     ignored: str = ""
+    hint: str = ""
     document: dict[str, Any] | None = None

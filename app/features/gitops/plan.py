@@ -100,7 +100,8 @@ def plan_sync(
     """Plan the sync of a commit. The resources in `reverted` are written even if unchanged in Git.
 
     Raises:
-        InvalidDocument: a kind is unknown, or a resource is defined twice.
+        InvalidDocument: a kind is unknown, a resource is defined twice, or the commit deletes
+            resources and newly skips a file that seems meant for Chronos.
     """
     by_file: dict[str, list[str]] = {}
     for key, record in synced.things.items():
@@ -125,9 +126,12 @@ def plan_sync(
             )
         plan.paths[key] = path
 
+    new_mistakes = []
     for entry in entries:
         if entry.ignored:
             plan.ignored[entry.path] = entry.ignored
+            if entry.hint and entry.ignored != synced.ignored.get(entry.path):
+                new_mistakes.append(Problem(entry.path, entry.ignored, entry.hint))
         elif entry.document is None:
             for key in by_file.get(entry.digest, ()):
                 define(key, entry.path)
@@ -147,6 +151,8 @@ def plan_sync(
         raise InvalidDocument(problems)
     plan.removed = tuple(key for key in synced.things if key not in plan.paths)
     plan.deleted = tuple(key for key in plan.removed if key not in owners)
+    if plan.deleted and new_mistakes:
+        raise InvalidDocument(new_mistakes)
     new_reasons = {reason for path, reason in plan.ignored.items() if path not in synced.ignored}
     plan.hides_removal = is_upgraded and bool(plan.deleted and new_reasons - {KUBERNETES})
     return plan

@@ -46,14 +46,13 @@ def read(folder: Path, asked: Checkout) -> Iterator[RepositoryEntry]:
 def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEntry]:
     files, links, ignored = git.files(tree, checkout.path)
     known_digests = {*checkout.digests}
-    problems = [
-        Problem(
-            path,
-            "the file is a symbolic link, which Git sync does not follow",
-            "commit the file itself",
+    problems: list[Problem] = []
+    for path in links:
+        yield RepositoryEntry(
+            path=path,
+            ignored="the file is a symbolic link, which Git sync does not follow",
+            hint="commit the file itself",
         )
-        for path in links
-    ]
     fresh = {path: digest for path, digest in files.items() if digest not in known_digests}
     yield from (RepositoryEntry(path=path, ignored=reason) for path, reason in ignored.items())
     for path, digest in files.items():
@@ -69,11 +68,19 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
+    mistakes = []
     for index, document in enumerate(_parse(decode(data, path), path)):
-        if reason := reason_to_ignore(document, path):
-            yield RepositoryEntry(path=path, ignored=reason)
-        else:
+        skipped = reason_to_ignore(document, path)
+        if skipped is None:
             yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
+        elif skipped.hint:
+            mistakes.append(skipped)
+        else:
+            yield RepositoryEntry(path=path, ignored=skipped.reason)
+    if mistakes:  # only a file's last reason is stored, and it must change with each new mistake
+        first, *others = mistakes
+        reason = first.reason + (f" (and {len(others)} more)" if others else "")
+        yield RepositoryEntry(path=path, ignored=reason, hint=first.hint)
 
 
 def _parse(text: str, path: str) -> list[Any]:

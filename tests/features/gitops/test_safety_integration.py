@@ -74,6 +74,25 @@ async def test_a_mistyped_or_linked_file_fails_the_sync_and_deletes_nothing(tmp_
         assert all(f"{name}.yaml: " in status["fault"] for name in "abc")
 
 
+async def test_links_and_jobs_without_a_kind_are_skipped_unless_they_hide_a_deletion(tmp_path):
+    def without_kind(name):
+        document = yaml.safe_load(job(name))
+        del document["kind"]
+        return yaml.safe_dump(document)
+
+    async with synced_repository(tmp_path) as (forge, keeper):
+        (forge.tree / "link.yaml").symlink_to("a.yaml")
+        sample = without_kind("sample") + "---\n"
+        forge.commit({"a.yaml": job("a"), "b.yaml": job("b"), "c.yaml": sample + job("c")})
+        status = await keeper.look()
+        assert (status["state"], keeper.jobs()) == ("synced", {"a", "b", "c"})
+        assert [line.partition(":")[0] for line in status["ignored"]] == ["c.yaml", "link.yaml"]
+        forge.commit({"b.yaml": None})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {"a", "c"})
+        forge.commit({"c.yaml": sample + without_kind("c")})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("failing", {"a", "c"})
+
+
 async def test_a_list_of_jobs_is_read_and_ignored_files_are_listed(tmp_path):
     async with synced_repository(tmp_path) as (forge, keeper):
         await keeper.post(
