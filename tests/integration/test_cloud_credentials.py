@@ -36,7 +36,6 @@ from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.certificates import Authority
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
-from tests.kit.fixtures.api import skip_final_export
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.scripted_api import ApiRequest, ApiResponse, scripted_api
 from tests.kit.servers.cloud_identity import MockCloud, mock_cloud, web_token
@@ -122,7 +121,7 @@ async def node(tmp_path: Path, cloud: MockCloud) -> AsyncIterator[Node]:
         instance = Node(door, client, cloud)
         yield instance
         instance.worker.stop(SECOND)
-        skip_final_export(door)
+        door.history.discard()
 
 
 @pytest.fixture
@@ -258,6 +257,10 @@ async def test_a_kinesis_record_never_goes_to_another_account(node: Node, moto: 
 
     assert send(own) == ""
     assert send("arn:aws:kinesis:eu-west-1:999999999999:stream/orders") != ""
+    assert send("arn:aws:kinesis:eu-west-1:000000000000:stream/orders") == ""
+    shard = {"ShardId": "shardId-000000000000", "ShardIteratorType": "TRIM_HORIZON"}
+    start = kinesis.get_shard_iterator(StreamName="orders", **shard)["ShardIterator"]
+    assert len(kinesis.get_records(ShardIterator=start)["Records"]) == 2
 
 
 def send_to_firehose(node: Node, account: str) -> AttemptResult:
@@ -280,7 +283,8 @@ async def test_a_firehose_record_never_goes_to_another_account(node: Node, moto:
     refused = send_to_firehose(node, "999999999999")
     assert ("account 999999999999" in refused.error, refused.retry_after_us) == (True, None)
     assert send_to_firehose(node, "123456789012").error == ""
-    assert s3.list_objects_v2(Bucket="logs")["KeyCount"] == 1
+    assert send_to_firehose(node, "000000000000").error == ""
+    assert s3.list_objects_v2(Bucket="logs")["KeyCount"] == 2
 
 
 async def test_firehose_needs_only_the_permission_to_put_records(node: Node) -> None:

@@ -28,6 +28,8 @@ IDENTITY: Final = "Idempotency-Key"
 FIFO: Final = ".fifo"
 ALREADY_STARTED: Final = "ExecutionAlreadyExists"
 """The Step Functions error for a duplicate execution name. The name is the run ID."""
+PLACEHOLDER_ACCOUNTS: Final = ("000000000000", "123456789012")
+"""Accounts from emulators and examples. In a stream's ARN, they mean the connection's account."""
 _DENIED_CALLER: Final = re.compile(r"AccessDenied\w*: User: arn:[\w-]+:(?:iam|sts)::(\d{12}):")
 """Matches the account in the error that IAM gives to a caller who lacks a permission."""
 _FORM: Final = "application/x-www-form-urlencoded"
@@ -96,8 +98,10 @@ def _eventbridge_call(sent: _OutgoingMessage) -> _Call:
 
 def _kinesis_call(sent: _OutgoingMessage) -> _Call:
     data = b64encode(sent.message.encode()).decode()
-    # A name alone would select the stream in the caller's own account.
-    body = {"StreamARN": sent.whole, "Data": data, **sent.parameters}
+    # A name alone selects the stream in the caller's own account.
+    is_own = sent.arn.account in PLACEHOLDER_ACCOUNTS
+    stream = {"StreamName": sent.arn.name} if is_own else {"StreamARN": sent.whole}
+    body = {**stream, "Data": data, **sent.parameters}
     return _json("1.1", "Kinesis_20131202.PutRecord", body)
 
 
@@ -175,7 +179,7 @@ class MessageClient(AwsClient):
         """
         async with self._account_lock:
             self._account = self._account or await self._own_account(arn, scope)
-        if arn.account not in ("", self._account):
+        if arn.account not in (self._account, *PLACEHOLDER_ACCOUNTS):
             raise Refusal(
                 f"the stream is in account {arn.account}, but the connection logs in to account "
                 f"{self._account}; set the connection's role to one in the stream's account",
