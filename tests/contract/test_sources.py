@@ -169,6 +169,23 @@ def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loo
     assert read_after_outage("4", settle=True) == ["4"]
 
 
+@pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
+def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
+    peer: Peer, loop: Loop
+) -> None:
+    peer.broker.declare_stream("audit")
+    reader = "amq.audit"  # no user has permission to declare a queue with this prefix
+    limits = WorkerLimits(connect_us_max=20_000_000)
+    options = SourceConfig(peer.server, "audit", reader, CLOCK.now_us(), limits, CLOCK)
+    source = loop.run(_open(peer.protocol, options))
+    for message in "12":
+        peer.broker.publish_to("audit", {RUN: message})
+        assert _names(wait_for(lambda: loop.run(_read(source)))) == [message]
+        loop.run(source.settle())
+    assert loop.run(_lag(source)) is None
+    loop.run(source.close())
+
+
 @pytest.mark.parametrize("peer", sorted(set(PEERS) - {"s3"}), indirect=True, scope="module")
 def test_an_event_sent_by_a_subscription_is_read_back_unchanged(peer: Peer, loop: Loop) -> None:
     connection = Resource(

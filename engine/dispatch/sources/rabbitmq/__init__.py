@@ -110,7 +110,9 @@ async def open_rabbitmq(wanted: SourceConfig) -> RabbitSource:
     client = await client_of(wanted.server, wanted.limits)
     try:
         channel = await client.open_channel()
-        offsets = OffsetStore(channel, wanted) if await is_stream(client, wanted.topic) else None
+        offsets = None
+        if await is_stream(client, wanted.topic):
+            offsets = OffsetStore(await client.open_channel(), wanted)
         source = RabbitSource(client, channel, wanted.topic, offsets)
         await source.begin()
     except aiormq.ChannelNotFoundEntity:

@@ -8,14 +8,17 @@ after the reader, where the next leader finds it.
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final
+from typing import Final, Literal
 
 import aiormq
+import structlog
 from aiormq.channel import Channel
 
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch.protocols.rabbitmq import PERSISTENT, RabbitClient
 from engine.dispatch.source import SourceConfig
+
+log = structlog.get_logger(__name__)
 
 OFFSET: Final = "x-stream-offset"
 """Name of the consumer argument for the start position, and of a message's offset header."""
@@ -49,19 +52,21 @@ async def _ignore(_message: object) -> None:
 
 
 class OffsetStore:
-    """Stores one reader's position in a RabbitMQ stream."""
+    """Stores one reader's position in a RabbitMQ stream.
+
+    It needs its own channel, because the server closes a channel when it denies a request.
+    """
 
     def __init__(self, channel: Channel, config: SourceConfig):
         self._channel = channel
         self._config = config
+        self._is_permitted = True
 
-    async def load(self) -> Position:
+    async def load(self) -> Position | Literal["next"]:
         """Return the stream position from which to start reading.
 
-        The first call also stores the position, so that an outage cannot move it.
-
-        Raises:
-            ConnectionError: the user lacks a permission that is needed to store the position.
+        The first call also stores the position, so that an outage cannot move it. A user who lacks
+        the permission to store it reads only new messages.
         """
         channel, config = self._channel, self._config
         try:
@@ -78,15 +83,21 @@ class OffsetStore:
                 return position
             await channel.basic_nack(stored.delivery_tag, requeue=True)
         except aiormq.ChannelAccessRefused as error:
-            raise ConnectionError(
-                f"{config.topic} is a stream, and its offset cannot be stored in the queue "
-                f"{config.reader}: {error}"
-            ) from None
+            log.warning(
+                "stream offset cannot be stored; messages sent during an outage will be missed",
+                stream=config.topic,
+                queue=config.reader,
+                error=str(error),
+            )
+            self._is_permitted = False
+            return "next"
         text = stored.body.decode()
         return int(text) if text.isdecimal() else datetime.fromisoformat(text)
 
     async def save(self, position: Position) -> None:
         """Replace the stored stream position, and wait until RabbitMQ has confirmed it."""
+        if not self._is_permitted:
+            return
         await self._channel.basic_publish(
             str(position).encode(),
             routing_key=self._config.reader,
