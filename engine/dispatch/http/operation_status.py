@@ -18,7 +18,10 @@ from engine.dispatch.http.response_headers import ResponseMetadata, decode_body,
 
 FIELDS: Final = frozenset({"status", "runtimestatus", "state", "provisioningstate"})
 SUCCESS_WORDS: Final = frozenset(
-    {"complete", "completed", "done", "finished", "ok", "succeeded", "success", "successful"}
+    {
+        *("complete", "completed", "completedsuccessfully", "done", "finished", "fulfilled", "ok"),
+        *("passed", "succeed", "succeeded", "success", "successful"),
+    }
 )
 FAILURE_WORDS: Final = frozenset(
     {

@@ -106,6 +106,8 @@ def test_202_begins_a_lease() -> None:
         (200, b'{"status": "InProgress"}', GOOD, True),
         (200, b'{"runtimeStatus": "Running", "output": null}', GOOD, True),
         (200, b'{"status": "Succeeded"}', GOOD, False),
+        (200, b'{"status": "passed"}', GOOD, False),
+        (200, b'{"status": "COMPLETED_SUCCESSFULLY"}', GOOD, False),
         (200, b'{"status": "FAILURE"}', FAILED, False),
         (200, b'{"status": "TimedOut"}', FAILED, False),
         (200, b'{"State": "TIMED_OUT"}', FAILED, False),
