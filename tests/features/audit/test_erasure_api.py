@@ -16,7 +16,7 @@ from app.features.cold_storage.depot import Depot
 from app.features.collaboration.draft_file import DraftFile
 from app.features.collaboration.erasure import DraftEraser
 from app.node.current_jobs import CurrentJobs
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, SystemClock
 from engine.history.retention.policy import ClockStability
 from engine.history.storage.schema import AUDIT, STORED
 from engine.model.erasure import IDENTIFIERS
@@ -31,7 +31,10 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 @pytest.fixture
 async def node(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as (
+        door,
+        client,
+    ):
         door.history.set_jobs_source(CurrentJobs(door.store.view))
 
         async def send(method, path, body=None, token=ADMIN, status=None):

@@ -21,6 +21,7 @@ from app.features.chatops import slack
 from app.features.chatops.api import _post_reply
 from app.features.chatops.replies import chat_reply
 from app.features.notifications.sending import Undelivered
+from engine.core.clock import SystemClock
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from tests.features.workflows.test_api import FakeLeader
@@ -52,7 +53,10 @@ async def create_resource(client: httpx.AsyncClient, plural: str, **body: Any) -
 async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Pair]:
     """A node with Slack and Teams, a job, and an operator with an account in each chat."""
     monkeypatch.setattr("app.features.chatops.commands.run.FIRST_REPLY_WAIT_US", 0)
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as (
+        door,
+        client,
+    ):
         await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
         await create_resource(client, "chats", name="teams", service="teams", secret=TOKEN)
         accounts = ["slack:T1/U1", "teams:t-1/o-1"]

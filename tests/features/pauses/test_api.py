@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
 from typing import Any
 
 import httpx
 import pytest
 from msgspec.structs import replace
 
-from engine.core.clock import rfc3339
+from engine.core.clock import rfc3339, to_datetime
 from engine.core.version import LEVEL
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.backfills import plan_backfills
@@ -168,11 +167,12 @@ async def test_why_names_the_start_or_end_date_that_excludes_a_time(client) -> N
 
 
 async def test_why_defaults_to_the_latest_fire_time(
+    door: Door,
     client: httpx.AsyncClient,
 ) -> None:
     await created(client)
     data = (await client.get("/api/v1/jobs/default/hourly/why")).json()["data"]
-    now = datetime.now(UTC).replace(minute=0, second=0, microsecond=0)  # noqa: TID251  # a test
+    now = to_datetime(door.clock.now_us()).replace(minute=0, second=0, microsecond=0)
     assert data["at"] == now.isoformat().replace("+00:00", "Z")
     assert data["verdict"] == "not_created"
     assert (await client.get("/api/v1/jobs/default/hourly/why?at=noon")).status_code == 400

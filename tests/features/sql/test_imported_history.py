@@ -8,10 +8,19 @@ from typing import Any
 import httpx
 import pytest
 
+from engine.core.clock import SystemClock
 from engine.history.export import exporter
-from tests.kit.door import Door
+from tests.kit.door import Door, open_door
 
 JOB = {"name": "live", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
+
+
+@pytest.fixture
+async def pair(tmp_path):
+    """A node on the system clock, which `current_date` reads."""
+    async with open_door(tmp_path, clock=SystemClock()) as (door, client):
+        yield door, client
+        door.history.discard()
 
 
 @pytest.fixture(autouse=True)
@@ -48,6 +57,7 @@ async def test_a_query_sees_the_rows_of_an_acknowledged_import(client: httpx.Asy
 async def test_a_query_fails_if_an_import_cannot_be_exported(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    door.history.open()
     monkeypatch.setattr(door.history._exporter, "run_once", lambda: 0)
     monkeypatch.setattr("app.features.sql.freshness.EXPORT_WAIT_S", 0.05)
     await import_runs(client, datetime(2026, 1, 1, tzinfo=UTC))

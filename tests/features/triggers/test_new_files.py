@@ -18,9 +18,15 @@ from app.features.triggers.file_tracker import FileTracker, ScannedFile
 from app.features.triggers.new_files import FileWatcher
 from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
+from engine.core.clock import SystemClock
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
+
+
+def open_node(data_dir, config=None):
+    """Open a node on the system clock, from which files get their times."""
+    return open_door(data_dir, config, SystemClock())
 
 
 async def create_file_trigger(door: Door, client: Any, pattern: Path) -> FileWatcher:
@@ -57,7 +63,7 @@ async def test_a_file_is_reported_once_after_it_stops_growing(tmp_path: Path) ->
     folder = tmp_path / "in"
     folder.mkdir()
     (folder / "before.csv").write_text("old")
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         looking = await create_file_trigger(door, client, folder / "*.csv")
         file = folder / "a.csv"
         file.write_text("1")
@@ -96,7 +102,7 @@ def test_a_pattern_may_match_only_inside_watched_folders(pattern: str, may: bool
 
 
 async def test_a_trigger_outside_the_watched_folders_is_marked_unwatched(tmp_path: Path) -> None:
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         await create_file_trigger(door, client, tmp_path / "*.csv")
         trigger = (await client.get("/api/v1/triggers/t")).json()["data"]
         assert trigger["unwatched"]
@@ -109,7 +115,7 @@ async def test_files_outside_the_watched_folders_are_ignored(tmp_path: Path, way
     folder, secret = tmp_path / "in", tmp_path / "secret"
     folder.mkdir()
     secret.mkdir()
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         directory = secret if way == "elsewhere" else folder / "link"
         await create_file_trigger(door, client, directory / "*")
         if way == "link":
@@ -122,7 +128,7 @@ async def test_files_outside_the_watched_folders_are_ignored(tmp_path: Path, way
 
 
 async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path) -> None:
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         (tmp_path / os.fsdecode(b"M\xfcller.csv")).write_text("1")
         (tmp_path / "good.csv").write_text("1")
@@ -136,7 +142,7 @@ async def test_a_file_name_that_is_not_utf8_is_skipped_and_listed(tmp_path: Path
 
 
 async def test_a_symlink_loop_does_not_hide_other_files(tmp_path: Path) -> None:
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         (tmp_path / "loop.csv").symlink_to(tmp_path / "loop.csv")
         (tmp_path / "good.csv").write_text("1")
@@ -151,7 +157,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
         (inbox / folder).mkdir(parents=True)
     shared, assigned = [str(inbox)], {"alpha": [str(inbox / "alpha")]}
     settings = {"scheduler": {"watched_folders": shared, "namespace_folders": assigned}}
-    async with open_door(tmp_path / "node", load_config(None, settings)) as (door, client):
+    async with open_node(tmp_path / "node", load_config(None, settings)) as (door, client):
         for namespace in ("alpha", "beta"):
             job = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
             assert (
@@ -191,7 +197,7 @@ async def test_a_folder_of_one_namespace_is_hidden_from_the_others(tmp_path):
 async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
     (tmp_path / "loop").symlink_to("loop")
     config = load_config(None, {"scheduler": {"watched_folders": [str(tmp_path)]}})
-    async with open_door(tmp_path / "node", config) as (door, client):
+    async with open_node(tmp_path / "node", config) as (door, client):
         await create_file_trigger(door, client, tmp_path / "loop" / "*.csv")
         trigger = {"name": "u", "job": "import", "files": f"{tmp_path}/*.csv"}
         assert (await client.post("/api/v1/triggers", json=trigger)).is_success
@@ -204,7 +210,7 @@ async def test_a_symlink_loop_marks_only_its_own_trigger(tmp_path):
 
 
 async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path, monkeypatch):
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         await create_file_trigger(door, client, tmp_path / "*.csv")
         monkeypatch.setattr(WatchedFolders, "may_match", lambda *_: 1 / 0)
         # The responses lack the derived field, so they are not validated against their models.
@@ -217,7 +223,7 @@ async def test_a_failing_derived_field_breaks_neither_list_nor_deletion(tmp_path
 async def test_the_alarm_for_a_file_name_resolves_once_the_file_is_gone(tmp_path):
     now = 0.0
     failures = ItemFailures("files", lambda: now)
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         item_failures.set(failures)
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         file = tmp_path / os.fsdecode(b"\xff.csv")
@@ -248,7 +254,7 @@ async def test_old_files_do_not_hide_new_ones(tmp_path):
     (tmp_path / "old").touch()
     for number in range(12_000):
         os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         wait_for_a_later_ctime(tmp_path)
         for number in range(100):
@@ -260,7 +266,7 @@ async def test_old_files_do_not_hide_new_ones(tmp_path):
 async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
     monkeypatch.setattr("app.features.triggers.new_files.FILES_MAX", 2)
     failures = ItemFailures("files")
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         item_failures.set(failures)
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         for name in "abc":
@@ -272,7 +278,7 @@ async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
 
 async def test_a_file_is_complete_after_its_settle_time(tmp_path):
     now = 0.0
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         await create_file_trigger(door, client, tmp_path / "*.csv")
         assert (await client.patch("/api/v1/triggers/t", json={"settle": "5s"})).is_success
         wait_for_a_later_ctime(tmp_path)
@@ -299,7 +305,7 @@ async def test_chmod_is_not_a_delivery_but_copying_a_file_back_is(tmp_path):
     file, original = tmp_path / "a.csv", tmp_path / "original"
     original.write_text("1")
     shutil.copy2(original, file)
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")
         await scan(watcher)
         for deliveries in range(3):
@@ -321,7 +327,7 @@ async def test_chmod_and_redelivery_are_recognized_across_a_restart(tmp_path):
     file, original = tmp_path / "a.csv", tmp_path / "original"
     original.write_text("1")
     shutil.copy2(original, file)
-    async with open_door(tmp_path / "node") as (door, client):
+    async with open_node(tmp_path / "node") as (door, client):
         await scan(await create_file_trigger(door, client, tmp_path / "*.csv"))
         for deliveries in range(2):
             wait_for_a_later_ctime(tmp_path)

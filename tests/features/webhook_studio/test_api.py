@@ -8,11 +8,20 @@ from typing import Any
 import httpx
 import pytest
 
+from engine.core.clock import SystemClock
 from tests.analytics.advice.test_signatures import PUBLISHED
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import open_door
 
 BINS = "/api/v1/bins/hooks/-/captures"
+
+
+@pytest.fixture
+async def pair(tmp_path):
+    """A node on the system clock, with which generated tests sign their requests."""
+    async with open_door(tmp_path, clock=SystemClock()) as (door, client):
+        yield door, client
+        door.history.discard()
 
 
 async def create_bin(client: httpx.AsyncClient, **more: Any) -> str:
