@@ -69,7 +69,7 @@ check: setup        ## format, lint, types, import contracts, conventions and li
 	@$(PY) -m ruff check .
 	@$(PY) -m mypy
 	@.venv/bin/lint-imports
-	@$(RUN) -m pytest --suite=check tests/tidy tests/docs
+	@$(RUN) -m pytest --suite=check
 
 generate: setup     ## the generated files: openapi.json, the SDK, command summaries and reference tables
 	@$(RUN) -m tests.generators

@@ -11,6 +11,8 @@ import pytest
 import structlog
 from hypothesis.internal.conjecture import providers
 
+from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
+from tests.kit.certificates import Authority
 from tests.kit.cloud_isolation import isolate_cloud_credentials
 from tests.kit.cluster import Node
 from tests.kit.console import CONSOLE_MODULES, Console
@@ -46,6 +48,8 @@ isolate_cloud_credentials()
 
 # With Python's 5, some connections of a burst are not accepted for 30 s on a busy machine.
 socketserver.TCPServer.request_queue_size = 1024
+# With Python's polling interval, each server takes up to half a second to stop.
+socketserver.BaseServer.serve_forever.__defaults__ = (0.05,)
 
 
 def pytest_configure(config):
@@ -77,13 +81,25 @@ def pytest_xdist_auto_num_workers(config) -> int:
 
 
 @pytest.fixture(scope="session", autouse=True)
-def forks() -> Iterator[None]:
+def forks(pytestconfig) -> Iterator[None]:
     """Start nodes and consoles as forks of a process that has already imported their modules."""
-    Node.forks, Console.forks = Forks(*NODE_MODULES), Forks(*CONSOLE_MODULES, servers=1)
+    is_quick = pytestconfig.getoption("suite") == "quick"  # it starts too few nodes to gain
+    Node.forks = Forks() if is_quick else Forks(*NODE_MODULES)
+    Console.forks = Forks(*CONSOLE_MODULES, servers=1)
     yield
     Node.forks.close()
     Console.forks.close()
     Node.forks = Console.forks = None
+
+
+@pytest.fixture(scope="session", autouse=True)
+def small_trust_store(pytestconfig, tmp_path_factory) -> None:
+    """Trust one unused authority. The quick suite downloads nothing, and all take long to load."""
+    if pytestconfig.getoption("suite") == "quick":
+        file = Authority(tmp_path_factory.mktemp("trust"), "unused").file
+        for name in (*CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE):
+            os.environ.pop(name, None)
+        os.environ["SSL_CERT_FILE"] = str(file)
 
 
 @pytest.fixture(scope="module", autouse=True)

@@ -120,6 +120,7 @@ def test_expected_slowdown_becomes_the_baseline() -> None:
     assert not slowdowns(160, [marked(slowdown, Feedback.EXPECTED)])
 
 
+@pytest.mark.slow
 def test_hourly_month_end_peak_is_not_reported_once_it_is_marked_as_repeating() -> None:
     runs = noisy_runs(62 * 24, HOUR_US)  # from 1 January
     january, february = 30 * 24, 58 * 24

@@ -125,6 +125,7 @@ def test_a_small_change_in_a_steady_job_is_not_reported() -> None:
     assert [anomaly.value for anomaly in detect_anomalies(runs)] == [1600]
 
 
+@pytest.mark.slow
 def test_an_outlier_at_the_same_time_every_day_is_not_reported() -> None:
     runs = noise(1, 1500, every_us=3 * MINUTE_US, fails=0)
     runs.duration_ms[1490::-480] = 50_000

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
+import pytest
 
 from analytics.anomaly_detection import describe_detector, watch
 from analytics.gaps import shared_gaps
@@ -44,6 +45,7 @@ def test_gap_shared_by_eleven_jobs_is_one_anomaly() -> None:
     assert describe_detector(anomaly.detector)[0] == "Scheduler gap"
 
 
+@pytest.mark.slow
 def test_jobs_analyzed_later_join_the_shared_gap() -> None:
     (alone,) = detect_shared_gaps(range(1), [])
     assert alone.detector == "cadence"

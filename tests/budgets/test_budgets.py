@@ -11,6 +11,8 @@ import pytest
 
 from tests.budgets.counts import DETAILS, measure, per_fire
 
+pytestmark = pytest.mark.slow
+
 BUDGETS = {
     "calls per fire": 153,
     "empty node: own modules": 867,

@@ -15,30 +15,28 @@ from tests.kit.cluster import Cluster, Node, Target, cluster, job, target, wait_
 
 pytestmark = pytest.mark.cluster
 
-JOBS = 50
-KILLS = 3
 
-
-def test_no_fire_time_is_missed_or_claimed_twice_when_leaders_die(tmp_path: Path) -> None:
+def test_no_fire_time_is_missed_or_claimed_twice_when_leaders_die(size, tmp_path: Path) -> None:
+    jobs, kills = size(quick=(5, 1), full=(50, 3))
     with target() as sink, cluster(tmp_path, 3) as nodes:
-        start_jobs(nodes, sink.url, JOBS)
-        wait_for(lambda: len(sink.arrivals) > JOBS, what="the first fires")
-        for _ in range(KILLS):
+        start_jobs(nodes, sink.url, jobs)
+        wait_for(lambda: len(sink.arrivals) > jobs, what="the first fires")
+        for _ in range(kills):
             leader = nodes.leader()
             leader.kill()
             nodes.leader()
-            _wait_for_more_runs(sink)
+            _wait_for_more_runs(sink, jobs)
             leader.start()
             wait_for(leader.healthy, what=f"{leader.name} is back")
-            _wait_for_more_runs(sink)
-        stop_jobs(nodes, JOBS)
-        check_nothing_missed(sink.arrivals, JOBS)
+            _wait_for_more_runs(sink, jobs)
+        stop_jobs(nodes, jobs)
+        check_nothing_missed(sink.arrivals, jobs)
         _check_histories(nodes)
 
 
-def _wait_for_more_runs(sink: Target) -> None:
+def _wait_for_more_runs(sink: Target, jobs: int) -> None:
     arrived = len(sink.arrivals)
-    wait_for(lambda: len(sink.arrivals) > arrived + 2 * JOBS, what="the jobs go on")
+    wait_for(lambda: len(sink.arrivals) > arrived + 2 * jobs, what="the jobs go on")
 
 
 def _check_histories(nodes: Cluster) -> None:

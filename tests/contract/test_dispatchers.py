@@ -209,9 +209,9 @@ def test_a_publisher_that_is_connected_reports_the_same_results(
 
 
 def test_a_killed_server_receives_every_run_after_its_restart(
-    bench: DispatchHarness, target: Target
+    size, bench: DispatchHarness, target: Target
 ) -> None:
-    count = getattr(target, "runs", RUNS)
+    count = size(quick=10, full=getattr(target, "runs", RUNS))
     bench.one(target.good())
     runs = {f"exe_{number}" for number in range(2, count)}
     for run in runs:

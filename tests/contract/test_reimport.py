@@ -140,12 +140,12 @@ async def test_a_secret_rotated_in_chronos_is_not_reverted(
     assert len((await client.get("/api/v1/secrets")).json()["data"]["secrets"]) == 1
 
 
-async def test_edits_on_both_sides_lose_nothing(pair: tuple[Door, httpx.AsyncClient]) -> None:
+async def test_edits_on_both_sides_lose_nothing(size, pair: tuple[Door, httpx.AsyncClient]) -> None:
     _, client = pair
     drawn = random.Random(7)  # seeded for reproducibility
     source, timeout = {"hour": 2, "level": 0}, "24h"
     line = "0 {hour} * * * /srv/backup.sh --level {level}\n"
-    for _ in range(40):
+    for _ in range(size(quick=4, full=40)):
         report = await run_import(client, line.format(**source))
         document = await job(client, "backup.sh-1")
         assert len(report["items"]) == 1

@@ -79,6 +79,7 @@ def check(words: list[str]) -> None:
         )
 
 
+@pytest.mark.convention
 @pytest.mark.parametrize("page", PAGES, ids=named)
 def test_example_commands_parse(page: Path) -> None:
     text = page.read_text(encoding="utf-8")

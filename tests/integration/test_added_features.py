@@ -176,6 +176,7 @@ def test_a_declaration_needs_no_library_in_the_layout_of_a_wheel(tmp_path):
     assert result.returncode == 0, result.stderr
 
 
+@pytest.mark.slow
 def test_only_the_malformed_declaration_is_rejected(node):
     installed = node.request("GET", "/api/v1/plugins/-/status")["installed"]
     assert {entry["name"]: entry["problem"] for entry in installed if entry["problem"]} == {
@@ -201,6 +202,7 @@ def test_settings_are_read_and_validated(in_this_process, monkeypatch):
         load_config(None, {"notes": {"log_evry": 5}})
 
 
+@pytest.mark.slow
 def test_a_broken_settings_module_fails_the_configuration_check(packages):
     result = python(packages, "-m", "app", "check-config")
     assert "log_every: 60" in result.stdout

@@ -244,6 +244,7 @@ async def test_an_oversized_lambda_context_is_not_sent(node: Node) -> None:
     assert (result.reached, result.retry_after_us, node.cloud.received) == (False, None, [])
 
 
+@pytest.mark.slow
 async def test_a_kinesis_record_never_goes_to_another_account(node: Node, moto: Aws) -> None:
     moto.trust(1_000)
     kinesis = moto._client("kinesis", *moto.key)
@@ -271,6 +272,7 @@ def send_to_firehose(node: Node, account: str) -> AttemptResult:
     return node.run(webhook=None, dispatch={"type": "aws", "aws": options})
 
 
+@pytest.mark.slow
 async def test_a_firehose_record_never_goes_to_another_account(node: Node, moto: Aws) -> None:
     moto.trust(1_000)
     s3, region = moto._client("s3", *moto.key), {"LocationConstraint": "eu-west-1"}
@@ -305,6 +307,7 @@ async def test_firehose_needs_only_the_permission_to_put_records(node: Node) -> 
     assert len(api.requests) == 3
 
 
+@pytest.mark.slow
 async def test_a_vault_and_a_bucket_use_a_role_of_the_node(
     node: Node, moto: Aws, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

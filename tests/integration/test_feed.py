@@ -16,13 +16,16 @@ from engine.history.store import History
 from engine.raft.replica import Replica
 from tests.engine.history.events import story
 from tests.kit.cluster import wait_for
+from tests.kit.lazy_history import migrated
 
 PIECE = 3
 
 
 @pytest.fixture
 def histories(tmp_path: Path) -> Iterator[tuple[History, History]]:
-    pair = [History(tmp_path / n, node=n, clock=SystemClock(), export_every_s=0) for n in "ab"]
+    pair = [
+        History(migrated(tmp_path / n), node=n, clock=SystemClock(), export_every_s=0) for n in "ab"
+    ]
     for history in pair:
         history.start()
     yield pair[0], pair[1]
@@ -65,6 +68,7 @@ class Peer:
         self.server.server_close()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("failures", [[], ["unready"], ["", "damaged", "", "unready"]])
 def test_a_gap_is_filled_in_chunks_despite_failures(
     histories: tuple[History, History], failures: list[str]

@@ -136,6 +136,7 @@ async def forecast_minutes(client: httpx.AsyncClient, name: str) -> dict[str, di
     }
 
 
+@pytest.mark.slow
 async def test_forecasts_agree_on_every_shape_of_history(
     door: Door, client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:

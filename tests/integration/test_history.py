@@ -20,6 +20,7 @@ from engine.history.store import History
 from engine.state.messages.executions import AttemptEnded
 from tests.engine.history.events import begun, committed, ended, story
 from tests.integration import history_child
+from tests.kit.lazy_history import migrated
 
 ROOT = Path(__file__).resolve().parents[2]
 Open = Callable[[str], History]
@@ -30,7 +31,9 @@ def open_history(tmp_path: Path) -> Iterator[Open]:
     opened: list[History] = []
 
     def start(name: str) -> History:
-        history = History(tmp_path / name, node=name, clock=SystemClock())
+        history = History(
+            migrated(tmp_path / name), node=name, clock=SystemClock(), export_every_s=0
+        )
         history.start()
         opened.append(history)
         return history
@@ -149,6 +152,7 @@ def test_an_exported_range_is_imported_row_for_row(open_history: Open) -> None:
     assert target.watermark == 12
 
 
+@pytest.mark.slow
 def test_a_long_range_is_split_only_between_entries(open_history: Open) -> None:
     source, target = open_history("a"), open_history("b")
     for entry in story():
@@ -220,6 +224,7 @@ def test_a_damaged_or_gapped_range_is_refused_and_changes_nothing(open_history: 
     assert (target.watermark, target.rows) == (0, 0)
 
 
+@pytest.mark.slow
 def test_many_threads_read_while_one_writes(open_history: Open) -> None:
     history = open_history("a")
     errors: list[BaseException] = []
@@ -242,6 +247,7 @@ def test_many_threads_read_while_one_writes(open_history: Open) -> None:
     assert errors == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("what", ["wal", "file"])
 def test_a_corrupt_file_is_quarantined_and_the_history_starts_empty(
     open_history: Open, tmp_path: Path, what: str, caplog: pytest.LogCaptureFixture
@@ -276,6 +282,7 @@ def test_a_corrupt_file_is_quarantined_and_the_history_starts_empty(
     assert history.rows == 30
 
 
+@pytest.mark.slow
 def test_a_locked_file_is_not_mistaken_for_a_corrupt_one(
     open_history: Open, tmp_path: Path
 ) -> None:

@@ -30,6 +30,7 @@ from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, Retent
 from engine.history.store import History
 from engine.state.messages.jobs import JobCreated
 from tests.engine.history.events import NOON, committed, ended, make_job
+from tests.kit.lazy_history import migrated
 
 DAYS = 3
 JOBS = (make_job(1), make_job(2))  # ops/backup-1 and shop/backup-2
@@ -44,7 +45,7 @@ def nodes(tmp_path: Path) -> Iterator[Make]:
 
     def make(entries: Sequence[int]) -> History:
         folder = tmp_path / f"n{len(histories)}"
-        history = History(folder, node="n", clock=SystemClock(), export_every_s=0)
+        history = History(migrated(folder), node="n", clock=SystemClock(), export_every_s=0)
         history.cold_storage.fetch = lambda _, name, path: shutil.copy(
             tmp_path / "depot" / name, path
         )
@@ -105,6 +106,7 @@ def test_every_node_reads_the_days_that_one_node_archived(nodes: Make, tmp_path:
             assert days_to_archive(db, NOON + DAY_US) == []
 
 
+@pytest.mark.slow
 def test_a_node_deletes_a_day_only_if_the_archive_has_all_its_attempts(
     nodes: Make, tmp_path: Path
 ) -> None:

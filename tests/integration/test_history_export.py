@@ -15,13 +15,14 @@ from engine.history.export.segments import day_folders, live_paths
 from engine.history.storage.schema import STORED
 from engine.history.store import History
 from tests.engine.history.events import NOON, CurrentJobs, begun, committed, ended, story
+from tests.kit.lazy_history import migrated
 
 DAY = 86_400
 
 
 @pytest.fixture
 def history(tmp_path: Path) -> Iterator[History]:
-    history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(tmp_path), node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     yield history
     history.stop()
@@ -52,6 +53,7 @@ def stored(history: History, table: str) -> list[tuple[Any, ...]]:
         return cursor.execute(f"SELECT raft_index, raft_pos FROM {table} ORDER BY ALL").fetchall()
 
 
+@pytest.mark.slow
 def test_external_readers_see_each_row_once_despite_merges(history: History) -> None:
     exporter = Exporter(history, clock=FrozenClock())
     for entry in story():
@@ -115,6 +117,7 @@ def test_a_past_day_is_merged_into_one_file(history: History) -> None:
     assert read(history, "executions") == stored(history, "executions")
 
 
+@pytest.mark.slow
 def test_segments_beyond_the_saved_progress_are_rewritten_after_a_crash(history: History) -> None:
     exporter = Exporter(history, clock=FrozenClock())
     for entry in story():
@@ -192,7 +195,7 @@ def test_the_job_export_yields_to_pending_runs_once(history: History) -> None:
 
 
 def test_a_history_exports_automatically(tmp_path: Path) -> None:
-    history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=60)
+    history = History(migrated(tmp_path), node="n", clock=SystemClock(), export_every_s=60)
     history.set_jobs_source(CurrentJobs())
     history.start()
     for entry in story():

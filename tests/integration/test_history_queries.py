@@ -19,13 +19,14 @@ from engine.state.messages.imports import ExecutionsImported, ImportedRun
 from engine.state.messages.jobs import JobDeleted
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job, story
 from tests.kit.imported_runs import batch, run
+from tests.kit.lazy_history import migrated
 
 HOUR = 3600 * SECOND
 
 
 @pytest.fixture
 def history(tmp_path: Path) -> Iterator[History]:
-    history = History(tmp_path, node="n", clock=SystemClock())
+    history = History(migrated(tmp_path), node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     yield history
     history.stop()
@@ -375,6 +376,7 @@ def test_imported_runs_are_known_only_under_their_own_label(history: History) ->
         queries.find_imported("a", ids_asked, 2, 0.01)
 
 
+@pytest.mark.slow
 def test_many_imports_are_written_in_groups_of_bounded_size(
     history: History, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -30,6 +30,7 @@ from engine.state.messages.subscriptions import (
 )
 from tests.engine.history.events import NOON, committed, ended, make_finding, make_job, story
 from tests.kit.incidents import incident
+from tests.kit.lazy_history import migrated
 
 EXEMPT = {
     "job_versions": "grows only when users change jobs; rollbacks and legal holds read it",
@@ -66,7 +67,9 @@ def stores(tmp_path: Path) -> Iterator[Any]:
 
     def make(retention: Retention) -> tuple[History, Exporter]:
         folder = tmp_path / str(len(histories))
-        history = History(folder, node="n", clock=LastDay(), export_every_s=0, retention=retention)
+        history = History(
+            migrated(folder), node="n", clock=LastDay(), export_every_s=0, retention=retention
+        )
         history.start()
         histories.append(history)
         exporter = Exporter(history, clock=LastDay())
@@ -139,6 +142,7 @@ def test_old_runs_are_removed_from_tables_files_and_derived_data(
     assert exporter.prune() == 0
 
 
+@pytest.mark.slow
 def test_jobs_and_namespaces_can_have_their_own_retention(stores: Any, tmp_path: Path) -> None:
     rules = (Rule(days=1, job="shop/backup-2"), Rule(days=None, namespace="ops"))
     archive = tmp_path / "archive"
@@ -158,6 +162,7 @@ def test_jobs_and_namespaces_can_have_their_own_retention(stores: Any, tmp_path:
     )
 
 
+@pytest.mark.slow
 def test_pruning_interrupted_by_a_crash_is_completed_by_the_next_round(
     stores: Any, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -186,6 +191,7 @@ def test_the_clock_must_be_stable_for_a_day_before_pruning(tmp_path: Path) -> No
     assert not ClockStability(path).check_stable(NOON)
 
 
+@pytest.mark.slow
 def test_a_namespace_over_its_size_limit_loses_its_oldest_days(stores: Any) -> None:
     history, exporter = stores(Retention())
     history.bytes_max = lambda: {"ops": 10**9, "none": 10**9}
@@ -207,7 +213,9 @@ def test_a_namespace_over_its_size_limit_loses_its_oldest_days(stores: Any) -> N
 def project(tmp_path):
     """Yield a function that writes nine-day-old entries to a history with 1-day retention."""
     retention = Retention(days=1, incident_days=1, archive=tmp_path / "archive")
-    history = History(tmp_path, node="n", clock=LastDay(), export_every_s=0, retention=retention)
+    history = History(
+        migrated(tmp_path), node="n", clock=LastDay(), export_every_s=0, retention=retention
+    )
     history.start()
     exporter = Exporter(history, clock=LastDay())
 
@@ -267,6 +275,7 @@ def test_a_hold_on_their_namespaces_protects_the_rows_of_every_table(project):
     assert exporter.prune() == 0
 
 
+@pytest.mark.slow
 def test_incidents_and_anomalies_stay_while_they_are_open(project):
     history, exporter = project(story())
     before = row_counts(history)
@@ -301,6 +310,7 @@ def workflow_run():
     return entries
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("job", ["ops/backup-1", "job_1"])
 def test_a_hold_on_a_workflow_protects_its_steps_at_any_depth(project, job):
     history, exporter = project(workflow_run())
@@ -325,6 +335,7 @@ def test_a_hold_that_is_set_while_rows_are_archived_protects_them(project):
     assert len(read(history.export_dir, "executions")) == 4
 
 
+@pytest.mark.slow
 def test_events_and_anomalies_about_a_held_run_stay(project):
     event = '{"id": "e", "source": "/s", "type": "t", "data": {"execution_id": "inner"}}'
     undelivered = EventsUndelivered(events=(Undelivered("subscription/shop/crm", event, 1, 0, ""),))
@@ -342,6 +353,7 @@ def test_a_workflow_run_in_progress_keeps_its_steps(project):
     assert exporter.prune() == 0
 
 
+@pytest.mark.slow
 def test_a_rule_for_a_workflow_applies_to_its_steps(project):
     history, exporter = project(workflow_run())
     history.retention = Retention(days=1, rules=(Rule(days=None, job="ops/backup-1"),))

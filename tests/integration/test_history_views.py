@@ -24,13 +24,14 @@ from engine.model.runs.execution import Status
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
+from tests.kit.lazy_history import migrated
 
 HOUR = 3600 * SECOND
 
 
 @pytest.fixture
 def history(tmp_path: Path) -> Iterator[History]:
-    history = History(tmp_path, node="n", clock=SystemClock())
+    history = History(migrated(tmp_path), node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     yield history
     history.stop()
@@ -240,6 +241,7 @@ def test_an_unknown_zone_is_refused(queries: Queries) -> None:
         queries.calendar(CalendarScope(year=2026, zone="Mars/Base"))
 
 
+@pytest.mark.slow
 def test_the_calendar_from_aggregates_matches_the_one_from_raw_rows(
     history: History, queries: Queries
 ) -> None:

@@ -184,6 +184,7 @@ for entries in [], story():
 """
 
 
+@pytest.mark.slow
 def test_an_empty_history_needs_no_pyarrow_and_rows_need_no_pandas(tmp_path: Path) -> None:
     command = [sys.executable, "-c", IMPORTS, str(tmp_path)]
     root = Path(__file__).parents[2]

@@ -58,6 +58,7 @@ def test_responses_with_fewer_fields_are_shown(url: str, given: tuple[str, ...],
     assert told in text
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("page", "params"),
     [

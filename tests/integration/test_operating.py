@@ -46,6 +46,7 @@ def open_to_others(folder: Path) -> list[str]:
     ]
 
 
+@pytest.mark.slow
 def test_node_files_are_private_to_their_owner(node: Node) -> None:
     wait_for((node.data_dir / "history.duckdb").exists)
     assert open_to_others(node.data_dir) == []

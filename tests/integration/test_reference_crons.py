@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterator
 from datetime import datetime
 from importlib.metadata import version
+from itertools import islice
 from pathlib import Path
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -48,14 +49,14 @@ QUARTZ_LOSES_FIRES = {
 """Zones where Quartz omits fires at valid times around a daylight saving gap."""
 
 
-def rows(name: str) -> Iterator[dict[str, Any]]:
+def rows(name: str, step: int = 1) -> Iterator[dict[str, Any]]:
     """Yield the rows of a recording, which is valid for one tzdata release only."""
     with gzip.open(DATA / f"{name}.jsonl.gz", "rt") as lines:
         head = json.loads(next(lines))
         release = version("tzdata").replace(".", "")  # 2026.6 is 2026f
         recorded = head["tzdata"]
         assert f"{recorded[:4]}{ord(recorded[4:]) - ord('a') + 1}" == release, "record it again"
-        yield from map(json.loads, lines)
+        yield from map(json.loads, islice(lines, 0, None, step))
 
 
 def schedule_or_error(row: dict[str, Any], dialect: Dialect, dst: DstPolicy) -> Schedule | str:
@@ -93,9 +94,10 @@ def test_fire_times_match_debian() -> None:
     assert len(zones) == 597
 
 
-def test_accepted_expressions_and_fire_times_match_robfig() -> None:
+def test_accepted_expressions_and_fire_times_match_robfig(size) -> None:
     same = Counter[str]()
-    for row in rows("robfig"):
+    step = size(quick=41, full=1)
+    for row in rows("robfig", step):
         if "every" in row:
             continue
         dialect = Dialect.ROBFIG if row.get("s") else Dialect.KUBERNETES
@@ -113,13 +115,14 @@ def test_accepted_expressions_and_fire_times_match_robfig() -> None:
             actual = fires(schedule, row)
             assert actual == row["next"], row
             same["fires"] += 1
-    assert same["fires"] > 30_000
-    assert same["refused"] > 1_000
+    assert same["fires"] > size(quick=600, full=30_000)
+    assert same["refused"] > size(quick=10, full=1_000)
 
 
-def test_accepted_expressions_and_fire_times_match_quartz() -> None:
+def test_accepted_expressions_and_fire_times_match_quartz(size) -> None:
     same = Counter[str]()
-    for row in rows("quartz"):
+    step = size(quick=41, full=1)
+    for row in rows("quartz", step):
         schedule = schedule_or_error(row, Dialect.QUARTZ, DstPolicy.SKIP)
         if isinstance(schedule, str):
             # Quartz accepts some expressions that we reject, but only by ignoring part of them.
@@ -138,8 +141,8 @@ def test_accepted_expressions_and_fire_times_match_quartz() -> None:
         elif row["z"] not in QUARTZ_LOSES_FIRES and "W" not in row["e"].upper():
             assert wall_times(row, fires(schedule, row)) == wall_times(row, row["next"]), row
             same["zones"] += 1
-    assert same["utc"] > 5_500
-    assert same["zones"] > 18_000
+    assert same["utc"] > size(quick=100, full=5_500)
+    assert same["zones"] > size(quick=350, full=18_000)
 
 
 def wall_times(row: dict[str, Any], instants: list[int]) -> list[datetime]:

@@ -98,6 +98,7 @@ def test_a_lost_item_or_a_changed_field_is_noticed():
     ]
 
 
+@pytest.mark.slow
 def test_everything_that_the_release_returned_is_still_returned(restored):
     lost = [
         loss
@@ -112,6 +113,7 @@ def test_a_user_can_still_log_in(restored):
     assert restored.node.request("POST", "/api/v1/auth/login", json=login)["user"] == "operator"
 
 
+@pytest.mark.slow
 def test_the_node_runs_a_job_with_its_stored_secret(restored):
     expected = restored.expected
     with target() as server:

@@ -173,6 +173,7 @@ def test_a_running_query_belongs_to_its_caller(sandbox):
             result.result()
 
 
+@pytest.mark.slow
 def test_a_stream_of_visible_rows_fails_if_its_file_breaks_midway(tmp_path):
     export(tmp_path, with_hidden=False)
     first = min((tmp_path / "attempts").glob("*/*.parquet"))

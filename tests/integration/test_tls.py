@@ -190,6 +190,7 @@ async def test_nodes_verify_peers_against_their_registered_certificates(
     assert await fetched(leaf_certificate(TlsFiles(*node.files)))
 
 
+@pytest.mark.slow
 def test_the_cli_takes_its_ca_and_client_certificate_from_the_environment(
     node: Node, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

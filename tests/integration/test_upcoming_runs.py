@@ -125,6 +125,7 @@ async def test_run_starts_at_the_planned_time_in_its_window(
     assert busy_hours(await cluster.forecast("load"))[0] == hour
 
 
+@pytest.mark.slow
 async def test_budgets_count_only_the_runs_that_will_happen(cluster: Cluster) -> None:
     await cluster.add("steady")
     await cluster.add("paused")
@@ -183,6 +184,7 @@ async def test_budgets_charge_the_steps_of_a_workflow_and_not_the_workflow(
     assert cluster.dollars(spent=True)["all"] == 11 + 3
 
 
+@pytest.mark.slow
 async def test_job_forecast_has_no_load_without_a_run(cluster: Cluster) -> None:
     cluster.train(await cluster.add("paused"))
     await cluster.pause("paused", 0, 10)

@@ -23,6 +23,7 @@ from engine.model.runs.execution import Status
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.jobs import JobCreated, JobUpdated
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job
+from tests.kit.lazy_history import migrated
 from tests.kit.sizes import fewer_examples
 
 YEAR_S = 366 * 86_400
@@ -61,7 +62,7 @@ def write(history: History, batch: list[Run]) -> None:
 
 
 def open_seeded_history(folder: Path) -> History:
-    history = History(folder, node="n", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(folder), node="n", clock=SystemClock(), export_every_s=0)
     history.start()
     if not history.watermark:
         history.project(committed(1, "CreateJobs", JobCreated(job=JOBS[0], next_us=NOON)))
@@ -86,6 +87,7 @@ def recount(all_runs: list[Run], job_id: str) -> dict[int, tuple[int, Moments]]:
     }
 
 
+@pytest.mark.slow
 @given(batches=st.lists(st.lists(runs, min_size=1, max_size=12), max_size=6), data=st.data())
 @fewer_examples()
 def test_merged_parts_equal_a_recount_from_history(

@@ -18,6 +18,7 @@ from engine.state.messages import Accepted, Committed, Event
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.time import TimeSetBack
 from tests.engine.history.events import NOON, SECOND, ended, make_job
+from tests.kit.lazy_history import migrated
 
 HOUR = 3600 * SECOND
 YEARS = 10 * 365 * 24 * HOUR
@@ -83,7 +84,7 @@ def _story(ahead: int) -> list[Committed]:
 
 @pytest.mark.parametrize("ahead", [HOUR, YEARS])
 def test_fire_times_skipped_by_a_wrong_clock_are_reopened(tmp_path: Path, ahead: int) -> None:
-    history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(tmp_path), node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
         story = _story(ahead)
@@ -113,7 +114,7 @@ def test_fire_times_skipped_by_a_wrong_clock_are_reopened(tmp_path: Path, ahead:
 def test_a_superseded_fire_time_is_reopened_if_it_was_not_yet_due(
     tmp_path: Path, was_due: bool
 ) -> None:
-    history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(tmp_path), node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
         first = NOON if was_due else NOON + 60 * SECOND
@@ -129,7 +130,7 @@ def test_a_superseded_fire_time_is_reopened_if_it_was_not_yet_due(
 
 @pytest.mark.parametrize("ahead", [HOUR, YEARS])
 def test_runs_under_a_wrong_clock_get_their_real_timestamps(tmp_path: Path, ahead: int) -> None:
-    history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(tmp_path), node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
         for entry in _story(ahead):
@@ -144,9 +145,10 @@ def test_runs_under_a_wrong_clock_get_their_real_timestamps(tmp_path: Path, ahea
         history.stop()
 
 
+@pytest.mark.slow
 def test_peers_and_exports_get_the_corrected_rows(tmp_path: Path) -> None:
     source, peer = (
-        History(tmp_path / name, node=name, clock=SystemClock(), export_every_s=0.1)
+        History(migrated(tmp_path / name), node=name, clock=SystemClock(), export_every_s=0.1)
         for name in ("a", "b")
     )
     source.start()
@@ -179,7 +181,7 @@ def test_peers_and_exports_get_the_corrected_rows(tmp_path: Path) -> None:
 
 def test_runs_within_a_reverted_skip_are_remembered(tmp_path: Path) -> None:
     """If the clock was wrong twice, the second skip covers runs from the first time."""
-    history = History(tmp_path, node="a", clock=SystemClock(), export_every_s=0)
+    history = History(migrated(tmp_path), node="a", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
         ran, first = NOON + 120 * SECOND, NOON + 60 * SECOND

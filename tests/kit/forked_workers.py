@@ -16,7 +16,7 @@ from app.node import worker_process
 from engine.history.sandbox import pool
 from tests.kit.forks import Forked, Forks
 
-FOLDERS = ("tests/app/", "tests/features/")
+FOLDERS = ("tests/app/api/", "tests/app/cli/", "tests/app/pages/", "tests/features/")
 _forks = Forks(
     *("engine.history.sandbox.published", "engine.history.sandbox.row_stream", "pandas"),
     *("app.features.reports.report_worker", "app.features.forecasts.forecast_worker"),

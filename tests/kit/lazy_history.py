@@ -24,6 +24,15 @@ def empty_history() -> bytes:
         return Path(folder, "history.duckdb").read_bytes()
 
 
+def migrated(folder: Path) -> Path:
+    """Put an empty history into a folder that has none, and return the folder."""
+    file = folder / "history.duckdb"
+    if not file.exists():
+        folder.mkdir(parents=True, exist_ok=True)
+        file.write_bytes(empty_history())
+    return folder
+
+
 class LazyHistory(History):
     """Until it opens, log entries queue up as they do behind a slow disk."""
 
@@ -40,7 +49,7 @@ class LazyHistory(History):
     def open(self) -> None:
         with self._changed:
             if self._cancel_opening():
-                (self.data_dir / "history.duckdb").write_bytes(empty_history())
+                migrated(self.data_dir)
                 queued_index = self._queued_index
                 super().start()
                 self._queued_index = queued_index

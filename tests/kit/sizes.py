@@ -31,3 +31,8 @@ def fewer_examples(**options) -> settings:
 def size(request):
     """A function that picks the value for this suite: `days = size(quick=7, full=90)`."""
     return lambda *, quick, full: quick if request.param == "quick" else full
+
+
+def slow_cases(*values):
+    """Return parameters that only the extended suite runs."""
+    return [pytest.param(value, marks=pytest.mark.slow) for value in values]

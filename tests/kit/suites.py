@@ -14,6 +14,7 @@ from tests.kit.groups import GROUPS, SERVERS, is_in_group
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
 """A test with one of these markers is in the extended suite."""
+EXTENDED_MODULE = re.compile(rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b", re.M)
 WAITING = ("tests/cluster/", "tests/contract/", "tests/integration/")
 """These tests spend much of their time waiting for fire times, elections and servers."""
 SHORT = ("tests/analytics/", "tests/app/", "tests/engine/", "tests/features/", "tests/kit/")
@@ -94,10 +95,14 @@ def _has_marker(item, names):
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Spare the quick suite the import of modules that are marked as extended as a whole."""
-    if config.getoption("suite") == "quick" and collection_path.match("test_*.py"):
-        pattern = rf"^pytestmark = .*pytest\.mark\.({'|'.join(EXTENDED)})\b"
-        return bool(re.search(pattern, collection_path.read_text(), re.MULTILINE)) or None
+    """Do not import modules that have no test for the suite."""
+    if not collection_path.match("test_*.py"):
+        return None
+    suite, source = config.getoption("suite"), collection_path.read_text()
+    if suite == "quick" and EXTENDED_MODULE.search(source):
+        return True
+    if suite == "check" and collection_path.parent.name != "tidy":
+        return "mark.convention" not in source or None
     return None
 
 

@@ -88,8 +88,8 @@ def test_the_invariants_hold_for_the_first_seeds(world, seed: int) -> None:
     assert simulation.referee.seen
 
 
-def test_no_job_runs_in_a_forbidden_region() -> None:
-    for seed, violation in broken_by("placing", range(2_000)):
+def test_no_job_runs_in_a_forbidden_region(size) -> None:
+    for seed, violation in broken_by("placing", range(size(quick=200, full=2_000))):
         pytest.fail(f"{violation}\nrepeat with: {repeat('placing', seed)}")
 
 
@@ -133,6 +133,7 @@ with simulated(7, Path(sys.argv[1])) as world:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("program", [CLUSTER, RAFT], ids=["cluster", "raft"])
 def test_a_seed_is_deterministic_across_processes(program: str, tmp_path: Path) -> None:
     outputs = set()

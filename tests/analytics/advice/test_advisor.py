@@ -50,6 +50,7 @@ def test_noise_produces_no_advice(first: int) -> None:
         assert advice.confidence == 0, seed
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("job", facts.NOISE, ids=lambda job: job.name)
 def test_demo_noise_jobs_produce_no_advice(job: facts.DemoJob) -> None:
     advice = advise(demo_job_runs(job.name), Timing(text=job.schedule), POLICY)
@@ -65,6 +66,7 @@ def half_a_year(bad: slice) -> Runs:
     return make_runs(START + days * DAY_US + hours * HOUR_US, took, np.zeros(len(days)))
 
 
+@pytest.mark.slow
 def test_old_bad_hour_has_little_weight_and_is_reported_with_dates() -> None:
     past, now = half_a_year(slice(0, 90)), half_a_year(slice(90, 180))
     timing = Timing(text="0 * * * *")

@@ -18,6 +18,7 @@ from engine.timing.parse import Timing
 HOURS = np.arange(60 * 24)
 
 
+@pytest.mark.slow
 def test_moving_a_daily_job_saves_the_difference_thirty_times() -> None:
     hours = HOURS[np.isin(HOURS % 24, (2, 5))]
     runs = Runs.of_values(hours * HOUR_US, np.where(hours % 24 == 2, 600_000.0, 60_000.0))

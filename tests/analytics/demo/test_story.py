@@ -43,6 +43,7 @@ def runs_of_job(runs: pd.DataFrame, name: str) -> pd.DataFrame:
     return runs[runs["name"] == name]
 
 
+@pytest.mark.slow
 def test_history_is_deterministic_and_has_no_duplicate_runs() -> None:
     once, twice = synthetic_history(END), synthetic_history(END)
     assert once == twice

@@ -44,6 +44,7 @@ def test_model_trained_during_the_day_forecasts_the_rest_of_that_day() -> None:
         assert forecast.mean == pytest.approx(expected, rel=0.2)
 
 
+@pytest.mark.slow
 def test_interval_widens_after_an_erratic_day_and_then_narrows_again() -> None:
     runs = steady(42 * 24, HOUR_US)
     runs.duration_ms[39 * 24 : 40 * 24 : 6] *= 3
@@ -78,6 +79,7 @@ def test_weekly_job_with_few_runs_or_no_recent_one_has_no_forecast(
     assert card.verdict is Verdict.NOT_ENOUGH_DATA
 
 
+@pytest.mark.slow
 def test_past_forecast_is_the_one_shown_at_the_time_despite_a_later_level_shift() -> None:
     runs = steady(60, DAY_US)
     runs.duration_ms[50:] *= 5
@@ -117,6 +119,7 @@ def assert_both_forecasts(runs: Runs, fire_us: int, expected_ms: float) -> None:
     assert (finish.p50 - fire_us) / 1000 == pytest.approx(forecast.mean, rel=0.15)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("every_us", [DAY_US, HOUR_US])
 def test_slow_month_end_is_forecast_as_in_the_batch_forecast(every_us: int) -> None:
     runs = slow_at_month_end("2026-08-30T22:00-04:00", 100, every_us)
@@ -125,6 +128,7 @@ def test_slow_month_end_is_forecast_as_in_the_batch_forecast(every_us: int) -> N
         assert_both_forecasts(runs, fire_us + days_ahead * DAY_US, expected_ms)
 
 
+@pytest.mark.slow
 def test_month_end_in_progress_is_not_taken_for_a_level_shift() -> None:
     runs = slow_at_month_end("2026-03-31T15:00-04:00", 100, HOUR_US)
     fire_us = int(runs.at_us[-1]) + HOUR_US

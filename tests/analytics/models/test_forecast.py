@@ -35,6 +35,7 @@ def test_noisy_daily_season_is_forecast_by_the_slot_mean() -> None:
     assert (result.mean <= result.high).all()
 
 
+@pytest.mark.slow
 def test_random_walk_is_forecast_as_well_as_by_its_last_value() -> None:
     chance = np.random.default_rng(4)
     walk = 500 + np.cumsum(chance.standard_normal(300))

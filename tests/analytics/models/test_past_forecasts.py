@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import numpy as np
+import pytest
 
 from analytics.models.forecast.load import HourlySeries
 from analytics.models.past_forecasts import past_durations, past_load
@@ -19,6 +20,7 @@ def noise(count: int) -> np.ndarray:
     return 1000 * np.exp(np.random.default_rng(2).normal(0, 0.1, count))
 
 
+@pytest.mark.slow
 def test_past_forecasts_do_not_know_the_day_that_they_forecast() -> None:
     values = noise(30 * 24)
     changed = values.copy()
@@ -44,6 +46,7 @@ def test_run_that_had_not_finished_is_not_used_for_a_past_forecast() -> None:
     assert forecasts[0] == forecasts[1]
 
 
+@pytest.mark.slow
 def test_risk_model_is_withdrawn_while_it_loses_on_recent_runs() -> None:
     hours = np.arange(3600)
     failed = (hours % 24 < 4) & (np.random.default_rng(3).random(len(hours)) < 0.9)

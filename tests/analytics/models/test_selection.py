@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 
 from analytics.anomaly_detection import seed_of, watch
 from analytics.demo import facts
@@ -16,6 +17,7 @@ END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
 HOUR_US = 3_600_000_000
 
 
+@pytest.mark.slow
 def test_two_unusual_hours_every_day_are_not_anomalies() -> None:
     job = facts.BEST_HOUR.name
     runs = demo_runs(job, END)

@@ -93,6 +93,7 @@ def test_trend_matches_scipy(seed: int) -> None:
     assert result.p_value == pytest.approx(tau.pvalue)
 
 
+@pytest.mark.slow
 def test_job_statistics_do_not_import_pandas_or_scipy_stats() -> None:
     rows = (
         "SELECT i AS at_us, 1.5 * i AS duration_ms, if(i % 2 = 0, NULL, 2.5) AS lateness_ms, "

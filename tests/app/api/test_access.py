@@ -24,6 +24,7 @@ from engine.state.messages.incidents import RecordIncidents
 from engine.state.view import View
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
+from tests.kit.sizes import slow_cases
 
 UNFILTERED_MEMBERS = frozenset(
     {
@@ -309,18 +310,20 @@ async def test_other_tenants_resources_cannot_be_changed_or_guessed(
     "sql",
     [
         "SELECT * FROM executions",
-        "SELECT * FROM attempts a JOIN executions e ON a.execution_id = e.id",
-        "SELECT max(job_name) FROM executions",
-        "SELECT count(DISTINCT namespace) FROM executions",
-        "SELECT * FROM job_versions",
-        "SELECT * FROM jobs",
-        "SELECT * FROM steps",
-        "SELECT * FROM audit",
-        "SELECT * FROM resource_versions",
-        "SELECT config FROM resource_versions WHERE kind = 'rule'",
-        "SELECT job_name::INT FROM executions",
-        "SELECT 1 FROM executions WHERE namespace = 'blue' AND url::INT > 0",
-        "SELECT 1 FROM jobs WHERE CASE WHEN namespace = 'blue' THEN error(name) ELSE true END",
+        *slow_cases(
+            "SELECT * FROM attempts a JOIN executions e ON a.execution_id = e.id",
+            "SELECT max(job_name) FROM executions",
+            "SELECT count(DISTINCT namespace) FROM executions",
+            "SELECT * FROM job_versions",
+            "SELECT * FROM jobs",
+            "SELECT * FROM steps",
+            "SELECT * FROM audit",
+            "SELECT * FROM resource_versions",
+            "SELECT config FROM resource_versions WHERE kind = 'rule'",
+            "SELECT job_name::INT FROM executions",
+            "SELECT 1 FROM executions WHERE namespace = 'blue' AND url::INT > 0",
+            "SELECT 1 FROM jobs WHERE CASE WHEN namespace = 'blue' THEN error(name) ELSE true END",
+        ),
     ],
 )
 async def test_sql_does_not_expose_other_tenants(
@@ -339,6 +342,7 @@ async def test_sql_does_not_expose_other_tenants(
     assert not any(marker in hidden for marker in (BLUE, blue["job"], '"blue"', "[1]")), hidden
 
 
+@pytest.mark.slow
 async def test_a_streamed_result_has_only_the_rows_that_the_caller_may_see(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
@@ -355,6 +359,7 @@ async def test_a_streamed_result_has_only_the_rows_that_the_caller_may_see(
             assert (response.status_code, "blue" in response.text) == (200, is_visible)
 
 
+@pytest.mark.slow
 async def test_a_query_report_has_only_the_rows_that_the_caller_may_see(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:

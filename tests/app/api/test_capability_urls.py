@@ -50,6 +50,7 @@ async def reader(client: httpx.AsyncClient, *permissions: str) -> dict[str, str]
     return await issue_key(client, "reader", ["reader"])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("options", [{}, {"key": KEY}], ids=["generated", "chosen"])
 async def test_reader_cannot_find_the_ping_url_anywhere(
     door: Door, client: httpx.AsyncClient, options: dict[str, str]

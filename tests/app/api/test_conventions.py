@@ -50,9 +50,10 @@ def test_every_api_route_is_an_api_route_instance() -> None:
 
 
 async def test_unknown_parameter_is_rejected_on_every_route(
+    size,
     client: httpx.AsyncClient,
 ) -> None:
-    for route in routes():
+    for route in list(routes())[:: size(quick=10, full=1)]:
         (method,) = route.methods
         response = await client.request(method, fill_path(route.path), params={"tag.team": "x"})
         assert response.status_code == 400, (method, route.path)

@@ -44,6 +44,7 @@ def routes(door: Door) -> list[Route]:
 
 
 async def test_every_request_passes_the_same_checks_in_the_same_order(
+    size,
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
@@ -65,7 +66,7 @@ async def test_every_request_passes_the_same_checks_in_the_same_order(
         response = await caller.request(method, path, headers=headers)
         return response.status_code, response.text
 
-    for route in routes(door):
+    for route in list(routes(door))[:: size(quick=20, full=1)]:
         context = f"{route.methods} {route.path_format}"
         wrong = bearer("a key that nobody has")
         # 1. The address rate limit, before authentication.

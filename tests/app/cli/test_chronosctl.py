@@ -112,6 +112,7 @@ def test_job_set_changes_only_the_given_fields(run: Run, tmp_path: Path) -> None
     assert (refused.exit_code, "timeuot" in refused.stderr) == (1, True)
 
 
+@pytest.mark.slow
 def test_apply_batches_many_jobs_into_few_requests(
     run: Run, tmp_path: Path, monkeypatch: Any
 ) -> None:
@@ -175,6 +176,7 @@ def test_job_is_enabled_disabled_triggered_and_deleted(
     assert run("job", "get", "ops/beat").exit_code == 1
 
 
+@pytest.mark.slow
 def test_sql_output_format_follows_the_file_extension(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:

@@ -37,6 +37,7 @@ def test_flags_without_a_command_default_to_serve() -> None:
     assert arguments(["--help"]) == ["--help"]
 
 
+@pytest.mark.convention
 def test_the_checked_in_api_document_is_current() -> None:
     checked_in = OPENAPI.read_text(encoding="utf-8")
     assert checked_in == openapi_text(), "run: make generate"
@@ -74,6 +75,7 @@ def test_node_exits_and_names_the_port_that_is_in_use(tmp_path: Path, taken: str
     assert taken in output
 
 
+@pytest.mark.slow
 def test_node_exits_when_its_data_directory_is_unusable(tmp_path: Path) -> None:
     (tmp_path / "data").write_text("a file")
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
@@ -100,6 +102,7 @@ def test_unwritable_file_is_reported_in_one_line(tmp_path: Path) -> None:
         assert "Errno" not in output
 
 
+@pytest.mark.slow
 def test_a_checked_configuration_is_printed_without_its_secrets(tmp_path: Path) -> None:
     path = tmp_path / "chronos.yaml"
     path.write_text("cluster: {raft: {secret: 0123456789abcdef0123}}\n", encoding="utf-8")

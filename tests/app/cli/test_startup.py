@@ -36,6 +36,7 @@ def test_help_imports_no_command(tmp_path):
     assert [name for name in modules if name.startswith("app.features.") and "cli" in name] == []
 
 
+@pytest.mark.slow
 def test_everyday_commands_import_no_slow_library(served, run, tmp_path):
     assert run("job", "create", "-f", "-", stdin=JOB).exit_code == 0
     for command in (

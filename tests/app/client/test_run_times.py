@@ -72,7 +72,7 @@ EXTREMES: list[Any] = [
         "End Date,Scheduled,Start,End,Duration (min),Status",
     ],
 )
-def test_no_value_raises_anything_but_the_documented_error(titles: str) -> None:
+def test_no_value_raises_anything_but_the_documented_error(size, titles: str) -> None:
     columns = titles.split(",")
     usual = dict.fromkeys(columns, "1") | {"Status": "ok", "Unit": "min", "Timezone": ""}
     day = "" if "Date" in titles else "2026-10-25 "
@@ -87,7 +87,7 @@ def test_no_value_raises_anything_but_the_documented_error(titles: str) -> None:
     changes += [
         {name: chance.choice(EXTREMES) for name in chance.sample(columns, 3)} for _ in range(500)
     ]
-    for change in changes:
+    for change in changes[:: size(quick=19, full=1)]:
         row = usual | change
         reading = Reading(zone=ZoneInfo(chance.choice(["UTC", BERLIN, "America/New_York"])))
         make_plan(columns, {}, job="x", sample=[usual, usual, row])

@@ -59,6 +59,7 @@ async def test_stream_ends_when_the_node_is_unreachable(monkeypatch: pytest.Monk
     assert [part async for part in change_frames("")][1:] == [b"data: changed\n\n"]
 
 
+@pytest.mark.slow
 def test_user_logs_in_and_out_of_a_console_without_a_key(
     guarded: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:

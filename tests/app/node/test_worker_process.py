@@ -98,6 +98,7 @@ def test_event_loop_ending_at_any_point_leaves_no_process(tmp_path: Path, iterat
     assert set(psutil.Process().children()) <= before
 
 
+@pytest.mark.slow
 def test_busy_process_exits_when_its_node_is_killed(tmp_path: Path) -> None:
     node = subprocess.Popen(program(THIS, str(tmp_path)))
     wait_for((tmp_path / "pid").exists, what="it is busy")

@@ -76,6 +76,7 @@ def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     assert "tag team:data" in app.dataframe[0].value["scope"].tolist()
 
 
+@pytest.mark.convention
 def test_every_chart_and_table_call_passes_alt_text() -> None:
     silent = [
         f"{file.name}:{call.lineno}"

@@ -199,6 +199,7 @@ def test_former_names_are_aliases() -> None:
     assert types.KindOfThing is types.ResourceKind
 
 
+@pytest.mark.convention
 def test_generated_calls_match_the_api() -> None:
     for path, text in client_calls.modules():
         assert path.read_text(encoding="utf-8") == text, "run: make generate"

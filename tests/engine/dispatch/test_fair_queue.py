@@ -93,8 +93,8 @@ def test_running_attempts_still_count_after_the_queue_is_cleared() -> None:
     assert ids(take_all(waiting)) == ["e2"]
 
 
-def test_every_attempt_that_is_not_dropped_runs_exactly_once() -> None:
-    for seed in range(200):
+def test_every_attempt_that_is_not_dropped_runs_exactly_once(size) -> None:
+    for seed in range(size(quick=20, full=200)):
         chance = random.Random(seed)
         waiting = FairQueue(per_job_max=chance.randint(0, 2), per_target_max=chance.randint(0, 3))
         expected: set[str] = set()
@@ -153,8 +153,8 @@ class NaiveQueue:
         return None
 
 
-def test_order_matches_the_naive_queue() -> None:
-    for seed in range(300):
+def test_order_matches_the_naive_queue(size) -> None:
+    for seed in range(size(quick=20, full=300)):
         chance = random.Random(seed)
         bounds = {"per_job_max": chance.randint(0, 2), "per_target_max": chance.randint(0, 3)}
         waiting, plain = FairQueue(**bounds, weight_of=lambda _: 1e9), NaiveQueue(**bounds)
@@ -221,6 +221,7 @@ def request_in(namespace: str, job: str, execution: str) -> tuple[Request, str]:
     return structs.replace(attempt, job=known(job, spec(job, namespace=namespace))), host
 
 
+@pytest.mark.slow
 def test_a_burst_in_one_namespace_does_not_starve_others() -> None:
     waiting = FairQueue(per_job_max=0, per_target_max=0)
     for k in range(2_000):

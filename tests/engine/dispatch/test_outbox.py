@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
+
 from engine.core.clock import SystemClock
 from engine.core.supervisor import spawn
 from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, Outbox, encoded_size_max
@@ -52,6 +54,7 @@ def test_small_results_are_batched() -> None:
     assert Batches().pop() == []
 
 
+@pytest.mark.slow
 def test_a_batch_of_worst_case_results_fits_in_a_log_entry() -> None:
     for groups in ([[result("\x01" * 40_000)] * 500], [[result("\x01" * 40_000)]] * 500):
         for batch in batches(*groups):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from engine.federation.members import Member, Membership
 from engine.federation.register import Ballot, Register
 from tests.simulation.owning import World
@@ -12,6 +14,7 @@ def accepted(ballot, names):
     return Register(promised=ballot, accepted=ballot, value=value)
 
 
+@pytest.mark.slow
 def test_a_region_that_accepted_only_itself_under_a_higher_ballot_is_admitted():
     world = World(1)
     for region in world.regions.values():
@@ -21,6 +24,7 @@ def test_a_region_that_accepted_only_itself_under_a_higher_ballot_is_admitted():
     assert len(world.regions["eu"].register.value.members) == len(world.regions)
 
 
+@pytest.mark.slow
 def test_a_region_omitted_by_a_concurrent_proposal_is_admitted():
     world = World(1)
     for region in world.regions.values():

@@ -188,8 +188,8 @@ def test_semaphore_or_namespace_in_use_cannot_be_deleted() -> None:
     log.ok(ApplyResources(delete=("semaphore/default/db", "namespace//default")))
 
 
-def test_random_workloads_respect_limits_and_starve_no_run() -> None:
-    for seed in range(60):
+def test_random_workloads_respect_limits_and_starve_no_run(size) -> None:
+    for seed in range(size(quick=10, full=60)):
         rng = random.Random(seed)
         permits = {name: rng.randint(1, 3) for name in "abc"}
         most = rng.randint(1, 4)

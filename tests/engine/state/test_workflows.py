@@ -390,6 +390,7 @@ def test_run_continues_after_a_snapshot_is_restored():
     assert names(flows).count("b") == 3
 
 
+@pytest.mark.slow
 def test_chain_of_1000_steps_runs_in_order():
     flows = Flows()
     chain = [f"s{index}" for index in range(1_000)]

@@ -186,6 +186,7 @@ def test_fire_in_the_far_future_is_moved(rule: ClosedRule) -> None:
     assert once.last_before(at("2290-01-01")) == moved[rule]
 
 
+@pytest.mark.slow
 def test_per_second_job_skips_a_closed_week() -> None:
     closures = Closures.from_parts(days=[(day("2026-06-08"), day("2026-06-14"))])
     for rule in ClosedRule:

@@ -5,6 +5,8 @@ import re
 import subprocess
 import sys
 
+import pytest
+
 from tests.kit.forks import ROOT
 
 LEAKS_A_PROCESS = """
@@ -26,6 +28,7 @@ def test(cycle): pass
 """
 
 
+@pytest.mark.slow
 def test_a_leak_fails_the_module_that_caused_it(tmp_path):
     (tmp_path / "test_a_file.py").write_text(LEAKS_A_FILE)
     (tmp_path / "test_b_clean.py").write_text("def test(): pass")

@@ -25,6 +25,7 @@ def test_missing(): require_program("no-such-program")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("options", "expected"),
     [

@@ -201,6 +201,7 @@ os.kill(os.getpid(), 9)
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("delay_s", [0.0, 0.9])
 def test_r8_sigkill_during_a_snapshot_loses_nothing(tmp_path: Path, delay_s: float) -> None:
     (address,) = free_addresses(1)
@@ -243,6 +244,7 @@ def test_r8_crash_between_rename_and_log_trim_keeps_the_tail(tmp_path: Path) -> 
     stop([restarted])
 
 
+@pytest.mark.slow
 def test_r16_a_large_snapshot_reaches_a_member_that_lost_everything(tmp_path: Path) -> None:
     addresses = free_addresses(3)
     # Use long timeouts, so that a CPU shortage does not cause a leader change.
@@ -273,6 +275,7 @@ def test_r16_a_large_snapshot_reaches_a_member_that_lost_everything(tmp_path: Pa
     stop([m for m in members if m is not lost] + [restarted])
 
 
+@pytest.mark.slow
 def test_commits_continue_while_a_large_snapshot_is_written(tmp_path: Path) -> None:
     class Slow(Machine):
         def snapshot(self) -> list[bytes]:
