@@ -200,7 +200,8 @@ async def test_workflow_step_is_approved_from_chat(pair: Pair) -> None:
 
 async def test_rate_limited_user_gets_an_explanation(tmp_path: Path) -> None:
     limits = {"server": {"http": {"limits": {"per_caller": "3/m"}}}}
-    async with open_door(tmp_path, config_with_auth(str(tmp_path), **limits)) as (_, client):
+    config = config_with_auth(str(tmp_path), **limits)
+    async with open_door(tmp_path, config, SystemClock()) as (_, client):
         await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
         await create_resource(client, "users", name="ann", chat=["slack:T1/U1"], roles=["viewer"])
         replies = [await slack_reply(client, "status") for _ in range(4)]
