@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.config.environment import user_config_dir
-from engine.core.files import write_atomically
 
 NAME: Final = "sessions.json"
 
@@ -51,5 +50,7 @@ def _write(sessions: Mapping[str, Mapping[str, Any]]) -> Path:
     folder = user_config_dir()
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     file, partial = folder / NAME, folder / f"{NAME}.{os.getpid()}"
+    from engine.core.files import write_atomically  # most commands only read logins
+
     write_atomically(file, json.dumps(sessions, indent=1).encode(), temporary=partial, private=True)
     return file

@@ -561,7 +561,8 @@ async def test_credentials_are_replaced_after_half_of_their_lifetime(
             return clock.monotonic_us() + 1801 * SECOND
 
     monkeypatch.setattr(node.opener._broker._cache, "_clock", Later())
-    assert node.login_of_run()["x-amz-security-token"] == "session-of-node-2"
+    # Runs use the old credentials until the new ones have arrived.
+    wait_for(lambda: node.login_of_run()["x-amz-security-token"] == "session-of-node-2")
 
 
 @pytest.mark.usefixtures("google_file")

@@ -29,7 +29,7 @@ CONNECTS = re.compile(
     r"|^\s*from (?:httpx|socket) import"
     r"|httpx\.(?:\w*Client|\w*HTTPTransport|get|post|put|patch|delete|head|request|stream)\("
     r"|socket\.socket\(|create_connection\(|asyncio\.open_connection\(|create_datagram_endpoint\("
-    r"|urlopen\(|S3FileSystem\(",
+    r"|nonblocking_socket\(|urlopen\(|S3FileSystem\(",
     re.MULTILINE,
 )
 EXCEPTIONS = {

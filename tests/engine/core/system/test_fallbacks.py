@@ -68,6 +68,10 @@ async def test_a_daemon_that_cannot_be_found_prevents_a_retry(tmp_path, monkeypa
     line = "setsid -w sh -c 'sleep 600 & echo $! > pid'; kill -9 $$"
     result = await run_line(line, directory=str(tmp_path))
     os.kill(int((tmp_path / "pid").read_text()), signal.SIGKILL)
+    while is_running(tmp_path / "pid"):  # noqa: ASYNC110  # the output stays open until the daemon has ended
+        await asyncio.sleep(0.01)
+    for _ in range(3):  # the loop reads the end of the output, and then closes it
+        await asyncio.sleep(0)
     assert result.is_final
 
 

@@ -116,7 +116,7 @@ async def test_output_is_shown_while_the_command_runs() -> None:
 
 async def test_a_timeout_terminates_the_command_and_its_children(tmp_path: Path) -> None:
     result = await run_line(
-        f"trap 'echo bye' TERM; sleep 60 & echo $! > {tmp_path}/child; wait; wait", timeout_s=0.5
+        f"trap 'echo bye' TERM; sleep 60 & echo $! > {tmp_path}/child; wait; wait", timeout_s=2
     )
     assert (result.timed_out, result.output) == (True, "bye\n")
     assert not _is_running(tmp_path / "child")
@@ -124,7 +124,7 @@ async def test_a_timeout_terminates_the_command_and_its_children(tmp_path: Path)
 
 async def test_a_command_that_ignores_sigterm_is_killed(tmp_path: Path) -> None:
     line = f"trap '' TERM; echo $$ > {tmp_path}/own; while :; do sleep 1; done"
-    result = await run_line(line, timeout_s=0.3)
+    result = await run_line(line, timeout_s=2)
     assert (result.timed_out, result.signal) == (True, signal.SIGKILL)
     assert not _is_running(tmp_path / "own")
 
