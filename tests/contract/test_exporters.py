@@ -70,7 +70,7 @@ READ_WITH = {"crontab": {"here": "true"}, "kubernetes": {"connection": "default/
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path) as opened:
+    async with open_door(tmp_path, clock=SystemClock()) as opened:
         yield opened
 
 

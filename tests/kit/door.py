@@ -345,3 +345,13 @@ async def open_door(
             yield door, client
     finally:
         door.stop()
+
+
+@asynccontextmanager
+async def scratch_door(
+    data_dir: Path, config: Config | None = None, clock: Clock | None = None
+) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
+    """A cheaper `open_door`, for a node whose files are not read after it stops."""
+    async with open_door(data_dir, config, clock) as (door, client):
+        yield door, client
+        door.history.discard()

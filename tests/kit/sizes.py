@@ -36,3 +36,16 @@ def size(request):
 def slow_cases(*values):
     """Return parameters that only the extended suite runs."""
     return [pytest.param(value, marks=pytest.mark.slow) for value in values]
+
+
+def sampled(cases, *, quick):
+    """Return parameters of which `quick` evenly spaced ones are quick, and the others slow.
+
+    A tuple holds the values of several parameters.
+    """
+    rows = [case if type(case) is tuple else (case,) for case in cases]
+    chosen = {number * len(rows) // quick for number in range(quick)}
+    return [
+        pytest.param(*row, marks=() if index in chosen else pytest.mark.slow)
+        for index, row in enumerate(rows)
+    ]
