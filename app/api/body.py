@@ -15,6 +15,7 @@ from starlette.requests import Request
 from app.api.problems import Refusal, invalid
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import NotUnicode, decode
+from app.writes.policies import add_warning
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
 from engine.model.validation.checked import problems_of
@@ -126,10 +127,15 @@ def _is_json(kind: str, method: str) -> bool:
     return kind == MERGE_PATCH if method == "PATCH" else kind.endswith("+json")
 
 
+def warn_about_body(problem: Problem) -> None:
+    """Add a warning about the request's YAML to the response."""
+    add_warning("yaml", ("", ""), problem.field, str(problem))
+
+
 def _yaml(text: str) -> Any:
     from app.formats.definitions import read_yaml  # most clients send only JSON
 
-    loaded = read_yaml(text, "body")
+    loaded = read_yaml(text, "body", warn=warn_about_body)
     if not loaded:
         raise invalid("body", "is empty", "send one document")
     if len(loaded) != 1:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from app.cli.files import read_text
+from app.cli.session import print_warning
 from app.formats.text import file_display_name
 from engine.core.errors import InvalidDocument, Problem
 
@@ -27,7 +28,7 @@ def read_documents(
     from app.formats.workflow_text import attach_source_texts
 
     name, text = file_display_name(path), read_text(path)
-    loaded = parse(text, name)
+    loaded = parse(text, name, warn=print_warning)
     documents: list[dict[str, Any]] = []
     problems: list[Problem] = []
     for number, document in enumerate(loaded, 1):

@@ -86,7 +86,7 @@ def connected(
         ):
             yield client
         for violation in violations:
-            print_notice(f"warning: {format_warning(violation)}")
+            print_warning(format_warning(violation))
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
         message = f"you are not logged in at {url}" if is_unknown else error.message
@@ -157,6 +157,11 @@ def remedy(reason: str) -> str:
 def print_notice(text: str) -> None:
     """Write one line to standard error, prefixed with the program's name."""
     sys.stderr.write(f"chronosctl: {text}\n")
+
+
+def print_warning(warning: Problem | str) -> None:
+    """Write a warning to standard error."""
+    print_notice(f"warning: {warning}")
 
 
 def refuse(text: str, code: int = REFUSED) -> NoReturn:

@@ -3,7 +3,8 @@
 YAML reads `no` as false, `007` as 7 and `1.10` as 1.1. A boolean or numeric field expects that, and
 a text field rejects the result. A free-form field, such as a workflow's `inputs`, would store a
 value that its author may not have meant, so numbers whose digits would change are refused there.
-Words such as `no` are refused only where text is usually meant, as in a policy's `value`.
+Words such as `no` are refused only where text is usually meant, as in a policy's `value`, and get
+a warning elsewhere.
 """
 
 from __future__ import annotations
@@ -44,6 +45,7 @@ class AmbiguousValue(NamedTuple):
 
     node: ScalarNode
     explicit: str
+    is_refused: bool
 
 
 def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
@@ -63,12 +65,20 @@ def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
             pending += [(value, refused_tags) for _, value in node.value]
         elif isinstance(node, MappingNode):
             pending += _object_contents(node)
-        elif isinstance(node, ScalarNode) and node.tag in refused_tags and not node.style:
-            explicit = _explicit_spelling(node)
-            is_grouped = refused_tags == _NUMBER_TAGS and _THOUSANDS.fullmatch(node.value)
-            if explicit != node.value.lower() and not is_grouped:
-                found[id(node)] = AmbiguousValue(node, explicit)
+        elif isinstance(node, ScalarNode) and _is_checked(node, refused_tags):
+            explicit, is_refused = _explicit_spelling(node), node.tag in refused_tags
+            if explicit != node.value.lower() and (is_refused or id(node) not in found):
+                found[id(node)] = AmbiguousValue(node, explicit, is_refused)
     return sorted(found.values(), key=lambda value: value.node.start_mark.index)
+
+
+def _is_checked(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
+    """Return whether an unusual spelling of a value is refused or gets a warning."""
+    if node.style:
+        return False
+    if refused_tags == _NUMBER_TAGS:
+        return node.tag in _ALL_TAGS and not _THOUSANDS.fullmatch(node.value)
+    return node.tag in refused_tags
 
 
 def _fields(node: Node | None) -> dict[str, Node]:

@@ -2,17 +2,25 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 from app.formats.document import parse
+from engine.core.errors import Problem
 
 TEXT_BYTES_MAX: Final = 32 * 1024
 
 
-def read_yaml(text: str, name: str = "template", *, is_kept: bool = False) -> list[Any]:
+def read_yaml(
+    text: str,
+    name: str = "template",
+    *,
+    is_kept: bool = False,
+    warn: Callable[[Problem], None] | None = None,
+) -> list[Any]:
     """Return the non-empty YAML documents in a text, in order.
 
     Raises:
         InvalidDocument: the text is too long, uses an alias, or is not valid YAML.
     """
-    return parse(text, name, aliases=False, bytes_max=TEXT_BYTES_MAX, is_kept=is_kept)
+    return parse(text, name, aliases=False, bytes_max=TEXT_BYTES_MAX, is_kept=is_kept, warn=warn)

@@ -2,15 +2,15 @@
 
 Input that would be silently misread is rejected with its line number, such as a duplicate key or an
 alias that expands without limit. Anything that is not a number, a boolean or null stays a string:
-dates, `12:30`, `0123`, `NO` and all keys. Spellings such as `no`, `007` and `1.10` are converted
-only for fields that declare a type; see `ambiguous_values`.
+dates, `12:30`, `0123`, `NO` and all keys. Spellings such as `no`, `007` and `1.10` are refused or
+get a warning unless their field declares a type; see `ambiguous_values`.
 """
 
 from __future__ import annotations
 
 import json
 import re
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable
 from functools import partial
 from typing import Any, Final
 
@@ -91,7 +91,7 @@ _REASONS: Final = (
 
 
 class AmbiguousValuesError(InvalidDocument):
-    """Raised for unquoted values, such as `no`, that YAML would retype in a free-form field."""
+    """Raised for unquoted values, such as `007`, that YAML would retype in a free-form field."""
 
 
 class _AmbiguousYamlError(ComposerError):
@@ -220,6 +220,7 @@ def parse(
     allow_ambiguous: bool = False,
     field: str = "",
     text_fields: Collection[str] = (),
+    warn: Callable[[Problem], None] | None = None,
 ) -> list[Any]:
     r"""Parse a YAML or JSON text, and return its non-empty documents in order.
 
@@ -236,6 +237,7 @@ def parse(
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
         text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
+        warn: called for each word, such as `no`, that becomes a boolean in a free-form field.
 
     Raises:
         AmbiguousValuesError: a free-form field has values that YAML would silently retype.
@@ -254,23 +256,27 @@ def parse(
         name,
         partial(loader, field=field, found=found if is_checked else None, text_fields=text_fields),
     )
-    if found:
-        reported = found[:AMBIGUOUS_VALUES_REPORTED_MAX]
+    if refused := [value for value in found if value.is_refused]:
+        reported = refused[:AMBIGUOUS_VALUES_REPORTED_MAX]
         raise AmbiguousValuesError(_ambiguity_problem(value, name) for value in reported)
+    if warn:
+        for value in found[:AMBIGUOUS_VALUES_REPORTED_MAX]:
+            warn(_ambiguity_problem(value, name))
     return documents
 
 
 def _ambiguity_problem(value: AmbiguousValue, name: str) -> Problem:
     written = value.node.value[:60]
+    verb = "would be" if value.is_refused else "is"
     return Problem(
         f"{name}:{value.node.start_mark.line + 1}",
-        f"the unquoted value {written} would be read as {value.explicit[:60]}",
+        f"the unquoted value {written} {verb} read as {value.explicit[:60]}",
         f'put it in quotes if it is text, as "{written}", or write {value.explicit[:60]}',
     )
 
 
 def with_explicit_values(text: str) -> str:
-    """Respell the ambiguous values in a stored YAML text as what they have always meant.
+    """Respell the refused values in a stored YAML text as what they have always meant.
 
     >>> with_explicit_values("inputs: {dry: no, n: 007} # mine")
     'inputs: {dry: no, n: 7} # mine'
@@ -281,7 +287,12 @@ def with_explicit_values(text: str) -> str:
     found: list[AmbiguousValue] = []
     _json_or_yaml(text, "text", partial(_Loader, found=found))
     return _with_replacements(
-        text, [(node.end_mark.index, node.value, explicit) for node, explicit in found]
+        text,
+        [
+            (node.end_mark.index, node.value, explicit)
+            for node, explicit, refused in found
+            if refused
+        ],
     )
 
 

@@ -107,5 +107,7 @@ def _save(console: Console, job: types.Job, writing: YamlDraft) -> None:
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)
     writing.is_saved(saved["version"])
-    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(
+        f"Saved as version {saved['version']}", warnings + writing.warnings()
+    )
     st.rerun()

@@ -266,7 +266,9 @@ def _save(
         writing.is_saved(saved["version"])
     else:
         writing.discard()
-    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(
+        f"Saved as version {saved['version']}", warnings + writing.warnings()
+    )
     console.go(PAGE, id=id_of(saved))
 
 

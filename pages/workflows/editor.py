@@ -263,7 +263,9 @@ def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -
 
     intent = f"save_{writing.name}_{writing.version}_{hash(writing.text)}"
     saved, warnings = save_form(console, writing, intent, write)
-    console.flash_with_warnings(f"Saved as version {saved['version']}", warnings)
+    console.flash_with_warnings(
+        f"Saved as version {saved['version']}", warnings + writing.warnings()
+    )
     if stored:
         writing.is_saved(saved["version"])
     return saved

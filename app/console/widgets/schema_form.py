@@ -15,7 +15,7 @@ import streamlit as st
 
 from app.console.widgets.format import plain
 from app.formats.document import parse, write_yaml
-from engine.core.errors import InvalidDocument
+from engine.core.errors import InvalidDocument, Problem
 from engine.model.validation.checked import is_multiline_field
 
 Json = Mapping[str, Any]
@@ -355,10 +355,12 @@ def read_yaml(text: str, field: str = "") -> Any:
     >>> read_yaml("- 1\n- a"), read_yaml("{"), read_yaml("")
     ([1, 'a'], '{', None)
     """
+    warnings: list[Problem] = []
     try:
-        return next(iter(parse(text, "line", field=field)), None)
+        value = next(iter(parse(text, "line", field=field, warn=warnings.append)), None)
     except InvalidDocument:
         return text
+    return text if warnings and isinstance(value, bool) else value
 
 
 def _number(kind: Callable[[str], Any], text: str) -> Any:

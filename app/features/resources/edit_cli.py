@@ -12,7 +12,7 @@ from typing import Any, Final
 import typer
 
 from app.cli.output import write
-from app.cli.session import connected, print_notice, refuse
+from app.cli.session import connected, print_notice, print_warning, refuse
 from app.client.api import ApiClient
 from app.client.documents import SET_BY_CHRONOS, as_written
 from app.client.errors import ApiError, Unreachable
@@ -111,7 +111,7 @@ def _open_editor(file: Path) -> None:
 
 
 def _document(text: str) -> Json:
-    documents = parse(text, "the text")
+    documents = parse(text, "the text", warn=print_warning)
     if len(documents) != 1 or not isinstance(documents[0], dict):
         raise InvalidDocument(
             [

@@ -15,6 +15,7 @@ from app.api.body import (
     read_json,
     text_of,
     unsupported,
+    warn_about_body,
 )
 from app.api.deps import (
     Key,
@@ -72,7 +73,7 @@ async def publish_template(
     """
     services = services_of(request)
     text = await _text_of(request)
-    loaded = read_yaml(text)
+    loaded = read_yaml(text, warn=warn_about_body)
     if len(loaded) != 1:
         raise invalid(
             "template", f"contains {len(loaded)} documents", "send one template at a time"

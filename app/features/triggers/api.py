@@ -11,7 +11,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of
+from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid
@@ -191,7 +191,8 @@ async def _read_events(request: Request) -> list[Event]:
     if kind in YAML_TYPES and not is_event:
         from app.formats.document import parse  # most clients send only JSON
 
-        (value,) = parse(text_of(request, await body_of(request)), "body", field="data")
+        text = text_of(request, await body_of(request))
+        (value,) = parse(text, "body", field="data", warn=warn_about_body)
     return [value if is_event else {"data": value}]
 
 
