@@ -24,7 +24,7 @@ class RepositorySyncState(Record, frozen=True, kw_only=True):
     If the latest commit, `tried`, is not applied yet, either `fault` gives the error or `removing`
     lists the removals that a user must confirm. `agreed` is the commit that a user has confirmed.
     `asked_us` is when a sync was last requested. `ignored` maps the paths that were skipped in
-    `commit` to the reason.
+    `commit` to the reason. Keys that start with a slash hold warnings instead.
     """
 
     commit: str = ""

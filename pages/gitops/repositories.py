@@ -94,6 +94,9 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
         if changed := status["drifted"]:
             st.markdown("Changed in the cluster, and now different from Git:")
             show_lines([line for drifted in changed for line in _edits(drifted)])
+        if warnings := status.get("warnings"):
+            st.markdown(":orange[Warnings:]")
+            show_lines(warnings)
         show_ignored(status)
         if status["state"] == "new":
             st.caption("The first sync has not finished yet.")

@@ -30,6 +30,7 @@ from app.features.gitops.schemas import (
     Sync,
     UnsavedRepository,
 )
+from app.features.gitops.sync_warnings import ignored_paths, stored_warnings
 from app.features.gitops.wiring import planner, promoter
 from app.features.gitops.writes import RepositoryWrites
 from app.node.services import Services
@@ -91,7 +92,8 @@ def _status_document(services: Services, repository: Resource) -> RepositoryStat
         "error": error,
         "resources": len(synced.things),
         "removing": list(synced.removing),
-        "ignored": describe_ignored(synced.ignored)[:IGNORED_SHOWN],
+        "ignored": describe_ignored(ignored_paths(synced.ignored))[:IGNORED_SHOWN],
+        "warnings": stored_warnings(synced.ignored),
         "drifted": [
             {"resource": key, "by": drift.changed_by(key, synced.things[key])}
             for key in changed[:DRIFTED_SHOWN]

@@ -34,11 +34,13 @@ def _lines(status: Mapping[str, Any]) -> list[str]:
         for item in status["drifted"]
         for edit in item.get("fields") or [{"by": item["by"]}]
     ]
-    plain = {title: value for title, value in status.items() if title not in ("drifted", "ignored")}
+    lists = ("drifted", "ignored", "warnings")
+    plain = {title: value for title, value in status.items() if title not in lists}
     drift = (
         ["", "Changed in the cluster and different from Git:", *rows(edits, EDITS)] if edits else []
     )
-    return [*fields(plain), *drift, *_ignored_lines(status)]
+    warnings = [f"warning: {text}" for text in status.get("warnings", ())]
+    return [*fields(plain), *drift, *warnings, *_ignored_lines(status)]
 
 
 def _ignored_lines(result: Mapping[str, Any]) -> list[str]:

@@ -67,7 +67,7 @@ def markdown(repository: str, plan: Preview, link: str = "") -> str:
         lines.add(
             f"\nScheduled runs of these jobs in the next 24 h: {before:,} before, {after:,} after."
         )
-    lines.add_list("Policy warnings", [code_span(warning) for warning in plan.warnings])
+    lines.add_list("Warnings", [code_span(warning) for warning in plan.warnings])
     for title, result in (("Removed", REMOVED), ("Changed", UPDATED), ("Created", CREATED)):
         lines.add_list(title, [_line(change) for change in plan.changes if change.result == result])
     lines.add_list("Ignored", [code_span(line) for line in plan.ignored[:IGNORED_SHOWN]])

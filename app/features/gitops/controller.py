@@ -21,6 +21,7 @@ from app.features.gitops.plan import (
     version_of,
 )
 from app.features.gitops.removal import remove
+from app.features.gitops.sync_warnings import with_warnings
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.clock import Clock
@@ -184,7 +185,8 @@ class GitOpsController:
                 # differs.
                 await self._note(repository, commit, kept=kept_now, fault=message)
             return
-        ignored = plan.ignored if view.level() >= 4 and plan.ignored != synced.ignored else None
+        notes = with_warnings(plan.ignored, plan.warnings)
+        ignored = notes if view.level() >= 4 and notes != synced.ignored else None
         is_changed = kept_now or plan.removed or ignored is not None or synced.commit != commit
         if is_changed or synced.fault or synced.removing:
             await self._note(repository, commit, kept=kept_now, gone=plan.removed, ignored=ignored)

@@ -34,7 +34,8 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     """One result of reading a branch: the commit, a document, or a known file's `digest`.
 
     The commit comes first, on its own. A file that is skipped, wholly or in part, has the reason in
-    `ignored`. If it seems meant for Chronos, `hint` says how to correct it.
+    `ignored`. If it seems meant for Chronos, `hint` says how to correct it, and `names` has the
+    names of its skipped documents. An entry with a `warning` has no other content.
     """
 
     commit: str = ""
@@ -42,4 +43,6 @@ class RepositoryEntry(msgspec.Struct, omit_defaults=True):
     digest: str = ""
     ignored: str = ""
     hint: str = ""
+    names: tuple[str, ...] = ()
+    warning: str = ""
     document: dict[str, Any] | None = None

@@ -9,6 +9,7 @@ from typing import Final, NamedTuple
 from app.features.gitops.digests import enabled_in, file_of, full_digest, is_same_document, is_short
 from app.features.gitops.documents import KUBERNETES
 from app.features.gitops.messages import RepositoryEntry
+from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document_keys import JOB, document_key
 from engine.model.jobs.job import Document, Job
@@ -57,6 +58,7 @@ class Plan:
         removed: the resources that the repository synced before and no longer defines.
         deleted: those of `removed` that no other repository defines.
         ignored: the reason for each path that is skipped.
+        warnings: the first probable mistakes that do not stop the sync.
         hides_removal: a newly ignored path may hold what is `removed`.
     """
 
@@ -67,7 +69,12 @@ class Plan:
     removed: tuple[str, ...] = ()
     deleted: tuple[str, ...] = ()
     ignored: dict[str, str] = field(default_factory=dict)
+    warnings: list[str] = field(default_factory=list)
     hides_removal: bool = False
+
+    def warn(self, warning: Problem | str) -> None:
+        if len(self.warnings) < WARNINGS_MAX:
+            self.warnings.append(str(warning))
 
     def needs_approval(self, synced: RepositorySyncState, removals_max: int) -> bool:
         """Return whether a person has to approve the deletions that a Git sync would make."""
@@ -79,6 +86,8 @@ def known_files(
 ) -> list[str]:
     """Return the Git hashes of the files that are already synced and need not be read again."""
     if synced.fault or synced.removing:  # a file may have been only partly applied
+        return []
+    if stored_warnings(synced.ignored):  # duplicates and skipped documents have no records
         return []
     is_upgraded = view.level() >= 4
     stale = {
@@ -100,8 +109,8 @@ def plan_sync(
     """Plan the sync of a commit. The resources in `reverted` are written even if unchanged in Git.
 
     Raises:
-        InvalidDocument: a kind is unknown, a resource is defined twice, or the commit deletes
-            resources and newly skips a file that seems meant for Chronos.
+        InvalidDocument: a kind is unknown, a resource has conflicting definitions, or the commit
+            deletes a resource that a skipped file may be meant to define.
     """
     by_file: dict[str, list[str]] = {}
     for key, record in synced.things.items():
@@ -109,14 +118,19 @@ def plan_sync(
     plan, problems = Plan(commit), list[Problem]()
     owners, is_upgraded = _other_owners(view, repository), view.level() >= 4
 
-    def define(key: str, path: str) -> None:
+    digests: dict[str, str] = {}
+
+    def define(key: str, path: str, digest: str) -> bool:
+        """Record a definition, and return whether it is the resource's first."""
         if first := plan.paths.get(key):
-            problems.append(
-                Problem(
-                    path, f"{key} is already defined in {first}", "remove one of the definitions"
-                )
-            )
-        elif owner := owners.get(key):
+            reason = f"{key} is already defined in {first}"
+            duplicate = Problem(path, reason, "remove one of the definitions")
+            if is_same_document(digests[key], digest):
+                plan.warn(duplicate)
+            else:
+                problems.append(duplicate)
+            return False
+        if owner := owners.get(key):
             problems.append(
                 Problem(
                     path,
@@ -124,17 +138,21 @@ def plan_sync(
                     "remove one of the definitions",
                 )
             )
-        plan.paths[key] = path
+        plan.paths[key], digests[key] = path, digest
+        return True
 
-    new_mistakes = []
+    mistakes = []
     for entry in entries:
-        if entry.ignored:
+        if entry.warning:
+            plan.warn(entry.warning)
+        elif entry.ignored:
             plan.ignored[entry.path] = entry.ignored
-            if entry.hint and entry.ignored != synced.ignored.get(entry.path):
-                new_mistakes.append(Problem(entry.path, entry.ignored, entry.hint))
+            if entry.hint:
+                mistakes.append(entry)
+                plan.warn(Problem(entry.path, entry.ignored, entry.hint))
         elif entry.document is None:
             for key in by_file.get(entry.digest, ()):
-                define(key, entry.path)
+                define(key, entry.path, synced.things[key].digest)
             if reason := synced.ignored.get(entry.path):
                 plan.ignored[entry.path] = reason
         else:
@@ -143,19 +161,32 @@ def plan_sync(
             except InvalidDocument as error:
                 problems += [replace(item, field=f"{entry.path}: kind") for item in error.problems]
                 continue
-            define(key, entry.path)
             digest = full_digest(entry.digest, entry.document) if is_upgraded else entry.digest
-            source = CommitDocument(key, digest, entry.path, entry.document)
-            _compare(view, plan, source, None if key in reverted else synced.things.get(key))
+            if define(key, entry.path, digest):
+                source = CommitDocument(key, digest, entry.path, entry.document)
+                _compare(view, plan, source, None if key in reverted else synced.things.get(key))
     if problems:
         raise InvalidDocument(problems)
     plan.removed = tuple(key for key in synced.things if key not in plan.paths)
     plan.deleted = tuple(key for key in plan.removed if key not in owners)
-    if plan.deleted and new_mistakes:
-        raise InvalidDocument(new_mistakes)
+    _check_deletions(plan.deleted, mistakes, synced)
     new_reasons = {reason for path, reason in plan.ignored.items() if path not in synced.ignored}
     plan.hides_removal = is_upgraded and bool(plan.deleted and new_reasons - {KUBERNETES})
     return plan
+
+
+def _check_deletions(
+    deleted: Sequence[str], mistakes: Iterable[RepositoryEntry], synced: RepositorySyncState
+) -> None:
+    """Refuse deletions if a file that seems meant for Chronos is newly skipped, or names one."""
+    names = {key.rpartition("/")[2] for key in deleted}
+    problems = [
+        Problem(entry.path, entry.ignored, entry.hint)
+        for entry in mistakes
+        if entry.ignored != synced.ignored.get(entry.path) or names.intersection(entry.names)
+    ]
+    if deleted and problems:
+        raise InvalidDocument(problems)
 
 
 def _compare(view: View, plan: Plan, source: CommitDocument, record: SyncedResource | None) -> None:

@@ -61,7 +61,7 @@ class Change(NamedTuple):
 class Preview:
     """The changes that syncing a commit would make.
 
-    `errors` are the reasons why the commit would be rejected, and `warnings` come from policies.
+    `errors` are the reasons why the commit would be rejected, and `warnings` do not stop it.
     `needs_approval` is whether a person would have to approve its removals. `ignored` lists the
     skipped files.
     """
@@ -153,7 +153,10 @@ class Planner:
             commit,
             changes=sorted(changes, key=lambda change: change.resource),
             errors=check.errors,
-            warnings=[f"{violation.title}: {violation.message}" for violation in gathered.values()],
+            warnings=[
+                *(f"{violation.title}: {violation.message}" for violation in gathered.values()),
+                *plan.warnings,
+            ],
             needs_approval=plan.needs_approval(synced, spec.removals),
             ignored=describe_ignored(plan.ignored),
         )

@@ -68,30 +68,38 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
-    mistakes = []
-    for index, document in enumerate(_parse(decode(data, path), path)):
+    mistakes, names = [], []
+    documents, warnings = _parse(decode(data, path), path)
+    yield from (RepositoryEntry(warning=str(warning)) for warning in warnings)
+    for index, document in enumerate(documents):
         skipped = reason_to_ignore(document, path)
         if skipped is None:
             yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
         elif skipped.hint:
             mistakes.append(skipped)
+            names.append(str(document.get("name", "")))
         else:
             yield RepositoryEntry(path=path, ignored=skipped.reason)
     if mistakes:  # only a file's last reason is stored, and it must change with each new mistake
         first, *others = mistakes
         reason = first.reason + (f" (and {len(others)} more)" if others else "")
-        yield RepositoryEntry(path=path, ignored=reason, hint=first.hint)
+        yield RepositoryEntry(path=path, ignored=reason, hint=first.hint, names=tuple(names))
 
 
-def _parse(text: str, path: str) -> list[Any]:
-    """Parse a file's documents. Files for other programs may contain ambiguous values."""
+def _parse(text: str, path: str) -> tuple[list[Any], list[Problem]]:
+    """Return a file's documents and warnings. Other programs' files may have ambiguous values."""
+    warnings: list[Problem] = []
     try:
-        return flatten(parse(text, path))
+        documents = flatten(parse(text, path, warn=warnings.append))
     except AmbiguousValuesError:
         documents = flatten(parse(text, path, allow_ambiguous=True))
-        if all(reason_to_ignore(document, path) for document in documents):
-            return documents
-        raise
+        if _any_applied(documents, path):
+            raise
+    return documents, warnings if _any_applied(documents, path) else []
+
+
+def _any_applied(documents: list[Any], path: str) -> bool:
+    return not all(reason_to_ignore(document, path) for document in documents)
 
 
 def _printable(path: str) -> str:

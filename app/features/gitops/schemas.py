@@ -55,6 +55,8 @@ class RepositoryStatus(ResponseModel):
     """Jobs and resources that the latest commit deletes, if a user must confirm this."""
     ignored: NotRequired[Annotated[list[str], Field(default=[])]]
     """The first 100 skipped files, as `path: reason`."""
+    warnings: NotRequired[Annotated[list[str], Field(default=[])]]
+    """The first 100 probable mistakes in the synced files."""
     drifted: list[Drifted]
     """The first 100 jobs and resources that were changed in the cluster and now differ from Git."""
 
@@ -102,7 +104,7 @@ class RepositoryPlan(ResponseModel):
     errors: list[str]
     """Errors that would prevent the commit from being synced."""
     warnings: list[str]
-    """Warnings from policies."""
+    """Warnings from policies, and probable mistakes in the files."""
     ignored: NotRequired[Annotated[list[str], Field(default=[])]]
     """The first 100 skipped files, as `path: reason`."""
     changes: list[PlannedChange]

@@ -7234,7 +7234,7 @@ class RepositoryPlan(TypedDict):
     faults: list[str]
     """Former name of `errors`."""
     warnings: list[str]
-    """Warnings from policies."""
+    """Warnings from policies, and probable mistakes in the files."""
     ignored: NotRequired[list[str]]
     """The first 100 skipped files, as `path: reason`."""
     changes: list[PlannedChange]
@@ -7357,6 +7357,8 @@ class RepositoryStatus(TypedDict):
     """Jobs and resources that the latest commit deletes, if a user must confirm this."""
     ignored: NotRequired[list[str]]
     """The first 100 skipped files, as `path: reason`."""
+    warnings: NotRequired[list[str]]
+    """The first 100 probable mistakes in the synced files."""
     drifted: list[Drifted]
     """The first 100 jobs and resources that were changed in the cluster and now differ from
     Git.

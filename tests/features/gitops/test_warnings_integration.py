@@ -1,0 +1,51 @@
+"""Tests for the probable mistakes that Git sync accepts with a warning."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.features.gitops.test_sync_integration import synced_repository
+from tests.kit.repositories import job
+
+pytestmark = pytest.mark.external
+
+
+async def test_warnings_stay_until_their_files_are_corrected(tmp_path):
+    workflow = "kind: workflow\nname: w\ninputs: {country: no}\nnodes: {a: {type: join}}\n"
+    async with synced_repository(tmp_path) as (forge, node):
+        (forge.tree / "link.yaml").symlink_to("w.yaml")
+        forge.commit({"w.yaml": workflow, "other.yaml": "inputs: {a: no}"})
+        plan = (await node.client.get("/api/v1/repositories/ops/-/plan")).json()["data"]
+        await node.look()
+        forge.commit({"a.yaml": job("a")})
+        status = await node.now()
+        link, word = status["warnings"]
+        assert "commit the file itself" in link
+        assert word.startswith("w.yaml:3: the unquoted value no is read as false")
+        assert (status["state"], len(status["ignored"])) == ("synced", 2)
+        assert plan["warnings"] == [link, word]
+        forge.commit({"link.yaml": None, "w.yaml": workflow.replace("no}", "'no'}")})
+        assert (await node.now())["warnings"] == []
+
+
+@pytest.mark.parametrize("removed", ["a.yaml", "copy.yaml"])
+@pytest.mark.parametrize("others", ["", "---\nkind: semaphore\nname: db\n"])
+async def test_a_job_stays_while_one_of_its_identical_definitions_does(tmp_path, removed, others):
+    async with synced_repository(tmp_path) as (forge, node):
+        forge.commit({"a.yaml": job("a")})
+        await node.look()
+        forge.commit({"copy.yaml": job("a") + others})
+        (warning,) = (await node.now())["warnings"]
+        assert "job/default/a is already defined in a.yaml" in warning
+        forge.commit({removed: None})
+        status = await node.now()
+        assert (status["state"], status["warnings"], node.jobs()) == ("synced", [], {"a"})
+
+
+async def test_a_job_is_not_deleted_while_a_skipped_document_has_its_name(tmp_path):
+    async with synced_repository(tmp_path) as (forge, node):
+        moved = job("a").replace("kind:", "Kind:")
+        forge.commit({"a.yaml": job("a"), "b.yaml": job("b") + "---\n" + moved})
+        assert (await node.look())["state"] == "synced"
+        forge.commit({"a.yaml": None})
+        assert ((await node.now())["state"], node.jobs()) == ("failing", {"a", "b"})
