@@ -17,7 +17,7 @@ from typing import Final, cast
 from app.features.search.schemas import FilterKey
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.ids import Instant
-from engine.timing.time_ranges import START, parse_start
+from engine.timing.time_ranges import PARTS_OF_DAY, START, WEEKDAY, parse_start
 
 _NAME: Final = r"[\w][\w./@=-]*"
 _NUMBERS: Final = dict(
@@ -31,9 +31,19 @@ _PERIOD: Final = re.compile(rf"(\d{{1,4}}|{'|'.join(_NUMBERS)})? ?([mh])(?:inute
 _TIMESTAMP: Final = r"\d{4}-\d\d-\d\dt\d\d:\d\d(?::\d\d)?z?"
 _RECENT: Final = (
     r"today|yesterday|last night|this week"
-    r"|(?:the )?(?:last|past) (?:\w+ )?(?:minute|hour|day|week)"
+    r"|(?:the )?(?:last|past) (?:\w+ )?(?:minute|hour|day|week)s?"
 )
 """The periods that need no "since". Others, such as "Friday", may be part of a job's name."""
+_SIMPLE_START: Final = (
+    rf"since (?:{WEEKDAY}|\d{{4}}-\d\d-\d\d)|(?:since |in |within )?(?:{_RECENT})"
+)
+"""A start without a time of day."""
+_TIME_IN_NAME: Final = rf"(?:{'|'.join(PARTS_OF_DAY)}|noon|midday|midnight) (?!at )[a-z]"
+"""A time of day that begins the keywords, as in "since Monday night batch"."""
+_ROLLING: Final = re.compile(
+    r"(?:(?:with)?in last|.*(?:last|past)(?= \w+s$)) (minute|hour|day|week)s?"
+)
+"""Phrases such as "within last week" and "the past hours", which go back by one unit."""
 _CHOICES: Final = {
     "kind": ("job", "workflow", "execution", "finding", "template", "manual", "page", "action"),
     "state": ("failing", "failed", "paused", "enabled", "running"),
@@ -76,8 +86,10 @@ FILTER_PHRASES: Final[tuple[tuple[FilterKey, str, str], ...]] = (
     ("team", "", rf"(?:of |by |from )?(?:the )?team (?P<value>{_NAME})"),
     ("team", "", rf"(?:of |by |from )?(?:the )?(?P<value>{_NAME}) team"),
     ("target", "", rf"(?:that |which |who )?(?:call|calls|calling|target) (?P<value>{_NAME})"),
+    ("since", "", f"(?P<value>{_SIMPLE_START})(?= {_TIME_IN_NAME})"),
     ("since", "", f"since (?P<value>{_TIMESTAMP}|{START})"),
-    ("since", "", f"(?:in |within )?(?={_RECENT})(?P<value>{START})"),
+    ("since", "", f"(?P<value>(?:in |within )?(?={_RECENT}){START})"),
+    ("since", "", f"(?P<value>{_SIMPLE_START})"),
 )
 """Filter phrases as (key, fixed value or "", pattern). The first match for a key wins."""
 _MUST_EXIST: Final = frozenset({"namespace", "team", "target"})
@@ -206,7 +218,8 @@ def _parse_since(text: str, now_us: Instant) -> Instant | None:
         start = datetime.fromisoformat(text.upper())
         return from_datetime(start if start.tzinfo else start.replace(tzinfo=UTC))
     with suppress(ValueError, OverflowError):
-        period = re.sub(r"^(?:since|in|within) ", "", text)
+        rolling = _ROLLING.fullmatch(text)
+        period = f"past {rolling[1]}" if rolling else re.sub(r"^(?:since|in|within) ", "", text)
         return from_datetime(parse_start(period, to_datetime(now_us)))
     return None
 
