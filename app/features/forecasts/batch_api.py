@@ -58,6 +58,8 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
+UPSTREAM_MAX: Final = 700
+"""How many jobs outside a batch are simulated because its jobs depend on them."""
 SPAN_US_MAX: Final = 7 * 24 * HOUR_US
 SPAN_US: Final = 12 * HOUR_US
 NO_RUNS: Final = Runs.of_values(np.empty(0, dtype=np.int64), np.empty(0))
@@ -146,10 +148,12 @@ async def forecast_batch(
     upstream = [
         other for other in upstream_jobs(services.view, included) if other.enabled or disabled
     ]
-    if (count := len(included) + len(upstream)) > JOBS_MAX:
+    if len(included) > JOBS_MAX or len(upstream) > UPSTREAM_MAX:
+        count = len(included) + len(upstream)
         waited_for = ", including those that the selected jobs depend on," if upstream else ""
         reason = f"{count} jobs{waited_for} are too many to simulate"
-        raise invalid("tag", reason, f"choose a tag or namespace with at most {JOBS_MAX} jobs")
+        hint = f"choose at most {JOBS_MAX} jobs, which depend on at most {UPSTREAM_MAX} others"
+        raise invalid("tag", reason, hint)
     finish, unknown, warnings = await run_in_threadpool(
         _forecast_finish, services, included, upstream, since_us, until_us, by_us, now_us
     )
