@@ -36,7 +36,7 @@ def find_unrendered(files: Sequence[ImportFile]) -> UnrenderedInput | None:
     has_export = len(files) > 1 and any(file.name.endswith(".json") for file in files)
     for file in files:
         path, text = PurePosixPath(file.name), file.data.decode(errors="replace")
-        if path.name in _KUSTOMIZATIONS:
+        if path.name in _KUSTOMIZATIONS and not _only_lists_files(path, text, files):
             reason = "is part of a Kustomize folder, whose patches can change any manifest"
             hint = "build it, and import the result: kubectl kustomize FOLDER > cronjobs.yaml"
             return UnrenderedInput("kubernetes", Problem(file.name, reason, hint))
@@ -55,6 +55,20 @@ def find_unrendered(files: Sequence[ImportFile]) -> UnrenderedInput | None:
             )
             return UnrenderedInput("airflow", Problem(file.name, reason, hint))
     return None
+
+
+def _only_lists_files(path: PurePosixPath, text: str, files: Sequence[ImportFile]) -> bool:
+    """Return whether building a kustomization would give exactly the other files, unchanged."""
+    try:
+        documents = parse(text, path.name, allow_ambiguous=True)
+    except InvalidDocument:
+        return False
+    match documents:
+        case [{"resources": [*resources], **rest}] if rest.keys() <= {"apiVersion", "kind"}:
+            paths = {PurePosixPath(file.name) for file in files} - {path}
+            manifests = {other for other in paths if other.suffix in (".yaml", ".yml", ".json")}
+            return manifests == {path.parent / str(resource) for resource in resources}
+    return False
 
 
 def _is_helm_template(text: str) -> bool:
