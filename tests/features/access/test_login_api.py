@@ -12,8 +12,9 @@ import pytest
 from app.auth.oidc_login import pkce_challenge
 from app.config.load import Config, load_config
 from app.features.access.login_api import is_allowed_return_url
+from engine.core.clock import SystemClock
 from tests.kit.access import ADMIN, bearer
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.provider import Signer, login_query, provider, submit_login_form
 
 # The provider's libraries emit warnings in its own threads.
@@ -56,7 +57,7 @@ def settings(data_dir: Path, people: str, signer: Signer) -> Config:
 
 @pytest.fixture
 async def opened(tmp_path: Path, people: str, signer: Signer) -> AsyncIterator[Opened]:
-    async with open_door(tmp_path, settings(tmp_path, people, signer)) as opened:
+    async with scratch_door(tmp_path, settings(tmp_path, people, signer), SystemClock()) as opened:
         yield opened
 
 
@@ -156,6 +157,7 @@ async def test_sso_user_cannot_take_over_a_local_account_with_the_same_name(open
     assert (await client.get(whoami, headers=bearer(session))).status_code == 401
 
 
+@pytest.mark.slow
 async def test_a_login_is_refused_for_a_reused_name_or_a_groups_overage(opened: Opened) -> None:
     _, client = opened
     assert "code" in redirect_params(await log_in(client, "ann"))
@@ -194,6 +196,7 @@ async def test_service_tokens_have_their_own_names_and_groups(
     assert (await who(exp=1)).status_code == 401
 
 
+@pytest.mark.slow
 async def test_keys_and_sessions_work_while_the_provider_is_down(
     tmp_path: Path, signer: Signer
 ) -> None:
@@ -202,7 +205,7 @@ async def test_keys_and_sessions_work_while_the_provider_is_down(
         async with open_door(tmp_path, config) as (_, client):
             code = redirect_params(await log_in(client, "ann"))["code"]
             session = (await session_of(client, code)).json()["data"]["token"]
-    async with open_door(tmp_path, config) as (_, client):
+    async with scratch_door(tmp_path, config) as (_, client):
         for token in (ADMIN, session):
             assert (await client.get("/api/v1/jobs", headers=bearer(token))).status_code == 200
         query = login_query(pkce_challenge(VERIFIER), HOME)

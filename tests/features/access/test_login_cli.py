@@ -80,6 +80,7 @@ def test_owners_are_listed_and_transferred(run):
     assert "trigger/web/push" in run(*root, "owner", "list", "--owner", "bob").output
 
 
+@pytest.mark.slow
 def test_a_missing_piped_password_names_the_expected_lines(run: Run) -> None:
     root = ("--api-key", ADMIN)
     assert run(*root, "apply", "-f", "-", stdin="{kind: user, name: ann}").exit_code == 0

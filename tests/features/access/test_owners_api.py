@@ -18,7 +18,7 @@ from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 from tests.kit.steps import advance
 
 URL = "http://127.0.0.1:9"
@@ -127,7 +127,7 @@ class Teams:
 
 @pytest.fixture
 async def teams(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         teams = Teams(door, client)
         await teams.set_up()
         yield teams
@@ -323,6 +323,7 @@ async def test_resource_from_an_earlier_release_keeps_running_and_gets_an_owner(
     assert list(teams.view.suspensions()) == [teams.view.job("beta/x").id]
 
 
+@pytest.mark.slow
 async def test_erasing_an_owner_removes_the_name_and_keeps_the_suspension(teams):
     await teams.post("triggers", TRIGGER, by="ann")
     for team in ("alpha", "beta"):

@@ -62,6 +62,7 @@ def test_a_new_colleague_gets_a_password_and_a_role_in_one_namespace(admin: Page
     assert password not in texts(press(at, "Hide password"))
 
 
+@pytest.mark.slow
 def test_no_password_is_created_while_logins_are_off(pages: Pages) -> None:
     """With one, the node would create no administrator when logins are turned on."""
     job = {"name": "load", "namespace": "web", "schedule": "@daily"}
@@ -70,6 +71,7 @@ def test_no_password_is_created_while_logins_are_off(pages: Pages) -> None:
     assert not pages.client.users.read("bob")["has_password"]
 
 
+@pytest.mark.slow
 def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
     admin.client.users.create({"name": "ann"})
     give_access(admin, "ann", "etl")
@@ -78,6 +80,7 @@ def test_a_namespace_without_a_team_gets_one(admin: Pages) -> None:
     assert not admin.client.users.read("ann")["has_password"]
 
 
+@pytest.mark.slow
 def test_a_team_that_is_named_like_the_namespace_is_left_unchanged(admin: Pages) -> None:
     job = {"name": "load", "namespace": "data", "schedule": "@daily"}
     admin.client.jobs.create(job | {"webhook": {"url": admin.client.url}})
@@ -90,6 +93,7 @@ def test_a_team_that_is_named_like_the_namespace_is_left_unchanged(admin: Pages)
     assert admin.client.teams.read("site")["members"]["hana"] == "developer"
 
 
+@pytest.mark.slow
 def test_the_form_previews_the_role_and_keeps_its_input_after_an_error(admin: Pages) -> None:
     at = filled_form(admin, "not a name", "web")
     assert "See jobs, see runs and their logs." in texts(at)
@@ -100,6 +104,7 @@ def test_the_form_previews_the_role_and_keeps_its_input_after_an_error(admin: Pa
     assert admin.client.teams.read("site")["members"]["ida"] == "viewer"
 
 
+@pytest.mark.slow
 def test_a_role_in_all_namespaces_does_not_widen_other_roles(admin: Pages) -> None:
     admin.client.users.create({"name": "jo", "roles": ["admin"], "namespaces": ["web"]})
     assert "First revoke" in texts(give_access(admin, "jo", "All namespaces", role="viewer"))
@@ -110,6 +115,7 @@ def test_a_role_in_all_namespaces_does_not_widen_other_roles(admin: Pages) -> No
     assert (user["roles"], user["namespaces"]) == (["viewer"], [])
 
 
+@pytest.mark.slow
 def test_user_can_be_locked_and_leaves_all_teams_when_deleted(admin: Pages) -> None:
     admin.client.users.create({"name": "carl"})
     admin.client.teams.patch("site", {"members": {"carl": "viewer"}})
@@ -131,6 +137,7 @@ def test_key_is_created_and_shown_once(node: ServedNode, admin: Pages) -> None:
     assert key["expires_at"]
 
 
+@pytest.mark.slow
 def test_the_resources_of_a_user_are_mentioned_and_can_be_transferred(
     node: ServedNode, admin: Pages
 ) -> None:

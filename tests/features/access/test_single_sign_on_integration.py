@@ -42,6 +42,7 @@ def follow_login(url: str, user: str) -> httpx.Response:
         return response
 
 
+@pytest.mark.slow
 def test_the_cli_logs_in_through_a_browser(
     node: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -82,6 +83,7 @@ def test_the_cli_without_a_browser_accepts_a_pasted_code(
         assert sso.log_in(client, by_browser=False)["user"] == "ann"
 
 
+@pytest.mark.slow
 async def test_the_console_gets_a_session_in_a_cookie(
     node: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 from dataclasses import replace
 
+import pytest
+
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
 from tests.kit.door import Door
@@ -31,6 +33,7 @@ def test_error_names_an_unknown_anomaly(run: Run) -> None:
     assert "fin_0" in result.output
 
 
+@pytest.mark.slow
 def test_feedback_is_given_listed_and_counted(run: Run, served_door: Door) -> None:
     run("job", "create", "-f", "-", stdin=JOB)
     (job,) = json.loads(run("job", "list", "-o", "json").stdout)

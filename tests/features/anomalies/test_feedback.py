@@ -89,6 +89,7 @@ async def test_feedback_is_recorded_in_the_audit_log(door: Door, client: httpx.A
     assert "expected, weekly" in record["changes"][0]["after"]
 
 
+@pytest.mark.slow
 async def test_sensitivity_and_feedback_apply_to_imported_runs(
     door: Door, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
@@ -152,6 +153,7 @@ async def test_job_with_detection_off_gets_no_new_anomalies_and_its_open_ones_en
     assert door.store.view.finding("fin_3").state == "resolved"
 
 
+@pytest.mark.slow
 def test_subprocess_applies_each_jobs_sensitivity(tmp_path: Path) -> None:
     durations = 1000 * np.exp(np.random.default_rng(1).normal(0, 0.1, 150))
     durations[-6:] = 1420

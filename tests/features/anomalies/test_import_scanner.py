@@ -71,6 +71,7 @@ def numbers_of(findings: Iterable[Finding]) -> list[int]:
     return [(finding.first_us - MONDAY_US) // GAP_US for finding in findings]
 
 
+@pytest.mark.slow
 def test_the_whole_history_is_examined_in_portions_and_only_once(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -101,6 +102,7 @@ def test_the_whole_history_is_examined_in_portions_and_only_once(
     assert steps.called
 
 
+@pytest.mark.slow
 def test_later_imports_of_older_and_newer_runs_add_only_their_anomalies(tmp_path: Path) -> None:
     leader = Leader(tmp_path)
     for first in (60, 0, 120):
@@ -116,6 +118,7 @@ def nights(numbers: Iterable[int], slow: range) -> list[Row]:
     ]
 
 
+@pytest.mark.slow
 def test_a_second_import_in_the_same_hour_reveals_an_ongoing_slowdown(tmp_path: Path) -> None:
     leader = Leader(tmp_path)
     leader.history.export("executions", nights(range(60), slow=range(0)))
@@ -124,6 +127,7 @@ def test_a_second_import_in_the_same_hour_reveals_an_ongoing_slowdown(tmp_path: 
     assert [(f.detector, f.state) for f in leader.finish()] == [("lasting_change", "open")]
 
 
+@pytest.mark.slow
 def test_a_slowdown_that_has_ended_leaves_no_open_outlier(tmp_path: Path) -> None:
     leader = Leader(tmp_path)
     leader.history.export("executions", nights(range(100), slow=range(60, 95)))
@@ -139,6 +143,7 @@ def test_the_past_of_a_cluster_job_raises_no_alerts(tmp_path: Path) -> None:
     assert all(finding.recorded_us > NOW_US for finding in findings), "they stay for 30 days"
 
 
+@pytest.mark.slow
 async def test_only_anomalies_that_were_open_publish_an_event_when_they_end(
     door: Door, tmp_path: Path
 ) -> None:
@@ -153,6 +158,7 @@ async def test_only_anomalies_that_were_open_publish_an_event_when_they_end(
     assert types == ["chronos.finding.open", "chronos.finding.resolved"]
 
 
+@pytest.mark.slow
 def test_only_jobs_of_the_cluster_share_a_scheduler_gap(tmp_path: Path) -> None:
     leader, numbers = Leader(tmp_path), [*range(60), *range(80, 90)]
     leader.directory = JobDirectory({}, {"a": "a", "b": "b"}, {"a": "red", "b": "red"}, {})

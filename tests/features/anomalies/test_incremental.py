@@ -129,6 +129,7 @@ def test_findings_equal_those_from_scratch(
     }
 
 
+@pytest.mark.slow
 def test_a_round_reads_only_new_runs_and_examines_only_unusual_jobs(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -6,11 +6,12 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 
 from engine.model.runs.execution import AttemptOutcome
 from tests.features.policies.test_api import POLICIES, SECURITY
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 PARSE, JOBS = "/api/v1/assistant/parse", "/api/v1/jobs"
 URL = "https://example.com/run"
@@ -118,6 +119,7 @@ async def test_schedules_are_explained_checked_and_suggested(client: httpx.Async
     assert (int(minute) % 5 > 0, 1 <= int(hour) <= 5, days) == (True, True, ["*", "*", "*"])
 
 
+@pytest.mark.slow
 async def test_suggested_fixes_cite_the_runs_that_support_them(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -144,6 +146,7 @@ async def test_suggested_fixes_cite_the_runs_that_support_them(
     assert [suggestion["category"] for suggestion in alone["suggestions"]] == ["credentials"]
 
 
+@pytest.mark.slow
 async def test_troubleshooting_reports_successes_since_the_latest_failure(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -196,7 +199,7 @@ async def test_injected_instructions_change_nothing(door: Door, client: httpx.As
 
 
 async def test_assistant_is_limited_to_the_callers_permissions(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         job = {"name": "pay", "namespace": "blue", "schedule": "@daily", "webhook": {"url": URL}}
         await client.post(JOBS, json=job, headers=bearer(ADMIN))
         client.headers.update(await issue_key(client, "eve", ["viewer"], "red"))
@@ -259,6 +262,7 @@ async def test_dates_and_retry_delays_reach_the_saved_job(client: httpx.AsyncCli
     assert job["retry_policy"]["initial_interval"] == "5m"
 
 
+@pytest.mark.slow
 async def test_holidays_need_a_calendar(client: httpx.AsyncClient) -> None:
     weekdays, daily = (
         f"call {URL} {days} at 5pm except holidays" for days in ("weekdays", "daily")
@@ -306,7 +310,7 @@ async def test_failure_email_needs_a_channel_that_would_get_it(client: httpx.Asy
 
 
 async def test_user_of_one_namespace_can_ask_for_alerts_and_holidays(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         channel = {"name": "blue", "namespace": "blue", "address": "smtp://b.example.com?to=b@b.b"}
         assert (
             await client.post("/api/v1/channels", json=channel, headers=bearer(ADMIN))

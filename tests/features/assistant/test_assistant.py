@@ -13,6 +13,7 @@ from app.features.assistant.phrases import parse_schedule_phrase
 from app.features.assistant.sentences import draft_from_sentence
 from app.features.assistant.suggestions import suggest_schedules
 from engine.timing.parse import parse_schedule
+from tests.kit.sizes import sampled
 
 PHRASES = Path(__file__).parents[2] / "data" / "phrases"
 NOW = int(datetime(2027, 3, 10, 12, tzinfo=UTC).timestamp()) * 1_000_000
@@ -37,7 +38,7 @@ def fires(schedule: str, zone: str) -> list[int]:
     return fire_times
 
 
-@pytest.mark.parametrize("name", ["schedules.tsv", "unseen.tsv", "everyday.tsv"])
+@pytest.mark.parametrize("name", sampled(["schedules.tsv", "unseen.tsv", "everyday.tsv"], quick=1))
 def test_phrase_parses_to_the_expected_schedule_or_is_unclear(name: str) -> None:
     wrong = []
     for phrase, schedule, zone in phrases(name):

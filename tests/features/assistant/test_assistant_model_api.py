@@ -12,7 +12,7 @@ import pytest
 
 from app.config.load import load_config
 from tests.features.assistant.test_api import URL, say
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.language_model import KEY, LanguageModel, language_model
 
 QUERY = "/api/v1/assistant/query"
@@ -31,7 +31,7 @@ async def asked(
 ) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
     assistant = {"api": request.param, "url": model.url, "model": "small-one", "key": KEY}
     settings = {"cluster": {"data_dir": str(tmp_path)}, "assistant": assistant}
-    async with open_door(tmp_path, load_config(None, settings)) as opened:
+    async with scratch_door(tmp_path, load_config(None, settings)) as opened:
         yield opened
 
 

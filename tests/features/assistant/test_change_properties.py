@@ -136,9 +136,10 @@ def change_months(random: Random, old: Model) -> Change:
     ])  # fmt: skip
 
 
-def test_a_change_has_the_fire_times_of_the_model_or_asks() -> None:
+def test_a_change_has_the_fire_times_of_the_model_or_asks(size) -> None:
+    examples = size(quick=60, full=EXAMPLES)
     random, answered = Random(1), 0
-    for _ in range(EXAMPLES):
+    for _ in range(examples):
         old = expected = random_schedule(random)
         levels, changes = (change_times, change_days, change_months), list[Change]()
         for index in sorted(random.sample(range(3), random.choice((1, 1, 2)))):
@@ -156,7 +157,7 @@ def test_a_change_has_the_fire_times_of_the_model_or_asks() -> None:
             assert len(new.times()) >= len(old.times()), case
             assert len(new.months) >= len(old.months), case
             assert new.days_a_month() >= old.days_a_month(), case
-    assert answered > EXAMPLES * 0.4, "many phrases are ambiguous on purpose, but not all"
+    assert answered > examples * 0.4, "many phrases are ambiguous on purpose, but not all"
 
 
 class OneJobView(NamedTuple):

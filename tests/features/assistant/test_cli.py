@@ -56,6 +56,7 @@ def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:
     assert run("ask", "failures per day in the last 7 days").exit_code == 0
 
 
+@pytest.mark.slow
 def test_repairs_and_schedules_are_proposed(run: Run) -> None:
     run("ask", f"call {URL} every day at 6am", "--yes")
     assert "0 failures" in run("troubleshoot", "default/run").output
@@ -64,6 +65,7 @@ def test_repairs_and_schedules_are_proposed(run: Run) -> None:
     assert "Every night" in run("suggest", "backup", "of", "orders").output
 
 
+@pytest.mark.slow
 def test_troubleshooting_says_that_the_job_has_succeeded_again(run: Run, tmp_path: Path) -> None:
     run("ask", f"call {URL} every day at 6am", "--yes")
     day = to_datetime(SystemClock().now_us()).date() - timedelta(days=2)

@@ -19,6 +19,7 @@ def reason(sentence: str, schedule: str, draft: Draft = NOTHING, **fields: Any) 
     return job_disagreement(sentence, draft, job, "UTC", NOW)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("sentence", "right", "wrong"),
     [

@@ -63,6 +63,7 @@ def test_sentence_fills_the_form_and_the_user_saves_it(
     assert (job["webhook"]["url"], job["retry_policy"]["max_attempts"]) == (URL, 4)
 
 
+@pytest.mark.slow
 def test_ambiguity_is_resolved_with_a_button(module_pages: Pages) -> None:
     sentence = "call https://example.com/patch at 9am every second Tuesday"
     at = describe_job(module_pages, sentence)
@@ -98,6 +99,7 @@ def test_a_plan_that_a_policy_forbids_has_no_button(module_pages: Pages) -> None
     assert "language model small" in markdown(at)
 
 
+@pytest.mark.slow
 def test_repair_is_planned_but_not_applied_automatically(
     module_pages: Pages, module_node: ServedNode
 ) -> None:

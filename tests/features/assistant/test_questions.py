@@ -21,7 +21,7 @@ from app.features.assistant.questions.reading import describe
 from app.features.assistant.questions.routing import topic_of
 from app.node.current_jobs import CurrentJobs
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 PHRASES = Path(__file__).parents[2] / "data" / "phrases"
 NOW = datetime(2025, 3, 12, 12, tzinfo=UTC)
@@ -114,11 +114,12 @@ def has_rows(actual: list[list[Any]], expected: list[list[Any]]) -> bool:
 
 
 async def test_each_question_has_the_reference_result_or_is_refused(
-    door: Door, client: httpx.AsyncClient
+    door: Door, client: httpx.AsyncClient, size
 ) -> None:
     await load_history(door, client, list(sample_runs()))
     wrong = []
-    for question, reference in (*questions(), *questions("question_logic.tsv")):
+    cases = [*questions(), *questions("question_logic.tsv")]
+    for question, reference in cases[:: size(quick=40, full=1)]:
         try:
             sql = plan_question(question, NOW, CATALOG).sql()
         except UnclearQuestion as unclear:
@@ -133,6 +134,7 @@ async def test_each_question_has_the_reference_result_or_is_refused(
     assert not wrong, "\n".join(wrong)
 
 
+@pytest.mark.slow
 async def test_answers_count_empty_errors_local_days_and_jobs_that_no_longer_exist(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -163,6 +165,7 @@ async def test_answers_count_empty_errors_local_days_and_jobs_that_no_longer_exi
         assert await rows_of(client, plan_question(question, now, catalog).sql()) == expected
 
 
+@pytest.mark.slow
 async def test_the_route_explains_its_reading_and_knows_names_from_the_history(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -204,7 +207,7 @@ async def test_a_caller_learns_nothing_about_jobs_in_other_namespaces(tmp_path: 
     hidden = [
         run | {"namespace": "finance", "job_name": name} for name in ("retired-job", "feed-poll")
     ]
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         client.headers.update(bearer(ADMIN))
         shop = await issue_key(client, "shop", ["viewer"], "shop")
         await load_history(door, client, hidden)
@@ -241,9 +244,9 @@ def test_a_misspelt_name_is_compared_with_all_jobs() -> None:
     "addition",
     ["on Tuesdays", "excluding old-export", "per trigger", "top 7", "p42", "not", "replayed"],
 )
-def test_an_added_phrase_changes_the_query_or_is_refused(addition: str) -> None:
+def test_an_added_phrase_changes_the_query_or_is_refused(addition: str, size) -> None:
     ignored = []
-    for question, reference in questions():
+    for question, reference in list(questions())[:: size(quick=20, full=1)]:
         if reference != "?":
             before = plan_question(question, NOW, CATALOG).sql()
             with suppress(UnclearQuestion):

@@ -144,9 +144,9 @@ def described_schedule(random: Random) -> tuple[str, str, list[str]]:
     return f"{time_fields} {dates} {month} {weekdays}", ZONES[zone], [*filter(None, parts)]
 
 
-def test_described_schedule_has_the_same_fire_times() -> None:
+def test_described_schedule_has_the_same_fire_times(size) -> None:
     random, wrong = Random(1), []
-    for _ in range(EXAMPLES):
+    for _ in range(size(quick=30, full=EXAMPLES)):
         schedule, zone, parts = described_schedule(random)
         sentence = random.choice([" ", ", "]).join(parts)
         try:
@@ -159,9 +159,9 @@ def test_described_schedule_has_the_same_fire_times() -> None:
     assert wrong == []
 
 
-def test_added_timing_phrase_changes_the_result_or_leads_to_a_question() -> None:
+def test_added_timing_phrase_changes_the_result_or_leads_to_a_question(size) -> None:
     random, ignored = Random(2), []
-    for _ in range(2 * EXAMPLES):
+    for _ in range(size(quick=30, full=2 * EXAMPLES)):
         *_, parts = described_schedule(random)
         before = parse_schedule_phrase(" ".join(parts), "UTC", NOW)._replace(task="")
         added = random.choice(TIMING_PHRASES)
@@ -175,9 +175,9 @@ def test_added_timing_phrase_changes_the_result_or_leads_to_a_question() -> None
     assert not ignored, ignored
 
 
-def test_modifier_next_to_a_schedule_is_never_taken_as_part_of_the_name() -> None:
+def test_modifier_next_to_a_schedule_is_never_taken_as_part_of_the_name(size) -> None:
     random, ignored = Random(3), []
-    for word in MODIFIERS.split():
+    for word in MODIFIERS.split()[:: size(quick=25, full=1)]:
         for schedule in SCHEDULES:
             task = random.choice(UNKNOWN_WORD_TASKS)
             for parts in (

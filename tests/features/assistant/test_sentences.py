@@ -190,6 +190,7 @@ def test_note_says_how_words_were_read(sentence: str, note: str) -> None:
     assert note in found
 
 
+@pytest.mark.slow
 def test_everyday_sentences_have_the_expected_fire_times() -> None:
     wrong = []
     for sentence, schedule, zone in phrases("sentences.tsv"):

@@ -19,7 +19,7 @@ from engine.proof.record import BLOCK
 from engine.state.messages.audit import Attempt, NoteAttempts
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 from tests.kit.merkle import is_consistent
 
 ROOT = bearer(ADMIN)
@@ -29,7 +29,7 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 
@@ -145,6 +145,7 @@ async def test_heads_are_signed_and_proofs_verify(pair: tuple[Door, httpx.AsyncC
     assert [*watch.alarms()] == []
 
 
+@pytest.mark.slow
 async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.AsyncClient]) -> None:
     door, client = pair
 
@@ -178,6 +179,7 @@ async def test_an_alarm_stays_until_it_is_resolved(pair: tuple[Door, httpx.Async
     assert all(text in str(noted["changes"]) for text in ("restored", str(record["id"])))
 
 
+@pytest.mark.slow
 async def test_tampering_with_an_old_record_fails_the_compliance_control(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
@@ -245,6 +247,7 @@ async def test_audit_log_still_verifies_after_a_user_is_erased(
     assert isinstance(door.store.view.audit_head, AuditHead)
 
 
+@pytest.mark.slow
 async def test_erasure_also_removes_the_name_from_other_resources(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:

@@ -23,7 +23,7 @@ from engine.model.erasure import IDENTIFIERS
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 NAME = "zoe"
 JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/x"}}
@@ -31,10 +31,8 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 
 @pytest.fixture
 async def node(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as (
-        door,
-        client,
-    ):
+    config = config_with_auth(str(tmp_path))
+    async with scratch_door(tmp_path, config, SystemClock()) as (door, client):
         door.history.set_jobs_source(CurrentJobs(door.store.view))
 
         async def send(method, path, body=None, token=ADMIN, status=None):
@@ -71,6 +69,7 @@ def add_row_to_every_table(db):
             db.execute(f"INSERT INTO {table.name} ({names}) VALUES ({', '.join(values.values())})")
 
 
+@pytest.mark.slow
 async def test_erased_name_is_removed_everywhere(node, tmp_path):
     door, client, send = node
     history, view = door.history, door.store.view
@@ -162,6 +161,7 @@ async def test_resources_with_the_same_name_are_unchanged(node):
     assert door.history.content_hash(index) == before
 
 
+@pytest.mark.slow
 async def test_holds_and_other_peoples_grants_remain_auditable(node):
     door, client, send = node
     documents = [
@@ -200,6 +200,7 @@ async def test_holds_and_other_peoples_grants_remain_auditable(node):
     assert (await send("POST", "audit/erase", {"person": "nobody"}))["matched_records"] == 0
 
 
+@pytest.mark.slow
 async def test_an_erasure_of_an_earlier_release_is_unknown_until_it_is_accepted(node):
     door, _, send = node
     await send("POST", "users", {"name": NAME})

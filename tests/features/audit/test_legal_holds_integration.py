@@ -18,7 +18,8 @@ from engine.state.messages.resources import ApplyResources, Draft
 from tests.features.cold_storage.test_integration import FutureClock, attempts_in, node_with_depot
 from tests.features.workflows.test_api import FakeLeader
 from tests.kit.access import ADMIN, bearer, config_with_auth
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
+from tests.kit.sizes import sampled
 
 JOB = {"schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 HTTP = {"type": "http", "config": JOB["webhook"]}
@@ -70,13 +71,14 @@ class Cluster:
 
 @pytest.fixture
 async def cluster(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         door.export()  # stops the exporter, because the tests prune by themselves
         yield Cluster(door, client)
 
 
 @pytest.mark.parametrize(
-    "entries", [{"jobs": ["pay-eu/second"]}, {"jobs": ["first"]}, {"namespaces": ["pay-*"]}]
+    "entries",
+    sampled([{"jobs": ["pay-eu/second"]}, {"jobs": ["first"]}, {"namespaces": ["pay-*"]}], quick=1),
 )
 async def test_a_hold_follows_renames_moves_and_deletion(cluster, entries):
     job, other_job = await cluster.job("shop/first"), await cluster.job("shop/other")
@@ -104,6 +106,7 @@ async def create_workflows(cluster, **last_step):
     await cluster.call("POST", "workflows", {"name": "outer", "nodes": nodes | last_step})
 
 
+@pytest.mark.slow
 async def test_a_hold_on_a_workflow_keeps_and_counts_all_its_steps(cluster):
     await create_workflows(cluster)
     await cluster.run("default/outer", "default/started")
@@ -116,6 +119,7 @@ async def test_a_hold_on_a_workflow_keeps_and_counts_all_its_steps(cluster):
     assert await cluster.prune() == ["outer.own"]
 
 
+@pytest.mark.slow
 async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_runs(tmp_path):
     async with node_with_depot(tmp_path) as node:
         cluster = Cluster(node.door, node.client)
@@ -169,6 +173,7 @@ async def test_a_hold_may_refer_to_resources_in_the_same_apply(cluster):
     assert (await cluster.call("GET", "holds/case"))["protection"]["unmatched"] == []
 
 
+@pytest.mark.slow
 async def test_a_stored_hold_that_matches_nothing_is_flagged_and_stays_in_force(cluster):
     cluster.store_hold("case", jobs=["shop/later"])
     (hold,) = (await cluster.call("GET", "holds"))["holds"]
@@ -217,6 +222,7 @@ async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(clust
     assert cluster.column("SELECT job_name FROM executions") == []
 
 
+@pytest.mark.slow
 async def test_deleting_or_erasing_a_key_does_not_weaken_the_hold_on_its_owner(cluster):
     await cluster.call("POST", "users", {"name": "zoe", "roles": ["admin"]})
     key = await cluster.call("POST", "keys", {"name": "ci", "owner": "zoe"})
@@ -236,6 +242,7 @@ async def test_deleting_or_erasing_a_key_does_not_weaken_the_hold_on_its_owner(c
     assert await cluster.prune() == ["hers"]
 
 
+@pytest.mark.slow
 async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
     await cluster.job("shop/export")
     nodes = {"call": {"type": "job", "config": {"job": "shop/export"}}}

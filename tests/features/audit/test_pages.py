@@ -39,6 +39,7 @@ def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: P
     assert "[Failed] " in texts(at.run())
 
 
+@pytest.mark.slow
 def test_job_page_links_to_its_audit_records(module_pages: Pages) -> None:
     job = create_job(module_pages, "linked")
     at = module_pages.open("jobs.job", id=job)
@@ -49,6 +50,7 @@ def test_job_page_links_to_its_audit_records(module_pages: Pages) -> None:
     assert module_pages.went == [("audit", {"audit_on": job})]
 
 
+@pytest.mark.slow
 def test_hold_is_created_and_lifted(
     module_node: ServedNode, module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -24,7 +24,7 @@ from engine.proof.merkle import is_included, root_of
 from engine.proof.record import BLOCK, AuditRecord, leaf_of
 from tests.features.audit.audit import fill
 from tests.kit.merkle import is_consistent
-from tests.kit.sizes import fewer_examples
+from tests.kit.sizes import fewer_examples, sampled
 
 KEY = Ed25519PrivateKey.from_private_bytes(bytes(32))
 SIZE = 3 * BLOCK + 40
@@ -81,52 +81,56 @@ def test_an_unmodified_audit_log_verifies(history: History) -> None:
 
 @pytest.mark.parametrize(
     ("change", "told"),
-    [
-        (
-            "UPDATE audit SET action = 'read_job' WHERE raft_index = 300",
-            ["record 300-0 was changed"],
-        ),
-        ("UPDATE audit SET actor = 'eve' WHERE raft_index = 300", ["record 300-0 was changed"]),
-        ("UPDATE audit SET who_salt = '' WHERE raft_index = 300", ["record 300-0 was changed"]),
-        (
-            "DELETE FROM audit WHERE raft_index = 300",
-            ["record number 300 was removed, after record 299-0"],
-        ),
-        (
-            "UPDATE audit SET raft_index = 601 - raft_index WHERE raft_index IN (300, 301)",
-            ["record 300-0 was changed", "record 301-0 was changed"],
-        ),
-        (
-            "INSERT INTO audit SELECT * REPLACE (1 AS raft_pos) FROM audit WHERE raft_index = 300",
-            ["record 300-1 was added"],
-        ),
-        (
-            f"DELETE FROM audit WHERE raft_index > {SIZE - 2}",
-            [f"record number {SIZE - 1} was removed", f"record number {SIZE} was removed"],
-        ),
-        (
-            f"UPDATE audit SET target = NULL WHERE raft_index = {SIZE - 5}",
-            [f"record {SIZE - 5}-0 was changed"],
-        ),
-        (
-            "UPDATE audit SET actor = 'eve' WHERE raft_index BETWEEN 101 AND 400",
-            [f"record {number}-0 was changed" for number in range(101, 401)],
-        ),
-        (
-            "INSERT INTO audit SELECT * REPLACE (0 - 1 AS raft_index) FROM audit LIMIT 1",
-            ["found 1 record without a position in the log"],
-        ),
-        (
-            "UPDATE audit SET recorded_at = recorded_at + INTERVAL 1 DAY, "
-            "logged_at = recorded_at WHERE raft_index = 300",
-            ["the time of record 300-0 was changed"],
-        ),
-        (
-            "UPDATE audit SET actor = 'x', ip_address = '', "
-            "who_salt = '=' || (SELECT who FROM hashed) WHERE raft_index = 300",
-            ["record 300-0 was blanked, but no erasure covers it"],
-        ),
-    ],
+    sampled(
+        [
+            (
+                "UPDATE audit SET action = 'read_job' WHERE raft_index = 300",
+                ["record 300-0 was changed"],
+            ),
+            ("UPDATE audit SET actor = 'eve' WHERE raft_index = 300", ["record 300-0 was changed"]),
+            ("UPDATE audit SET who_salt = '' WHERE raft_index = 300", ["record 300-0 was changed"]),
+            (
+                "DELETE FROM audit WHERE raft_index = 300",
+                ["record number 300 was removed, after record 299-0"],
+            ),
+            (
+                "UPDATE audit SET raft_index = 601 - raft_index WHERE raft_index IN (300, 301)",
+                ["record 300-0 was changed", "record 301-0 was changed"],
+            ),
+            (
+                "INSERT INTO audit SELECT * REPLACE (1 AS raft_pos) "
+                "FROM audit WHERE raft_index = 300",
+                ["record 300-1 was added"],
+            ),
+            (
+                f"DELETE FROM audit WHERE raft_index > {SIZE - 2}",
+                [f"record number {SIZE - 1} was removed", f"record number {SIZE} was removed"],
+            ),
+            (
+                f"UPDATE audit SET target = NULL WHERE raft_index = {SIZE - 5}",
+                [f"record {SIZE - 5}-0 was changed"],
+            ),
+            (
+                "UPDATE audit SET actor = 'eve' WHERE raft_index BETWEEN 101 AND 400",
+                [f"record {number}-0 was changed" for number in range(101, 401)],
+            ),
+            (
+                "INSERT INTO audit SELECT * REPLACE (0 - 1 AS raft_index) FROM audit LIMIT 1",
+                ["found 1 record without a position in the log"],
+            ),
+            (
+                "UPDATE audit SET recorded_at = recorded_at + INTERVAL 1 DAY, "
+                "logged_at = recorded_at WHERE raft_index = 300",
+                ["the time of record 300-0 was changed"],
+            ),
+            (
+                "UPDATE audit SET actor = 'x', ip_address = '', "
+                "who_salt = '=' || (SELECT who FROM hashed) WHERE raft_index = 300",
+                ["record 300-0 was blanked, but no erasure covers it"],
+            ),
+        ],
+        quick=2,
+    ),
 )
 def test_tampering_with_records_is_detected(history: History, change: str, told: list[str]) -> None:
     fill(history, SIZE)

@@ -82,6 +82,7 @@ async def test_random_tampering_is_detected_and_stays_detected(signed_cluster, t
         assert victims[0].verify().errors == []
 
 
+@pytest.mark.slow
 async def test_a_resolution_covers_only_what_was_found(tmp_path):
     with AuditedNodes(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
@@ -104,6 +105,7 @@ async def test_a_resolution_covers_only_what_was_found(tmp_path):
         assert len([*node.keeper.alarms()]) == 1
 
 
+@pytest.mark.slow
 async def test_a_rewritten_log_is_signed_only_after_an_audited_restart(tmp_path):
     with AuditedNodes(tmp_path, 1) as nodes:
         (node,) = nodes.nodes
@@ -142,6 +144,7 @@ async def test_a_leader_signs_only_records_that_a_majority_has(tmp_path):
         assert nodes.signed == 2
 
 
+@pytest.mark.slow
 async def test_a_node_that_has_not_checked_makes_the_status_unknown(tmp_path):
     with AuditedNodes(tmp_path, 3) as nodes:
         nodes.record("bob")
@@ -153,6 +156,7 @@ async def test_a_node_that_has_not_checked_makes_the_status_unknown(tmp_path):
         assert (verified, reason[:6]) == (None, "n3 has")
 
 
+@pytest.mark.slow
 async def test_an_alarm_during_an_upgrade_survives_a_restart(tmp_path):
     with AuditedNodes(tmp_path, 1, level=3) as nodes:
         (node,) = nodes.nodes
@@ -169,6 +173,7 @@ async def test_an_alarm_during_an_upgrade_survives_a_restart(tmp_path):
         assert node.view.audit_checks()["n1"].alarm
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("level", [3, 4])
 async def test_an_erasure_accounts_only_for_its_own_records(tmp_path, level):
     with AuditedNodes(tmp_path, 1, level=level) as nodes:
@@ -194,6 +199,7 @@ async def test_an_erasure_accounts_only_for_its_own_records(tmp_path, level):
         assert ("3-0" in str(checker.unverified)) == (level == 3)
 
 
+@pytest.mark.slow
 async def test_an_old_erasure_does_not_account_for_another_actor(tmp_path):
     with AuditedNodes(tmp_path, 1, level=3) as nodes:
         (node,) = nodes.nodes
@@ -216,6 +222,7 @@ async def test_an_old_erasure_does_not_account_for_another_actor(tmp_path):
         assert "repair" in alarm
 
 
+@pytest.mark.slow
 async def test_an_old_erasure_verifies_once_its_records_are_accepted(tmp_path):
     with AuditedNodes(tmp_path, 1, level=3) as nodes:
         (node,) = nodes.nodes
@@ -254,6 +261,7 @@ async def test_an_erasure_planned_before_another_erasure_is_rejected(tmp_path):
         assert nodes.apply(ErasePerson(name="ann", **outdated._asdict())).code == "CONFLICT"
 
 
+@pytest.mark.slow
 async def test_a_lagging_node_applies_an_erasure_from_a_peers_rows(tmp_path):
     with AuditedNodes(tmp_path, 2) as nodes:
         peer, away = nodes.nodes

@@ -7,6 +7,7 @@ import pytest
 
 from app.features.autoscaling.decisions import ScaleDecider
 from tests.kit.door import Door
+from tests.kit.sizes import sampled
 
 HOUR_US = 3_600_000_000
 JOB = {"schedule": "@hourly", "namespace": "etl", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -73,6 +74,7 @@ async def add_first_run(door: Door, client: httpx.AsyncClient, job: str, ended_u
         )
 
 
+@pytest.mark.slow
 async def test_a_new_job_is_planned_from_its_runs_of_the_current_hour(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -85,6 +87,7 @@ async def test_a_new_job_is_planned_from_its_runs_of_the_current_hour(
     assert (plan["unlearned"], minutes) == (0, {"load": 10, "ping": 0})
 
 
+@pytest.mark.slow
 async def test_an_autoscaler_plans_again_only_after_a_new_job_has_run(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -100,6 +103,7 @@ async def test_an_autoscaler_plans_again_only_after_a_new_job_has_run(
     assert not decider.forecast(scaler, hour_us + 2 * minute_us).jobs_without_history
 
 
+@pytest.mark.slow
 async def test_job_that_forbids_overlap_needs_one_worker(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -111,6 +115,7 @@ async def test_job_that_forbids_overlap_needs_one_worker(
         assert plan["most"] == workers
 
 
+@pytest.mark.slow
 async def test_workers_are_kept_during_the_cooldown(door: Door, client: httpx.AsyncClient) -> None:
     a_minute_ago = door.clock.now_us() - 60_000_000
     await make_jobs(door, client, "load", until_us=a_minute_ago + HOUR_US, took_us=30_000_000)
@@ -122,6 +127,7 @@ async def test_workers_are_kept_during_the_cooldown(door: Door, client: httpx.As
         assert status.json()["data"]["workers"] == workers
 
 
+@pytest.mark.slow
 async def test_backtest_compares_planned_and_reactive_scaling(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -132,7 +138,7 @@ async def test_backtest_compares_planned_and_reactive_scaling(
     assert backtest["planned"]["late"] == 0
 
 
-@pytest.mark.parametrize("strategy", ["reactive", "predictive"])
+@pytest.mark.parametrize("strategy", sampled(["reactive", "predictive"], quick=1))
 async def test_autoscaler_requests_workers_for_unplanned_runs(
     client: httpx.AsyncClient, strategy: str
 ) -> None:

@@ -15,7 +15,8 @@ from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, from_datetime, rfc3339
 from engine.model.kinds.scaler import ScalerSpec
 from tests.features.autoscaling.test_api import JOB
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
+from tests.kit.sizes import sampled
 
 SUNDAY_US = from_datetime(datetime.fromisoformat("2031-08-24T00:00Z"))
 MONTH_END_US = from_datetime(datetime.fromisoformat("2031-07-31T00:00Z"))
@@ -86,7 +87,8 @@ async def batch_run(client: httpx.AsyncClient, job: str, day_us: int) -> Any:
 
 
 @pytest.mark.parametrize(
-    ("minutes", "day_us"), [(SLOW_SUNDAYS, SUNDAY_US), (SLOW_MONTH_ENDS, MONTH_END_US)]
+    ("minutes", "day_us"),
+    sampled([(SLOW_SUNDAYS, SUNDAY_US), (SLOW_MONTH_ENDS, MONTH_END_US)], quick=1),
 )
 async def test_slow_day_is_planned_only_on_that_day(
     door: Door, client: httpx.AsyncClient, minutes: str, day_us: int
@@ -98,6 +100,7 @@ async def test_slow_day_is_planned_only_on_that_day(
     assert summary(demand_of(door, day_us + DAY_US)) == one_worker(120, 10)
 
 
+@pytest.mark.slow
 async def test_month_end_is_that_of_the_jobs_time_zone(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -115,6 +118,7 @@ async def test_slow_runs_of_a_job_that_forbids_overlap_skip_fire_times(
     assert np.median([*demand_of(door, SUNDAY_US).values()]) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("condition", "start"), [("all_success", 300), ("any_success", 150)])
 async def test_job_is_planned_after_its_dependencies_in_other_pools(
     door: Door, client: httpx.AsyncClient, condition: str, start: int
@@ -137,6 +141,7 @@ async def test_job_and_its_dependency_share_a_worker(door: Door, client: httpx.A
     assert summary(demand_of(door, SUNDAY_US)) == one_worker(120, 25)
 
 
+@pytest.mark.slow
 async def test_disabled_dependency_prevents_a_run_unless_any_result_is_accepted(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -148,8 +153,9 @@ async def test_disabled_dependency_prevents_a_run_unless_any_result_is_accepted(
     assert summary(demand_of(door, SUNDAY_US)) == one_worker(120, 15)
 
 
+@pytest.mark.slow
 async def test_hidden_dependency_is_not_planned(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         key = await issue_key(client, "viewer", ["viewer"], "etl")
         client.headers.update(bearer(ADMIN))
         today_us = door.clock.now_us() // DAY_US * DAY_US
@@ -162,6 +168,7 @@ async def test_hidden_dependency_is_not_planned(tmp_path: Path) -> None:
             assert "close" not in response.text
 
 
+@pytest.mark.slow
 async def test_backtest_follows_slow_days(door: Door, client: httpx.AsyncClient) -> None:
     today_us = door.clock.now_us() // DAY_US * DAY_US
     await add_job(door, client, "load", SLOW_SUNDAYS, today_us)
@@ -171,6 +178,7 @@ async def test_backtest_follows_slow_days(door: Door, client: httpx.AsyncClient)
     assert response.json()["data"]["planned"]["worker_hours"] == pytest.approx(4, rel=0.1)
 
 
+@pytest.mark.slow
 async def test_dependency_without_history_is_reported(
     door: Door, client: httpx.AsyncClient
 ) -> None:

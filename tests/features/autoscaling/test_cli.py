@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
 
+@pytest.mark.slow
 def test_commands_report_the_workers_needed_and_their_jobs(run: Run, served: ServedNode) -> None:
     webhook = {"url": f"{served.url}/echo"}
     job = {"name": "orders", "schedule": "@hourly", "webhook": webhook, "enabled": True}

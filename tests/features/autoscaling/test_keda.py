@@ -15,7 +15,7 @@ from app.config.load import Config
 from app.features.autoscaling.lifespan import serve_keda
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 3}
 
@@ -63,7 +63,7 @@ def config_with_listener(folder: Path, address: str, *, is_guarded: bool = False
 
 async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    async with open_door(tmp_path, config_with_listener(tmp_path, address)) as (door, client):
+    async with scratch_door(tmp_path, config_with_listener(tmp_path, address)) as (door, client):
         await client.post("/api/v1/scalers", json=SCALER)
         reference = trigger(scalerAddress=address, scaler="etl/workers")
 
@@ -90,7 +90,7 @@ async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
 async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: Path) -> None:
     address = f"127.0.0.1:{free_ports(1)[0]}"
     config = config_with_listener(tmp_path, address, is_guarded=True)
-    async with open_door(tmp_path, config) as (door, client):
+    async with scratch_door(tmp_path, config) as (door, client):
         root = bearer(ADMIN)
         await client.post("/api/v1/scalers", json=SCALER, headers=root)
         role = {"name": "keda", "permissions": ["scaler:read"]}

@@ -13,7 +13,7 @@ from app.features.autoscaling.wiring import decider
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import LoseAttempts, LostAttempt
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.event_receiver import EventReceiver
 
 SCALER = {"name": "workers", "namespace": "etl", "min_workers": 2}
@@ -67,7 +67,7 @@ async def test_worker_count_is_sent_until_accepted_and_then_on_change(tmp_path: 
 async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
     tmp_path, monkeypatch
 ):
-    async with open_door(tmp_path) as (door, client):
+    async with scratch_door(tmp_path) as (door, client):
         await client.post("/api/v1/scalers", json={"name": "workers", "namespace": "etl"})
         job = {"name": "load", "namespace": "etl", "schedule": "@manually"}
         await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})

@@ -15,8 +15,8 @@ from engine.state.messages.backfills import CancelBackfill
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import Fire, Skip, StartExecutions
 from engine.state.rules import backfills
-from engine.state.state import REQUESTS_MAX
 from tests.kit.door import Door
+from tests.kit.sizes import sampled
 
 MINUTE = 60_000_000
 JOB = {
@@ -103,7 +103,11 @@ async def test_backfill_runs_the_failed_and_missed_fire_times_once(
 
 
 async def test_idempotency_key_never_starts_a_second_backfill(
-    door: Door, client: httpx.AsyncClient, first: int, monkeypatch: pytest.MonkeyPatch
+    door: Door,
+    client: httpx.AsyncClient,
+    first: int,
+    monkeypatch: pytest.MonkeyPatch,
+    few_remembered_requests: int,
 ) -> None:
     monkeypatch.setattr(backfills, "KEPT_MAX", 2)
 
@@ -114,7 +118,7 @@ async def test_idempotency_key_never_starts_a_second_backfill(
     identity = (await start("once")).json()["data"]["id"]
     assert (await start("once")).json()["data"]["id"] == identity
     assert door.history.wait_for(door.store.index, 60)
-    for number in range(REQUESTS_MAX):
+    for number in range(few_remembered_requests):
         door.store.apply(Barrier(), request_id=f"r{number}")
     door.store.apply(CancelBackfill(id=identity))
     for number in range(2):
@@ -139,16 +143,19 @@ async def test_missed_fire_times_are_listed_as_ranges(
 
 @pytest.mark.parametrize(
     ("body", "field"),
-    [
-        ({}, "from"),
-        ({"from": "yesterday"}, "from"),
-        ({"from": "2099-01-01T00:00:00Z"}, "from"),
-        ({"from": "2026-01-01T00:00:00Z", "until": "2099-01-01T00:00:00Z"}, "until"),
-        ({"from": "2026-01-01T00:00:00Z", "which": "some"}, "which"),
-        ({"from": "2026-01-01T00:00:00Z", "parallel": 0}, "parallel"),
-        ({"from": "2020-01-01T00:00:00Z", "which": "all"}, "from"),
-        ({"from": "2026-01-01T00:00:00Z", "speed": 2}, "speed"),
-    ],
+    sampled(
+        [
+            ({}, "from"),
+            ({"from": "yesterday"}, "from"),
+            ({"from": "2099-01-01T00:00:00Z"}, "from"),
+            ({"from": "2026-01-01T00:00:00Z", "until": "2099-01-01T00:00:00Z"}, "until"),
+            ({"from": "2026-01-01T00:00:00Z", "which": "some"}, "which"),
+            ({"from": "2026-01-01T00:00:00Z", "parallel": 0}, "parallel"),
+            ({"from": "2020-01-01T00:00:00Z", "which": "all"}, "from"),
+            ({"from": "2026-01-01T00:00:00Z", "speed": 2}, "speed"),
+        ],
+        quick=2,
+    ),
 )
 async def test_invalid_backfill_is_rejected_with_its_field(
     client: httpx.AsyncClient, first: int, body: dict[str, Any], field: str

@@ -11,6 +11,7 @@ from tests.kit.page_node import buttons, field, press, unescaped_texts
 from tests.kit.served import ServedNode
 
 
+@pytest.mark.slow
 def test_the_form_offers_an_allowed_folder_or_names_the_setting(
     pages: Pages, served: ServedNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -66,6 +66,7 @@ def test_each_country_is_known_by_code_and_name() -> None:
     assert "BY" in next(country for country in supported if country.code == "DE").subdivisions
 
 
+@pytest.mark.slow
 def test_each_country_can_be_resolved() -> None:
     for country in countries():
         assert resolve(Calendar(name="a", country=country.code), 2026, 2026).through_year == 2026

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts
 
 JOB = {"schedule": "@daily", "webhook": {"url": "http://api.example/run"}}
 
 
+@pytest.mark.slow
 def test_canary_is_compared_and_promoted_with_a_reason(module_pages: Pages, module_node) -> None:
     client = module_pages.client
     job = client.jobs.create(JOB | {"name": "promoted"})["id"]
@@ -27,6 +30,7 @@ def test_canary_is_compared_and_promoted_with_a_reason(module_pages: Pages, modu
     assert "looks good" in str(client.audit.list().first())
 
 
+@pytest.mark.slow
 def test_canary_is_started_from_the_page(module_pages: Pages) -> None:
     client = module_pages.client
     job = client.jobs.create(JOB | {"name": "started"})["id"]

@@ -145,6 +145,7 @@ def test_full_disk_fails_writes_and_slow_disk_delays_them() -> None:
     assert time.monotonic() - began < 60, "the fault is over before the write would be"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("kind", ["cpu", "memory"])
 def test_stress_process_ends_on_expiry_or_when_its_node_dies(kind: str) -> None:
     burden = StressProcesses()

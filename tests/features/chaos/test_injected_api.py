@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import numpy as np
+import pytest
 
 from analytics.models.detectors.cadence import Cadence
 from analytics.models.runs import Runs
@@ -64,6 +65,7 @@ async def test_runs_and_attempts_show_the_label(door, client):
     assert [failure.experiment for failure in recalled] == ["", EXPERIMENT]
 
 
+@pytest.mark.slow
 async def test_models_and_objectives_exclude_injected_faults(door):
     create(door, attempts=1)
     real = [fire(door, 200) for _ in range(40)]

@@ -37,6 +37,7 @@ def test_a_result_is_shown_with_its_reason(
     assert f"{badge} the reason" in [element.value for element in at.markdown]
 
 
+@pytest.mark.slow
 def test_an_experiment_is_started_and_stopped(module_pages: Pages) -> None:
     create_experiment(module_pages, "drill")
     at = press(

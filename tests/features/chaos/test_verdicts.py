@@ -29,6 +29,7 @@ from tests.kit import door as doors
 from tests.kit.clocks import EPOCH
 from tests.kit.cluster import free_ports, job
 from tests.kit.served import ServedNode
+from tests.kit.sizes import sampled
 
 PATH = "/api/v1/experiments/e"
 SUCCESS, FAILED = AttemptOutcome.SUCCESS, AttemptOutcome.FAILED
@@ -317,11 +318,14 @@ async def test_older_nodes_are_given_a_state_that_they_know(leader: Leader) -> N
 
 @pytest.mark.parametrize(
     ("outcome", "has_affected", "state", "code", "alarm"),
-    [
-        (SUCCESS, True, "held", 0, ""),
-        (FAILED, True, "broken", 1, "is broken: 4 of 4 runs failed"),
-        (SUCCESS, False, "unknown", 1, f"has no verdict: {NO_EFFECT}no attempt was affected"),
-    ],
+    sampled(
+        [
+            (SUCCESS, True, "held", 0, ""),
+            (FAILED, True, "broken", 1, "is broken: 4 of 4 runs failed"),
+            (SUCCESS, False, "unknown", 1, f"has no verdict: {NO_EFFECT}no attempt was affected"),
+        ],
+        quick=1,
+    ),
 )
 async def test_the_exit_code_and_the_alarm_follow_the_result(
     leader: Leader, outcome: AttemptOutcome, has_affected: bool, state: str, code: int, alarm: str

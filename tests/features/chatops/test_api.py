@@ -35,7 +35,7 @@ from tests.kit.chats import (
     reply_text,
     slash_command_body,
 )
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.incidents import incident
 from tests.kit.receiver import receiver
 
@@ -53,10 +53,8 @@ async def create_resource(client: httpx.AsyncClient, plural: str, **body: Any) -
 async def pair(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Pair]:
     """A node with Slack and Teams, a job, and an operator with an account in each chat."""
     monkeypatch.setattr("app.features.chatops.commands.run.FIRST_REPLY_WAIT_US", 0)
-    async with open_door(tmp_path, config_with_auth(str(tmp_path)), SystemClock()) as (
-        door,
-        client,
-    ):
+    config = config_with_auth(str(tmp_path))
+    async with scratch_door(tmp_path, config, SystemClock()) as (door, client):
         await create_resource(client, "chats", name="slack", service="slack", secret=SECRET)
         await create_resource(client, "chats", name="teams", service="teams", secret=TOKEN)
         accounts = ["slack:T1/U1", "teams:t-1/o-1"]
@@ -159,6 +157,7 @@ async def test_incident_is_shown_and_acknowledged(pair: Pair) -> None:
     assert "there is no incident" in await slack_reply(client, "ack inc_2")
 
 
+@pytest.mark.slow
 async def test_paged_user_acknowledges_with_a_slack_button(
     pair: Pair, hook: tuple[str, list[Any]]
 ) -> None:

@@ -10,7 +10,7 @@ import pytest
 from app.config.load import load_config
 from app.features.demo.api import demo_jobs
 from engine.core.clock import rfc3339
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 JOB = {"name": "nightly", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 KEY = "a-key-of-some-length"
@@ -167,7 +167,7 @@ async def test_api_key_is_required_when_authentication_is_enabled(tmp_path: Path
         "cluster": {"data_dir": str(tmp_path)},
         "auth": {"type": "api_key", "keys": [{"name": "bob", "key": KEY}]},
     }
-    async with open_door(tmp_path, load_config(None, flags)) as (_, client):
+    async with scratch_door(tmp_path, load_config(None, flags)) as (_, client):
         refused = await client.get("/api/v1/jobs")
         assert refused.status_code == 401
         assert refused.json()["error"]["code"] == "UNAUTHENTICATED"

@@ -114,6 +114,7 @@ async def node_with_depot(tmp_path: Path, **spec: Any) -> AsyncIterator[Node]:
         node.sandbox.stop()
 
 
+@pytest.mark.slow
 async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         identity = await node.run("nightly")
@@ -173,6 +174,7 @@ async def test_unusable_cold_storage_reports_an_error_and_loses_nothing(tmp_path
         assert node.attempts() == 1
 
 
+@pytest.mark.slow
 async def test_a_run_is_shown_without_its_unreadable_attempts(tmp_path: Path) -> None:
     async with node_with_depot(tmp_path) as node:
         identity = await node.run("nightly")

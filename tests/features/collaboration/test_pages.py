@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from app.console.together.presence import room_of
 from tests.kit.fixtures.pages import Pages, write, written
 from tests.kit.page_node import press, texts
@@ -46,6 +48,7 @@ def test_validation_error_is_shown_next_to_the_text(module_pages: Pages) -> None
     assert at.error[0].value.startswith("schedule ")
 
 
+@pytest.mark.slow
 def test_a_form_keeps_what_others_saved_in_other_fields(module_pages: Pages) -> None:
     jobs, identity = module_pages.client.jobs, create_job(module_pages, "form")
     at = module_pages.open("jobs.editor", id=identity)
@@ -57,6 +60,7 @@ def test_a_form_keeps_what_others_saved_in_other_fields(module_pages: Pages) -> 
     assert (saved["description"], saved["timeout"], saved["version"]) == ("mine", "7s", 3)
 
 
+@pytest.mark.slow
 def test_comments_are_escaped_and_unreachable_mentions_are_reported(module_pages: Pages) -> None:
     comments, identity = module_pages.client.comments, create_job(module_pages, "discussed")
     comments.add({"about": f"job/{identity}", "text": "Slow since *Monday*"})

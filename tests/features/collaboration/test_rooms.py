@@ -32,7 +32,7 @@ from app.features.collaboration.wire import (
 )
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.cluster import free_ports
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 from tests.kit.editors import Editor
 
 JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -42,7 +42,7 @@ ROOT = bearer(ADMIN)
 @pytest.fixture
 async def served(tmp_path: Path) -> AsyncIterator[tuple[str, httpx.AsyncClient, str]]:
     """The URL of a node that requires API keys, a client for it, and a job's room name."""
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         (port,) = free_ports(1)
         config = uvicorn.Config(
             door.app,
@@ -149,7 +149,7 @@ async def _wait_for_close(socket: ClientConnection) -> int | None:
 
 
 async def test_malformed_frame_closes_only_its_own_connection(
-    served: tuple[str, httpx.AsyncClient, str],
+    served: tuple[str, httpx.AsyncClient, str], size
 ) -> None:
     url, _, room = served
     room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
@@ -159,7 +159,7 @@ async def test_malformed_frame_closes_only_its_own_connection(
     chance = random.Random(1)
     truncated = b"\x00\x02" + bytes([10]) + author.doc.get_update()[:10]
     frames = [b"\x00", b"\x00\x02\xff\xff\xff", b"\x01\x05\x01", b"\x00\x00\x02\xff\xff", truncated]
-    frames += [b"\x00\x02\x08" + chance.randbytes(8) for _ in range(20)]
+    frames += [b"\x00\x02\x08" + chance.randbytes(8) for _ in range(size(quick=1, full=20))]
     for frame in frames:
         async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
             await socket.send(frame)

@@ -31,6 +31,7 @@ from tests.kit.compliance import (
     node,
 )
 from tests.kit.door import Door
+from tests.kit.sizes import sampled
 
 CONTROLS = {
     (name, control.id): [check.name for check, _ in control.calls()]
@@ -77,7 +78,7 @@ def test_every_control_and_every_check_has_a_violation() -> None:
     assert used == CHECKS.keys() == VIOLATIONS.keys() | ALWAYS_MANUAL
 
 
-@pytest.mark.parametrize("violation", CASES.values(), ids=CASES)
+@pytest.mark.parametrize("violation", sampled(CASES.values(), quick=3), ids=CASES)
 async def test_a_violation_fails_every_control_that_covers_it(
     door: Door, tmp_path: Path, violation: Violation
 ) -> None:
@@ -203,17 +204,24 @@ PROTOCOL_OPTIONS = {
 
 @pytest.mark.parametrize(
     ("protocol", "open_url", "sealed_url"),
-    [
-        ("http", "http://server.test/", "https://server.test/"),
-        ("redis", "redis://server.test", "rediss://server.test"),
-        ("rabbitmq", "amqp://server.test", "amqps://server.test"),
-        ("nats", "nats://127.0.0.1:4222,server.test", "tls://server.test"),
-        ("kafka", "kafka://server.test", "kafka+ssl://server.test"),
-        ("mqtt", "mqtt://server.test", "mqtts://server.test"),
-        ("grpc", "grpc://server.test", "grpcs://server.test"),
-        ("sql", "postgresql://server.test/a", "postgresql://server.test/a?sslmode=require"),
-        ("sql", "mysql://server.test?ssl-mode=preferred", "mysql://server.test?ssl-mode=REQUIRED"),
-    ],
+    sampled(
+        [
+            ("http", "http://server.test/", "https://server.test/"),
+            ("redis", "redis://server.test", "rediss://server.test"),
+            ("rabbitmq", "amqp://server.test", "amqps://server.test"),
+            ("nats", "nats://127.0.0.1:4222,server.test", "tls://server.test"),
+            ("kafka", "kafka://server.test", "kafka+ssl://server.test"),
+            ("mqtt", "mqtt://server.test", "mqtts://server.test"),
+            ("grpc", "grpc://server.test", "grpcs://server.test"),
+            ("sql", "postgresql://server.test/a", "postgresql://server.test/a?sslmode=require"),
+            (
+                "sql",
+                "mysql://server.test?ssl-mode=preferred",
+                "mysql://server.test?ssl-mode=REQUIRED",
+            ),
+        ],
+        quick=2,
+    ),
 )
 async def test_each_protocol_decides_whether_it_is_encrypted(
     client: httpx.AsyncClient, protocol: str, open_url: str, sealed_url: str

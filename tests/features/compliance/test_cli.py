@@ -18,6 +18,7 @@ from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
 
+@pytest.mark.slow
 def test_every_format_shows_the_same_statuses(run: Run, served_door: Door, tmp_path: Path) -> None:
     today = str(to_datetime(served_door.clock.now_us()).date())
     body = {"deed": "access_review", "done_on": today, "evidence": "W" * 2_000}

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts
 
 
+@pytest.mark.slow
 def test_a_failed_control_shows_its_remediation_and_can_be_attested(pages: Pages) -> None:
     at = pages.open("compliance.compliance")
     at.button_group(key="framework").set_value("pci_dss").run()

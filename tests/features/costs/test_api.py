@@ -10,7 +10,7 @@ import pytest
 from app.features.costs.budget_monitor import BudgetMonitor
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 JOB = {"name": "orders", "schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
@@ -114,7 +114,7 @@ async def test_empty_negative_or_overlapping_price_is_rejected(client: httpx.Asy
 
 
 async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         client.headers.update(bearer(ADMIN))
         await post_ok(client, "rates", {"name": "all", "call": 1, "machine_hour": 0.5})
         for namespace in ("shop", "mine"):
@@ -133,6 +133,7 @@ async def test_caller_sees_only_the_costs_of_runs_that_they_may_read(tmp_path: P
         assert (await client.get("/api/v1/cost/budgets")).status_code == 403
 
 
+@pytest.mark.slow
 async def test_price_is_calibrated_against_a_bill(door: Door, client: httpx.AsyncClient) -> None:
     await post_ok(
         client, "rates", {"name": "cloud", "service": "aws/lambda", "egress": 1000, "discount": 10}
@@ -167,6 +168,7 @@ async def test_a_budget_that_would_round_to_zero_is_rejected(client: httpx.Async
     assert "at least 1e-15 dollars" in response.text
 
 
+@pytest.mark.slow
 async def test_a_stored_budget_that_rounds_to_zero_is_still_evaluated(
     door: Door, client: httpx.AsyncClient
 ) -> None:

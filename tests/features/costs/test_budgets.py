@@ -11,18 +11,22 @@ from app.features.costs.budgets import budget_statuses
 from tests.features.notifications.test_planning import HOUR, NotifierScenario
 from tests.kit.jobs import DAY
 from tests.kit.paid_runs import PaidRuns, Run
+from tests.kit.sizes import sampled
 
 
 @pytest.mark.parametrize(
     ("budget", "day"),
-    [
-        ({"amount": 0.5, "jobs": ["a"]}, "1970-01-01"),
-        ({"amount": 5, "jobs": ["a"]}, "1970-01-06"),
-        ({"amount": 19, "jobs": ["a"]}, "1970-01-20"),
-        ({"amount": 5, "jobs": ["a"], "timezone": "Asia/Tokyo"}, "1970-01-07"),
-        ({"amount": 5, "namespaces": ["default"]}, "1970-01-03"),
-        ({"amount": 5}, "1970-01-03"),
-    ],
+    sampled(
+        [
+            ({"amount": 0.5, "jobs": ["a"]}, "1970-01-01"),
+            ({"amount": 5, "jobs": ["a"]}, "1970-01-06"),
+            ({"amount": 19, "jobs": ["a"]}, "1970-01-20"),
+            ({"amount": 5, "jobs": ["a"], "timezone": "Asia/Tokyo"}, "1970-01-07"),
+            ({"amount": 5, "namespaces": ["default"]}, "1970-01-03"),
+            ({"amount": 5}, "1970-01-03"),
+        ],
+        quick=1,
+    ),
 )
 def test_an_exceeded_budget_shows_the_day_on_which_it_was_exceeded(budget: Any, day: str) -> None:
     story = NotifierScenario("a", schedule="0 20 * * *")

@@ -5,10 +5,13 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
 
+@pytest.mark.slow
 def test_costs_are_shown_explained_exported_and_calibrated(
     served_door: Door, run: Run, tmp_path: Path
 ) -> None:

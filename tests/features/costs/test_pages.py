@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.door import Door
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, unescaped_texts
@@ -41,6 +43,7 @@ def test_first_price_is_requested_once_a_job_has_run(pages: Pages, served_door: 
     assert (rate["cpus"], rate["memory"]) == (1.0, 512)
 
 
+@pytest.mark.slow
 def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door: Door) -> None:
     finish_a_run(pages, served_door)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
@@ -54,6 +57,7 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door:
     assert pages.client.rates.read("cloud")["discount"] == 12.5
 
 
+@pytest.mark.slow
 def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
     pages: Pages, served_door: Door
 ) -> None:

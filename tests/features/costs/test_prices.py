@@ -77,6 +77,7 @@ async def test_each_run_is_rounded_and_not_their_average(
     assert cost == pytest.approx((0.1 + 0.19) * 0.25 * 0.000016 + 2 * 0.2e-6)
 
 
+@pytest.mark.slow
 async def test_attempts_whose_durations_are_unknown_still_cost_the_minimum(
     door: Door, client: httpx.AsyncClient
 ) -> None:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts
@@ -46,6 +48,7 @@ def test_listed_runs_are_redriven_at_the_chosen_rate(
     assert f"Cancel {redrive['id']} now" in [button.label for button in at.button]
 
 
+@pytest.mark.slow
 def test_target_links_to_its_dead_letters(module_pages: Pages, module_node: ServedNode) -> None:
     run = fail_run(module_pages, module_node, "default", "api")
     fail_run(module_pages, module_node, "default", "other")

@@ -48,6 +48,7 @@ async def test_demo_jobs_are_disabled_and_labelled_as_synthetic(
     assert runs["total"] == 24
 
 
+@pytest.mark.slow
 async def test_cleared_demo_keeps_its_history_and_a_new_demo_gets_its_own(
     door: Door, client: httpx.AsyncClient
 ) -> None:

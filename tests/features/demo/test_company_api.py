@@ -9,7 +9,8 @@ import httpx
 import pytest
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
+from tests.kit.sizes import sampled
 
 LOAD = "/api/v1/demo?company=true&history=1d"
 JOB = {"schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
@@ -22,13 +23,20 @@ def contents(door: Door) -> list[Any]:
 
 @pytest.mark.parametrize(
     ("path", "document", "conflict"),
-    [
-        ("jobs", {"name": "mine", "namespace": "demo-shop", **JOB}, "namespace demo-shop"),
-        ("namespaces", {"name": "demo-data"}, "namespace demo-data"),
-        ("budgets", {"name": "demo-company", "amount": 1}, "budget demo-company"),
-        ("calendars", {"name": "demo-bank-holidays"}, "calendar demo-bank-holidays"),
-        ("queries", {"name": "demo-index-rebuild", "sql": "SELECT 1"}, "query demo-index-rebuild"),
-    ],
+    sampled(
+        [
+            ("jobs", {"name": "mine", "namespace": "demo-shop", **JOB}, "namespace demo-shop"),
+            ("namespaces", {"name": "demo-data"}, "namespace demo-data"),
+            ("budgets", {"name": "demo-company", "amount": 1}, "budget demo-company"),
+            ("calendars", {"name": "demo-bank-holidays"}, "calendar demo-bank-holidays"),
+            (
+                "queries",
+                {"name": "demo-index-rebuild", "sql": "SELECT 1"},
+                "query demo-index-rebuild",
+            ),
+        ],
+        quick=2,
+    ),
 )
 async def test_a_users_own_name_is_neither_taken_over_nor_cleared(
     door: Door, client: httpx.AsyncClient, path: str, document: dict[str, Any], conflict: str
@@ -46,7 +54,7 @@ async def test_a_users_own_name_is_neither_taken_over_nor_cleared(
 
 
 async def test_a_caller_without_a_permission_is_refused(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         role = {"name": "almost-admin", "permissions": ["*"], "denied": ["budget:create"]}
         await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))
         developer = await issue_key(client, "developer", ["developer"], "demo-shop")

@@ -10,7 +10,6 @@ from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages import Command, Result
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import TriggerJob
-from engine.state.state import REQUESTS_MAX
 from tests.kit.door import Door
 
 JOB = {
@@ -80,6 +79,7 @@ async def test_trigger_returns_202_when_the_wait_times_out(client: httpx.AsyncCl
     assert response.json()["data"]["status"] == "pending"
 
 
+@pytest.mark.slow
 async def test_pagination_lists_each_open_and_finished_run_once(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -228,7 +228,7 @@ async def test_run_unknown_to_a_lagging_node_can_be_replayed(
 
 @pytest.mark.parametrize("is_replay", [False, True])
 async def test_request_with_an_evicted_idempotency_key_does_not_run_again(
-    door: Door, client: httpx.AsyncClient, is_replay: bool
+    door: Door, client: httpx.AsyncClient, is_replay: bool, few_remembered_requests: int
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     url = "/api/v1/jobs/default/nightly/trigger"
@@ -237,7 +237,7 @@ async def test_request_with_an_evicted_idempotency_key_does_not_run_again(
         run_all(door)
     first = await client.post(url, headers={"Idempotency-Key": "once"})
     run_all(door)
-    for number in range(REQUESTS_MAX):
+    for number in range(few_remembered_requests):
         door.store.apply(Barrier(), request_id=f"r{number}")
     assert door.history.wait_for(door.store.index, 120)
     repeated = await client.post(url, headers={"Idempotency-Key": "once"})
@@ -248,14 +248,14 @@ async def test_request_with_an_evicted_idempotency_key_does_not_run_again(
 
 
 async def test_request_with_an_evicted_idempotency_key_waits_for_the_history(
-    door: Door, client: httpx.AsyncClient
+    door: Door, client: httpx.AsyncClient, few_remembered_requests: int
 ) -> None:
     await client.post("/api/v1/jobs", json=JOB)
     url, once = "/api/v1/jobs/default/nightly/trigger", {"Idempotency-Key": "once"}
     first = await client.post(url, headers=once)
     with door.history._writing:
         run_all(door)
-        for number in range(REQUESTS_MAX):
+        for number in range(few_remembered_requests):
             door.store.apply(Barrier(), request_id=f"r{number}")
         repeated = asyncio.create_task(client.post(url, headers=once))
         await asyncio.sleep(0.3)

@@ -214,6 +214,7 @@ async def test_edits_have_no_effect_until_they_are_pushed(
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (2, 2)
 
 
+@pytest.mark.slow
 async def test_the_pushed_version_is_enforced_after_an_edit(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2))
     await fleet.poll()
@@ -225,6 +226,7 @@ async def test_the_pushed_version_is_enforced_after_an_edit(fleet: Fleet, eu: Me
     assert eu.permits(fleet.name) == 2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("change", ["joins", "is labelled", "gets another URL"])
 async def test_a_member_that_was_not_in_the_push_is_left_alone(
     fleet: Fleet, us: Member, change: str
@@ -240,6 +242,7 @@ async def test_a_member_that_was_not_in_the_push_is_left_alone(
     assert (await fleet.poll())[name] == "synced"
 
 
+@pytest.mark.slow
 async def test_a_member_that_loses_its_label_is_left_alone(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2), clusters={"region": "eu"})
     await fleet.poll()
@@ -250,6 +253,7 @@ async def test_a_member_that_loses_its_label_is_left_alone(fleet: Fleet, eu: Mem
     assert "labels no longer match" in fleet.status()["eu"]["why"]
 
 
+@pytest.mark.slow
 async def test_reported_drift_stays_until_the_next_push(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2), drift="report")
     await fleet.poll()
@@ -261,6 +265,7 @@ async def test_reported_drift_stays_until_the_next_push(fleet: Fleet, eu: Member
     assert eu.permits(fleet.name) == 2
 
 
+@pytest.mark.slow
 async def test_disabling_a_job_is_drift_if_its_document_enables_it(
     fleet: Fleet, eu: Member
 ) -> None:
@@ -296,6 +301,7 @@ def test_a_repeated_push_takes_effect_once(fleet: Fleet) -> None:
         assert fleet.client.baselines.push(fleet.name, {"version": 1})["pushed_version"] == 1
 
 
+@pytest.mark.slow
 async def test_a_deleted_baseline_leaves_its_documents_to_others(fleet: Fleet, eu: Member) -> None:
     first = fleet.name
     shared, exclusive = fleet.semaphore(2), fleet.semaphore(2, "-other")
@@ -326,6 +332,7 @@ async def test_a_baseline_deleted_during_a_check_is_not_applied(fleet: Fleet, eu
     assert eu.permits(fleet.name) is None
 
 
+@pytest.mark.slow
 async def test_removed_documents_are_deleted_once_nothing_uses_them(
     fleet: Fleet, eu: Member
 ) -> None:
@@ -348,6 +355,7 @@ async def test_removed_documents_are_deleted_once_nothing_uses_them(
     assert (eu.permits(name), eu.permits(f"{name}-used")) == (7, None)
 
 
+@pytest.mark.slow
 async def test_a_member_is_synced_only_if_that_was_observed(fleet: Fleet, eu: Member) -> None:
     fleet.push(fleet.semaphore(2))
     assert await fleet.poll() == {"eu": "synced"}
@@ -383,6 +391,7 @@ async def test_write_without_an_effect_is_reported_as_drift(fleet: Fleet, eu: Me
     assert await fleet.poll() == {"eu": "drifted"}
 
 
+@pytest.mark.slow
 async def test_a_push_of_the_first_release_stays_in_force(
     fleet: Fleet, eu: Member, us: Member
 ) -> None:
@@ -397,6 +406,7 @@ async def test_a_push_of_the_first_release_stays_in_force(
     assert (eu.permits(fleet.name), us.permits(fleet.name)) == (7, None)
 
 
+@pytest.mark.slow
 async def test_a_push_of_the_first_release_is_lost_if_its_documents_were_edited(
     fleet: Fleet, eu: Member
 ) -> None:
@@ -409,6 +419,7 @@ async def test_a_push_of_the_first_release_is_lost_if_its_documents_were_edited(
     assert eu.permits(fleet.name) is None
 
 
+@pytest.mark.slow
 def test_a_refused_plan_shows_every_reason_and_fails(fleet: Fleet, eu: Member, us: Member) -> None:
     fleet.join("us", us.url)
     us.hook = unavailable
@@ -426,6 +437,7 @@ def test_a_refused_plan_shows_every_reason_and_fails(fleet: Fleet, eu: Member, u
     assert fleet.run("baseline", "plan", fleet.name).exit_code == 0
 
 
+@pytest.mark.slow
 async def test_a_member_has_the_version_of_its_oldest_node(
     fleet: Fleet, eu: Member, us: Member
 ) -> None:
@@ -463,6 +475,7 @@ async def test_a_new_leader_does_not_count_an_outage_as_proof(
     assert services.context.get(fleet_states).by_name["eu"].well_us >= outage_us
 
 
+@pytest.mark.slow
 async def test_the_guide_works_as_written(
     fleet: Fleet, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -42,6 +42,7 @@ def test_empty_fleet_shows_an_empty_state(pages: Pages) -> None:
     assert "manages no other clusters" in unescaped_texts(pages.open("fleet.fleet"))
 
 
+@pytest.mark.slow
 def test_a_baseline_is_pushed_as_it_was_planned(module_pages: Pages) -> None:
     baselines = module_pages.client.baselines
     disk = {"kind": "semaphore", "name": "disk", "permits": 2}

@@ -149,6 +149,7 @@ def test_finished_runs_count_with_their_real_end(night: Night, run: Run, pages: 
     ]
 
 
+@pytest.mark.slow
 def test_running_and_waiting_runs_end_in_the_future(night: Night) -> None:
     night.add("load", "1")
     night.add("report", "2", dependencies=["load"])
@@ -166,11 +167,13 @@ def test_running_and_waiting_runs_end_in_the_future(night: Night) -> None:
     }
 
 
+@pytest.mark.slow
 def test_fire_time_that_is_overdue_starts_now(night: Night) -> None:
     night.add("load", "1")
     assert minute_of(night.forecast("03:00")["p50"]) == "03:10"
 
 
+@pytest.mark.slow
 def test_dependency_counts_with_its_real_result_and_its_rerun(night: Night) -> None:
     night.add("load", "1")
     night.add("report", "5", dependencies=["load"])
@@ -183,6 +186,7 @@ def test_dependency_counts_with_its_real_result_and_its_rerun(night: Night) -> N
     assert night.forecast("03:00")["by_share"] == 1
 
 
+@pytest.mark.slow
 def test_run_that_its_dependency_prevented_misses_the_deadline(night: Night) -> None:
     night.add("load", "1")
     night.add("report", "2", dependencies=["load"])
@@ -195,6 +199,7 @@ def test_run_that_its_dependency_prevented_misses_the_deadline(night: Night) -> 
     assert warning["summary"] == "has already skipped a run because of its dependencies"
 
 
+@pytest.mark.slow
 def test_batch_has_not_finished_while_a_new_job_is_due(night: Night) -> None:
     night.add("load", "1")
     night.add("new", "5", nights=3)
@@ -205,6 +210,7 @@ def test_batch_has_not_finished_while_a_new_job_is_due(night: Night) -> None:
     assert [job["job_name"] for job in forecast["unknown"]] == ["new"]
 
 
+@pytest.mark.slow
 def test_missing_forecast_names_its_cause(night: Night) -> None:
     assert night.forecast("03:00")["why"] == "no job matches the selection"
     night.add("noon", "12")
@@ -218,6 +224,7 @@ def test_missing_forecast_names_its_cause(night: Night) -> None:
     assert [warning["job_name"] for warning in forecast["warnings"]] == ["late"]
 
 
+@pytest.mark.slow
 def test_page_mentions_disabled_jobs_only_if_it_shows_them(night: Night, pages: Pages) -> None:
     def captions() -> str:
         return " ".join(caption.value for caption in pages.open("forecasts.forecasts").caption)
@@ -231,6 +238,7 @@ def test_page_mentions_disabled_jobs_only_if_it_shows_them(night: Night, pages: 
     assert "the disabled jobs are shown as if they were enabled" in captions()
 
 
+@pytest.mark.slow
 def test_paused_fire_times_are_not_simulated_and_prevent_dependent_runs(night: Night) -> None:
     night.add("extract", "1")
     night.add("report", "2", dependencies=["extract"])
@@ -244,6 +252,7 @@ def test_paused_fire_times_are_not_simulated_and_prevent_dependent_runs(night: N
     assert night.forecast("00:30")["by_share"] == 0
 
 
+@pytest.mark.slow
 def test_warning_names_the_pause_after_the_fire_time_has_passed(night: Night) -> None:
     night.add("load", "1")
     night.pause("load")
@@ -252,6 +261,7 @@ def test_warning_names_the_pause_after_the_fire_time_has_passed(night: Night) ->
     assert "a pause" in warning["summary"]
 
 
+@pytest.mark.slow
 def test_a_period_that_has_begun_is_not_forecast_from_stale_history(
     night: Night, served: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -83,6 +83,7 @@ async def test_no_request_is_sent_until_a_rate_limit_has_passed(tmp_path: Path) 
             assert (await poll())[0] == 2
 
 
+@pytest.mark.slow
 async def test_a_rejected_plan_is_not_repeated_at_every_poll(tmp_path: Path) -> None:
     clock = SetClock()
     with scripted_api(thirty_pulls_and(ApiResponse(422))) as api:

@@ -11,6 +11,7 @@ from tests.kit.fixtures.pages import Pages
 from tests.kit.git_server import TOKEN, USER, git_server
 from tests.kit.page_node import field, press, unescaped_texts
 from tests.kit.repositories import job
+from tests.kit.sizes import sampled
 
 URL = "Repository URL ∗"
 
@@ -19,7 +20,9 @@ def form_with(pages: Pages, url: str) -> AppTest:
     return field(pages.open("gitops.repositories", new="repository"), URL).set_value(url).run()
 
 
-@pytest.mark.parametrize("path", ["/srv/jobs.git", "file:///srv/jobs.git", "../jobs"])
+@pytest.mark.parametrize(
+    "path", sampled(["/srv/jobs.git", "file:///srv/jobs.git", "../jobs"], quick=1)
+)
 def test_a_local_path_is_named_as_the_cause(module_pages: Pages, path: str) -> None:
     at = press(form_with(module_pages, path), "Save and sync")
     assert "is a local path" in unescaped_texts(at)

@@ -16,6 +16,7 @@ PLAN = Preview(
 )
 
 
+@pytest.mark.slow
 def test_a_branch_is_planned_and_promoted(pages: Pages, monkeypatch: pytest.MonkeyPatch) -> None:
     requests = []
 

@@ -12,7 +12,7 @@ import pytest
 from app.config.load import load_config
 from engine.core.clock import SECOND_US
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 KEY = "5bf66975-d4c7-4bf5-bcc8-b8d8a82ea278"
 
@@ -119,9 +119,11 @@ async def test_first_ping_of_an_interval_is_due_after_a_full_period(
 
 
 async def test_burst_of_pings_is_batched_into_few_log_entries(
-    door: Door, client: httpx.AsyncClient
+    door: Door, client: httpx.AsyncClient, size
 ) -> None:
-    jobs = [await create_heartbeat(client, f"j{number}") for number in range(20)]
+    jobs = [
+        await create_heartbeat(client, f"j{number}") for number in range(size(quick=5, full=20))
+    ]
     before = door.store.index
     responses = await asyncio.gather(*(client.get(job["ping"]) for job in jobs * 10))
     assert {response.text for response in responses} == {"OK"}
@@ -162,7 +164,7 @@ async def test_a_ping_does_not_use_fastapis_parameter_resolution(
 async def test_a_ping_needs_no_key(tmp_path: Path) -> None:
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
-    async with open_door(tmp_path, config) as (_, client):
+    async with scratch_door(tmp_path, config) as (_, client):
         assert (await client.get("/api/v1/jobs")).status_code == 401
         assert (await client.get(f"/ping/{KEY}")).text == "not found"
         client.headers["X-API-Key"] = "k" * 32
@@ -207,7 +209,7 @@ async def test_a_ping_by_name_leaves_other_kinds_of_jobs_alone(client: httpx.Asy
 
 
 async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         viewer = await issue_key(client, "viewer", ["viewer"], "ops")
         stranger = await issue_key(client, "stranger", ["operator"], "other")
         operator = await issue_key(client, "operator", ["operator"], "ops")

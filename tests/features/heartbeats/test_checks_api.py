@@ -17,7 +17,8 @@ from engine.guard.need import target_needs
 from engine.model.jobs.document import parse_job
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import Skip, StartExecutions
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
+from tests.kit.sizes import sampled
 
 CHECKS = "/api/v3/checks/"
 BACKUPS = {"name": "Backups", "tags": "prod www", "timeout": 3600, "grace": 60}
@@ -297,7 +298,7 @@ async def test_channels_are_listed(client: httpx.AsyncClient) -> None:
 async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> None:
     auth = {"type": "api_key", "keys": [{"name": "ops", "key": "k" * 32}]}
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "auth": auth})
-    async with open_door(tmp_path, config) as (door, client):
+    async with scratch_door(tmp_path, config) as (door, client):
         for body in (BACKUPS, BACKUPS | {"api_key": "x" * 32}, [], {"api_key": ["k" * 32]}):
             refused = await client.post(CHECKS, json=body)
             assert (refused.status_code, list(refused.json())) == (401, ["error"])
@@ -313,12 +314,15 @@ async def test_api_key_is_accepted_in_the_header_or_the_body(tmp_path: Path) -> 
 
 @pytest.mark.parametrize(
     ("ending", "status", "is_started"),
-    [
-        ("", "up", False),
-        (f"?rid={UNUSED_UUID.upper()}", "up", False),
-        ("/fail?rid=other", "down", False),
-        ("?rid=other", "up", True),
-    ],
+    sampled(
+        [
+            ("", "up", False),
+            (f"?rid={UNUSED_UUID.upper()}", "up", False),
+            ("/fail?rid=other", "down", False),
+            ("?rid=other", "up", True),
+        ],
+        quick=2,
+    ),
 )
 async def test_pings_end_the_started_state_as_in_healthchecks(
     client: httpx.AsyncClient, ending: str, status: str, is_started: bool
@@ -353,7 +357,7 @@ def test_resuming_on_a_ping_needs_upgraded_nodes_and_the_permission_to_enable() 
     assert not list(target_needs(spec, before=spec))
 
 
-@pytest.mark.parametrize(("version", "status"), [(1, "started"), (2, "new")])
+@pytest.mark.parametrize(("version", "status"), sampled([(1, "started"), (2, "new")], quick=1))
 async def test_earlier_api_versions_are_served(
     client: httpx.AsyncClient, version: int, status: str
 ) -> None:

@@ -6,6 +6,8 @@ import subprocess
 import sys
 from typing import Any
 
+import pytest
+
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 
@@ -24,6 +26,7 @@ def latest(door: Door) -> Any:
     return page[0][0]
 
 
+@pytest.mark.slow
 def test_exec_reports_the_commands_exit_status_and_output(run: Run, served_door: Door) -> None:
     output = run("watch", "ops/backup", "--schedule", "0 3 * * *").output
     address = next(word for word in output.split() if "/ping/" in word)
@@ -36,6 +39,7 @@ def test_exec_reports_the_commands_exit_status_and_output(run: Run, served_door:
     assert run_exec(address, "/none/such").returncode == 127
 
 
+@pytest.mark.slow
 def test_command_runs_even_if_the_server_is_unreachable() -> None:
     done = run_exec("http://127.0.0.1:9/ping/x", "true")
     assert done.returncode == 0

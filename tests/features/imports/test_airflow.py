@@ -21,6 +21,7 @@ from app.features.imports.importers.report import (
     read_source_jobs,
 )
 from engine.core.clock import from_datetime, to_datetime
+from tests.kit.sizes import sampled
 
 NOW = 1_800_000_000_123_456
 SAMPLE = json.loads((Path(__file__).parents[2] / "data" / "imports" / "airflow.json").read_text())
@@ -251,7 +252,7 @@ def test_an_unknown_key_at_any_level_changes_the_result(row: dict[str, Any]) -> 
             assert result_with(row, (*path, "unknown"), "x") != original, path
 
 
-@pytest.mark.parametrize("name", ["interval", "nightly"])
+@pytest.mark.parametrize("name", sampled(["interval", "nightly"], quick=1))
 def test_a_changed_value_changes_the_result(name: str) -> None:
     row = copy.deepcopy(next(row for row in SAMPLE if row["dag"]["dag_id"] == name))
     row["dag"]["start_date"] = 2e9  # a start in the past has no effect

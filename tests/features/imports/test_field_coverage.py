@@ -13,6 +13,7 @@ import pytest
 
 from app.formats.document import parse
 from tests.features.imports.dry_runs import DATA, plan
+from tests.kit.sizes import sampled
 
 IRRELEVANT = {
     "rundeck": {
@@ -61,7 +62,7 @@ def changed(value: Any) -> Any:
     return value + 1 if isinstance(value, int) else f"{value or ''}7"
 
 
-@pytest.mark.parametrize("system", IRRELEVANT)
+@pytest.mark.parametrize("system", sampled(IRRELEVANT, quick=1))
 def test_every_field_affects_the_job_or_the_report(system: str) -> None:
     jobs = sample(system)
     before, unnoticed = results(system, jobs), []

@@ -94,6 +94,7 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
     assert "Request" not in page_text(at)
 
 
+@pytest.mark.slow
 def test_columns_can_be_mapped_manually(page: AppTest, module_pages: Pages) -> None:
     at = upload(page, "who,when,how\nx,2026-01-31,ok\n")
     assert "no column" in page_text(at)

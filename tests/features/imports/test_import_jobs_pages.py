@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from streamlit.testing.v1 import AppTest
 
 from app.features.imports.calls import import_jobs
@@ -54,6 +55,7 @@ def test_items_are_previewed_before_jobs_are_created(module_pages: Pages) -> Non
     assert module_pages.went == [("jobs", {"jobs_tag": "source:systemd"})]
 
 
+@pytest.mark.slow
 def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     client = module_pages.client
     import_jobs(client, "systemd", BACKUP.encode(), {"namespace": "edited", "host": "db1"})
@@ -73,6 +75,7 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
     assert client.jobs.read("edited/backup")["schedule"] == "0 4 * * *"
 
 
+@pytest.mark.slow
 def test_a_connection_that_the_file_names_is_prefilled(module_pages: Pages) -> None:
     at = upload(module_pages.open(PAGE), eventbridge.many(1), "schedules.json")
     assert at.pills(key="import_source").value == "eventbridge"

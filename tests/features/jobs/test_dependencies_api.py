@@ -11,14 +11,14 @@ import pytest
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.features.quotas.test_api import job, post_ok
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 Pair = tuple[Door, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path) as opened:
+    async with scratch_door(tmp_path) as opened:
         yield opened
 
 
@@ -62,6 +62,7 @@ async def explain_next_fire(client: httpx.AsyncClient, ref: str, **options):
     return response.json()["data"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("condition", "verdict"), [("all_success", "skipped"), ("all_complete", "planned")]
 )
@@ -83,7 +84,7 @@ async def test_a_future_fire_time_is_explained_with_its_dependencies(pair, condi
 
 
 async def test_an_explanation_does_not_reveal_the_state_of_a_hidden_dependency(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await post_ok(client, "jobs", job("close", namespace="theirs", enabled=False), headers=root)
         report = job("report", namespace="mine", dependencies=["theirs/close"], enabled=True)
@@ -118,7 +119,7 @@ async def test_a_dependency_can_be_deleted_only_with_its_dependents(pair: Pair) 
 
 
 async def test_a_dependency_in_another_namespace_requires_read_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await post_ok(client, "jobs", job("close", namespace="theirs"), headers=root)
         key = await issue_key(client, "dev", ["developer"], "mine")

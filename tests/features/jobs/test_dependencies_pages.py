@@ -31,6 +31,7 @@ def create(pages: Pages, name: str, **fields: Any) -> str:
     return pages.client.jobs.create({**JOB, "name": name, **fields})["id"]
 
 
+@pytest.mark.slow
 def test_a_job_links_to_its_dependencies_and_dependents(module_pages: Pages) -> None:
     job_id = create(module_pages, "load", dependencies=DEPENDENCIES)
     create(module_pages, "report", namespace="etl", dependencies=["default/load"])
@@ -54,6 +55,7 @@ def test_a_pending_run_links_to_its_dependency(
     assert module_pages.went == [("job", {"id": "billing/close"})]
 
 
+@pytest.mark.slow
 def test_the_editor_loads_and_saves_dependencies(module_pages: Pages) -> None:
     job_id = create(module_pages, "edited", dependencies=DEPENDENCIES)
     for label, value, saved in (

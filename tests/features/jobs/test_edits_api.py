@@ -177,6 +177,7 @@ async def test_jobs_can_be_paginated_by_offset(client: httpx.AsyncClient) -> Non
     assert (await client.get("/api/v1/jobs", params=both)).status_code == 400
 
 
+@pytest.mark.slow
 async def test_runs_can_be_paginated_by_offset(client: httpx.AsyncClient, door: Door) -> None:
     await create(client, concurrency="allow")
     for number in range(5):

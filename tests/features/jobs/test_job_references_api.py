@@ -10,7 +10,7 @@ from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
 from tests.features.quotas.test_api import job, post_ok
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 from tests.kit.flows import Flows
 
 WARNINGS = "X-Chronos-Warnings"
@@ -18,7 +18,7 @@ WARNINGS = "X-Chronos-Warnings"
 
 @pytest.fixture
 async def node(tmp_path):
-    async with open_door(tmp_path) as opened:
+    async with scratch_door(tmp_path) as opened:
         yield opened
 
 

@@ -14,6 +14,7 @@ async def past(door: Door, client: httpx.AsyncClient) -> None:
     assert door.history.wait_for(door.store.index, 120)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("past")
 async def test_weekly_statistics_show_the_best_and_worst_hour(
     door: Door, client: httpx.AsyncClient

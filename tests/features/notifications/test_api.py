@@ -13,7 +13,7 @@ from engine.model.incident import AffectedJob, NotificationReason
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.incidents import RecordIncidents
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 from tests.kit.incidents import incident
 
 ADDRESS = "https://hooks.slack.com/services/T0/B0/s3cret"
@@ -144,7 +144,7 @@ async def test_reminders_are_refused_until_all_nodes_are_upgraded(door, client):
 
 
 async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         job = {"name": "a", "namespace": "red", "schedule": "@daily"}
         job["webhook"] = {"url": "http://127.0.0.1:9/"}
         created = await client.post("/api/v1/jobs", json=job, headers=bearer(ADMIN))
@@ -163,7 +163,7 @@ async def test_a_team_keeps_its_incident_when_one_of_the_jobs_is_deleted(tmp_pat
 async def test_an_unsaved_channel_needs_the_permissions_to_save_and_to_test(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         sent: list[str] = []
         backend = "app.features.notifications.unsaved_channel.backend_for"
         monkeypatch.setattr(backend, lambda _: lambda address, _: sent.append(address))

@@ -11,7 +11,7 @@ from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import wait_for
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 from tests.kit.jobs import known, spec
 from tests.kit.mailbox import mailbox
 
@@ -31,7 +31,7 @@ def request(name: str, **options: Any) -> Request:
 
 
 async def test_a_notification_job_sends_to_its_channel_or_fails_without_one(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (door, client):
+    async with scratch_door(tmp_path) as (door, client):
         results: list[AttemptResult] = []
         worker = Worker(
             limits=WorkerLimits(),

@@ -11,6 +11,7 @@ from tests.kit.page_node import field, press, unescaped_texts
 EMAIL = {"to": "a@example.com, b+c@example.com", "server": "mail.example.com", "port": 465}
 
 
+@pytest.mark.slow
 def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages: Pages) -> None:
     client = pages.client
     at = pages.open("notifications.notifications")
@@ -50,6 +51,7 @@ def test_the_first_channel_is_added_on_the_incidents_page_and_then_edited(pages:
     assert not client.channels.list()
 
 
+@pytest.mark.slow
 def test_a_rule_is_added_and_edited_without_overwriting_a_newer_version(
     module_pages: Pages,
 ) -> None:

@@ -81,6 +81,7 @@ async def test_planned_runs_are_limited_and_flagged_as_truncated(
     assert all(lane["planned_more"] for lane in timeline["lanes"])
 
 
+@pytest.mark.slow
 async def test_filters_apply_to_every_kind_of_mark(door: Door, client: httpx.AsyncClient) -> None:
     await create(client)
     await create(client, name="other", namespace="ops", tags={}, enabled=False)

@@ -116,6 +116,7 @@ def test_a_stream_delivers_events_and_resumes_from_an_id(served: ServedNode) -> 
     wait_for(lambda: served.door.live.followers == 0, what="nobody follows any more")
 
 
+@pytest.mark.slow
 def test_resuming_from_an_expired_position_reports_a_gap(served: ServedNode) -> None:
     jobs = [JOB | {"name": f"job-{number}"} for number in range(2_100)]
     response = httpx.post(f"{served.url}/api/v1/jobs/batch", json={"jobs": jobs}, timeout=60)
@@ -152,6 +153,7 @@ def impatient(tmp_path: Path) -> Iterator[ServedNode]:
     served.stop()
 
 
+@pytest.mark.slow
 def test_a_stalled_reader_is_disconnected(
     impatient: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -134,6 +134,7 @@ def test_an_invalid_window_falls_back_to_the_current_time(
     assert "following the current time" in texts(at)
 
 
+@pytest.mark.slow
 def test_buttons_pan_zoom_and_return_to_the_current_time(module_pages: Pages) -> None:
     at = module_pages.open("overview.timeline", **WINDOW, ns="default")
     for label, since, until in (
@@ -154,6 +155,7 @@ def test_clicking_a_mark_opens_its_run_or_job(module_pages: Pages, kind: str, pa
     assert module_pages.went == [(page, {"id": "some_id"})]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "selection",
     [{"zoom": {"begin": [600_000, 1_200_000]}}, {"chosen": [{"go": "zoom:650000:1150000"}]}],
@@ -184,6 +186,7 @@ def test_an_unknown_time_zone_shows_a_warning(module_pages: Pages) -> None:
     assert not at.exception
 
 
+@pytest.mark.slow
 def test_a_selected_day_links_to_its_timeline_and_runs(module_pages: Pages) -> None:
     at = open_calendar(module_pages, calendar_day=f"{YEAR - 1}-11-25")
     assert named(at.date_input, "Day").value is None

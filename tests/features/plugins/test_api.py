@@ -17,6 +17,7 @@ from engine.dispatch.dispatcher import Request, Unsendable
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from tests.kit.door import Door
 from tests.kit.modules import constant_plugin, module, plugin
+from tests.kit.sizes import sampled
 from tests.kit.steps import SENDERS, create_nightly, start_nightly
 
 PATH = "/api/v1/plugins"
@@ -108,6 +109,7 @@ async def test_a_validate_hook_can_reject_a_job(
     assert patched.status_code == 400
 
 
+@pytest.mark.slow
 async def test_a_plugin_error_is_handled_according_to_on_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -140,6 +142,7 @@ async def test_a_request_hook_changes_headers_and_body(
     assert 'chronos_plugin_own_total{name="n",plugin=' in metrics
 
 
+@pytest.mark.slow
 async def test_an_invalid_hook_response_is_a_plugin_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -169,6 +172,7 @@ async def test_a_refusal_by_the_before_hook_is_final(
     assert (str(ready), ready.is_final) == (f"the plugin {name}: the shop is closed", True)
 
 
+@pytest.mark.slow
 async def test_a_response_hook_can_override_the_outcome(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -192,6 +196,7 @@ async def test_a_response_hook_can_override_the_outcome(
     )
 
 
+@pytest.mark.slow
 async def test_an_invalid_module_is_rejected_with_a_reason(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
@@ -212,6 +217,7 @@ async def test_an_invalid_module_is_rejected_with_a_reason(
     await asyncio.gather(keeping, return_exceptions=True)  # waits until its subprocess has exited
 
 
+@pytest.mark.slow
 async def test_a_node_without_wasmtime_follows_on_error(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -230,6 +236,7 @@ async def test_a_node_without_wasmtime_follows_on_error(
     assert not door.plugins.prepares(request), "it is known to have no such hook"
 
 
+@pytest.mark.slow
 async def test_a_new_version_of_a_suspended_plugin_is_called(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -248,6 +255,7 @@ async def test_a_new_version_of_a_suspended_plugin_is_called(
     )
 
 
+@pytest.mark.slow
 async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     pair: tuple[Door, httpx.AsyncClient], made: Any
 ) -> None:
@@ -269,7 +277,9 @@ async def test_a_run_that_needs_a_plugin_waits_until_its_module_is_compiled(
     assert results[0].job.spec.webhook.body == "new"
 
 
-@pytest.mark.parametrize("selector", [{"tags": ["team:etl"]}, {"jobs": ["nightly"]}])
+@pytest.mark.parametrize(
+    "selector", sampled([{"tags": ["team:etl"]}, {"jobs": ["nightly"]}], quick=1)
+)
 async def test_a_plugin_that_selects_a_workflow_applies_to_every_step(pair, made, selector):
     door, client = pair
     await create_nightly(client)
@@ -296,6 +306,7 @@ def retry_of(request):
     return Request(execution=structs.replace(request.execution, attempt=2), job=request.job)
 
 
+@pytest.mark.slow
 async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
     door, client = pair
     request = await begin_attempt(door, client)
@@ -304,6 +315,7 @@ async def test_a_retry_is_not_sent_while_the_before_hook_fails(pair, made):
         assert str(run_request_hooks(door, attempt)).startswith(f"the plugin {name} failed")
 
 
+@pytest.mark.slow
 async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
     door, client = pair
     await made({"refuse": "frozen"}, "before")
@@ -312,6 +324,7 @@ async def test_before_can_refuse_a_run_whose_first_attempt_was_lost(pair, made):
     )
 
 
+@pytest.mark.slow
 async def test_before_is_not_called_again_for_a_run_that_it_admitted(pair, made):
     door, client = pair
     await made({}, "before")

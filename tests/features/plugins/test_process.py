@@ -45,6 +45,7 @@ def call(lane: PluginProcess, digest: str) -> PluginCallResult:
     return results[0]
 
 
+@pytest.mark.slow
 def test_the_process_is_restarted_after_it_exits(lane: PluginProcess, files: ModuleFiles) -> None:
     digest = store_module(files, constant_plugin("{}"))
     assert call(lane, digest).answer == b"{}"
@@ -54,6 +55,7 @@ def test_the_process_is_restarted_after_it_exits(lane: PluginProcess, files: Mod
     assert call(lane, digest).answer == b"{}"
 
 
+@pytest.mark.slow
 def test_corrupt_machine_code_is_distinguished_from_a_plugin_error(
     lane: PluginProcess, files: ModuleFiles
 ) -> None:

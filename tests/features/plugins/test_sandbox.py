@@ -12,6 +12,7 @@ from app.features.plugins.instance import PluginCallError
 from app.features.plugins.protocol import CallLimits, PluginCall, PluginCallResult
 from app.features.plugins.sandbox import Sandbox
 from tests.kit.modules import WASI, constant_plugin, module, plugin, wasi_calling_plugin
+from tests.kit.sizes import slow_cases
 
 NO_DESCRIPTOR, NOT_THERE = "8", chr(48 + 52)
 GIB = 1 << 30
@@ -231,7 +232,11 @@ def run(
     return sandbox.call(PluginCall(digest=name, hook="validate", given=given, terms=terms))
 
 
-@pytest.mark.parametrize("name", CONTAINED_MODULES)
+SLOW_MODULES = ("never end when it starts", "never end when it is set up")
+QUICK_MODULES = [name for name in CONTAINED_MODULES if name not in SLOW_MODULES]
+
+
+@pytest.mark.parametrize("name", [*QUICK_MODULES, *slow_cases(*SLOW_MODULES)])
 def test_a_module_gets_nothing_that_was_not_granted(sandbox: Sandbox, name: str) -> None:
     done = run(sandbox, name)
     expected = CONTAINED_MODULES[name][1]

@@ -12,7 +12,7 @@ import yaml
 from engine.core.clock import rfc3339
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 POLICIES, JOBS = "/api/v1/policies", "/api/v1/jobs"
 SECURITY = yaml.safe_load("""
@@ -190,7 +190,7 @@ async def test_a_policy_whose_own_tests_fail_is_rejected(client: httpx.AsyncClie
 
 
 async def test_the_requester_of_an_exception_cannot_approve_it(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         await client.post(POLICIES, json=SECURITY, headers=root)
         ann, bob = [await issue_key(client, name, ["admin"]) for name in ("ann", "bob")]

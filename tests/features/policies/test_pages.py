@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, unescaped_texts
 
@@ -25,6 +27,7 @@ def test_a_library_policy_is_previewed_and_saved(module_pages: Pages) -> None:
     assert client.policies.read("owner-tag")["rules"][0]["name"] == "owner-tag"
 
 
+@pytest.mark.slow
 def test_a_preview_points_out_invalid_yaml_and_mistaken_rules(module_pages: Pages) -> None:
     at = module_pages.open("policies.policies")
     at.text_area(key="policy_text").set_value("a: [")

@@ -11,14 +11,14 @@ import pytest
 
 from engine.state.messages.executions import Fire, StartExecutions
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 Pair = tuple[Door, httpx.AsyncClient]
 
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path) as opened:
+    async with scratch_door(tmp_path) as opened:
         yield opened
 
 
@@ -97,7 +97,7 @@ async def test_exceeding_the_job_quota_reports_the_remainder(pair: Pair) -> None
 
 
 async def test_a_semaphore_in_another_namespace_requires_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         for namespace in ("mine", "theirs"):
             body = {"name": "db", "namespace": namespace}

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 
+@pytest.mark.slow
 def test_saving_a_quota_preserves_the_other_fields(served: ServedNode, pages: Pages) -> None:
     client = pages.client
     quotas = {"max_jobs": 50, "max_history_bytes": 9_500_000}

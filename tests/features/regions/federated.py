@@ -14,8 +14,11 @@ from app.features.regions.previous_versions import PreviousVersionFinder
 from app.features.regions.replication import RegionReplicator
 from app.node.remote_clusters import ClusterRequestError
 from engine.model.resource import Resource
+from tests.kit.clocks import FixedStartClock
 from tests.kit.cluster import PATIENCE_S
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
+
+CLOCK = FixedStartClock()
 
 
 class RegionLink:
@@ -90,11 +93,16 @@ async def until(fetch: Callable[[], Awaitable[Any]], holds: Callable[[Any], Any]
     return result
 
 
+def open_region(data_dir: Path) -> AbstractAsyncContextManager[Any]:
+    """Open a region's node. Regions share a clock, because the later of two edits wins."""
+    return scratch_door(data_dir, clock=CLOCK)
+
+
 @asynccontextmanager
 async def federated(
     folder: Path,
     names: Sequence[str] = ("eu", "us"),
-    opened: Callable[[Path], AbstractAsyncContextManager[Any]] = open_door,
+    opened: Callable[[Path], AbstractAsyncContextManager[Any]] = open_region,
     **placement: Any,
 ) -> AsyncIterator[list[Region]]:
     """Yield regions that share what a placement selects. `opened` starts each one's node."""

@@ -108,6 +108,7 @@ def test_an_overruled_deletion_is_explained(module_pages: Pages, module_node: Se
     assert "deleted this resource. It currently exists" in unescaped_texts(at)
 
 
+@pytest.mark.slow
 def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:
     config = {"data_residency": ["DE", "FR"], "latitude": 50.1, "longitude": 8.7}
     job = module_pages.client.jobs.create(
@@ -123,6 +124,7 @@ def test_the_editor_loads_and_saves_region_config(module_pages: Pages) -> None:
     assert stored == config | {"regions": ["eu"], "routing": "nearest", "latitude": 48.9}
 
 
+@pytest.mark.slow
 def test_saving_a_job_without_region_config_adds_none(module_pages: Pages) -> None:
     press(module_pages.open("jobs.editor", id="default/night-a"), "Save")
     assert module_pages.went, "the job was saved"

@@ -6,13 +6,13 @@ from pathlib import Path
 
 from engine.model.workflows.workflow import step_job
 from tests.features.quotas.test_api import job, post_ok
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 REGION_CONFIG = {"data_residency": ["DE", "FR"], "routing": "fixed", "regions": ["frankfurt"]}
 
 
 async def test_data_residency_countries_are_normalized_and_validated(tmp_path: Path) -> None:
-    async with open_door(tmp_path) as (_, client):
+    async with scratch_door(tmp_path) as (_, client):
         config = REGION_CONFIG | {"data_residency": ["de", "France"]}
         await post_ok(client, "jobs", job("close", region_config=config))
         stored = (await client.get("/api/v1/jobs/default%2Fclose")).json()["data"]
@@ -27,7 +27,7 @@ async def test_data_residency_countries_are_normalized_and_validated(tmp_path: P
 async def test_workflow_steps_inherit_data_residency(tmp_path: Path) -> None:
     nodes = {"load": {"type": "http", "config": {"url": "http://127.0.0.1:9/load"}}}
     flow = {"schedule": "@daily", "dispatch": {"type": "workflow", "workflow": {"nodes": nodes}}}
-    async with open_door(tmp_path) as (door, client):
+    async with scratch_door(tmp_path) as (door, client):
         view = door.store.view
         for countries, reason in (([], ""), (["FR"], "it may run in FR only")):
             about = {"region_config": {"data_residency": countries}}

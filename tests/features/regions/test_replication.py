@@ -58,6 +58,7 @@ async def test_a_job_has_one_id_and_generation_wherever_it_is_edited(tmp_path: P
         await eu.until("jobs/default/b", lambda data: not data)
 
 
+@pytest.mark.slow
 async def test_a_heartbeat_has_one_ping_url_in_all_regions(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         document = {"name": "backup", "schedule": "@daily", "dispatch": {"type": "heartbeat"}}
@@ -100,6 +101,7 @@ async def test_edits_of_different_fields_are_merged(tmp_path: Path) -> None:
             assert not (await region.read("regions/-/conflicts"))["total"]
 
 
+@pytest.mark.slow
 async def test_edits_are_not_merged_if_the_result_is_invalid(tmp_path: Path) -> None:
     async with federated(tmp_path, conflicts="merge") as (eu, us):
         asks = {"webhook": {"url": "http://a/", "status_url": "/{execution_id}"}}
@@ -138,6 +140,7 @@ async def test_each_region_has_its_own_generation_when_all_run_a_job(tmp_path: P
         assert local.id == remote.id
 
 
+@pytest.mark.slow
 async def test_a_job_with_an_inline_secret_is_reported_and_not_replicated(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         secret = {"url": "http://a/", "headers": {"X-Token": "s3cr3t"}}
@@ -153,6 +156,7 @@ async def test_a_job_with_an_inline_secret_is_reported_and_not_replicated(tmp_pa
         await eu.until("regions/-/conflicts", lambda data: not data["faults"])
 
 
+@pytest.mark.slow
 async def test_resources_that_a_job_references_are_replicated(tmp_path: Path) -> None:
     async with federated(tmp_path) as (eu, us):
         await eu.write("POST", "semaphores", {"name": "disk", "permits": 2})

@@ -12,6 +12,7 @@ from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.door import Door
 from tests.kit.recordings import SECRET, retried
+from tests.kit.sizes import sampled
 
 EVALUATE = "/api/v1/replay/evaluate"
 JOB = {
@@ -134,12 +135,14 @@ async def test_all_errors_in_a_request_are_reported(door: Door, client: httpx.As
     assert await error_fields(client, execution_id="x", speed=2) == ["speed"]
 
 
+@pytest.mark.slow
 async def test_an_uploaded_session_has_a_step_limit(client: httpx.AsyncClient) -> None:
     document = sample_session()
     document["steps"] = [document["steps"][0]] * (STEPS_MAX + 1)
     assert await error_fields(client, session=document) == ["session.steps"]
 
 
+@pytest.mark.slow
 async def test_a_session_is_uploaded_once_and_then_referenced_by_name(
     client: httpx.AsyncClient,
 ) -> None:
@@ -233,7 +236,9 @@ async def test_a_session_is_exported_as_sandboxed_html(
     assert identity in response.text
 
 
-@pytest.mark.parametrize("path", ["replay", "replay.json", "replay.html", "compare/{id}"])
+@pytest.mark.parametrize(
+    "path", sampled(["replay", "replay.json", "replay.html", "compare/{id}"], quick=1)
+)
 async def test_an_unknown_run_returns_404(door: Door, client: httpx.AsyncClient, path: str) -> None:
     identity = await finished_run(door, client)
     response = await client.get("/api/v1/executions/exe_none/" + path.format(id=identity))

@@ -3,6 +3,8 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
+
 from analytics.replay.breakpoints import parse_breakpoint
 from analytics.replay.export import session_document
 from analytics.replay.recording import recording_of
@@ -129,6 +131,7 @@ def test_terminal_control_characters_are_not_printed() -> None:
     assert not any(ord(sign) in (0x1B, 0x9B) for line in output for sign in line)
 
 
+@pytest.mark.slow
 def test_two_executions_are_compared(run: Run, served_door: Door) -> None:
     first, second = finished_run(run, served_door), finished_run(run, served_door)
     same = run("replay", "compare", first, second)

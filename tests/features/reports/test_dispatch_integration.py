@@ -100,6 +100,7 @@ def test_a_report_that_takes_too_long_times_out(bench: Bench) -> None:
     assert bench.results[0].outcome is AttemptOutcome.TIMEOUT
 
 
+@pytest.mark.slow
 def test_an_attempt_that_is_cancelled_is_not_reported(bench: Bench, tmp_path: Path) -> None:
     bench.send("exe_1", timeout="2s")
     wait_for(lambda: bench.worker.in_flight == 1, what="it has begun")

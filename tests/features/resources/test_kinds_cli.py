@@ -69,6 +69,7 @@ def test_a_policy_with_an_unquoted_yes_is_refused(run: Run) -> None:
     assert "put it in quotes" in result.output
 
 
+@pytest.mark.slow
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
     job = {"schedule": "@daily", "webhook": {"url": served.url}}
     jobs = [job | {"name": f"job{number}"} for number in range(LIMIT_MAX + 1)]
@@ -89,6 +90,7 @@ def test_explain_describes_kinds_and_fields(run: Run) -> None:
     assert "did you mean turn?" in wrong.stderr
 
 
+@pytest.mark.slow
 def test_a_resource_is_diffed_edited_and_rolled_back(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -116,6 +118,7 @@ def test_a_resource_is_diffed_edited_and_rolled_back(
     assert "deleted by" in run("history", "rota", "week").output
 
 
+@pytest.mark.slow
 def test_a_rejected_edit_is_saved_to_a_file_with_its_errors(
     run: Run, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

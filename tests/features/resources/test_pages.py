@@ -82,6 +82,7 @@ def test_optional_fields_are_collapsed_and_enumerations_are_lists(module_pages: 
     assert field(more, "text_input", "Debounce")
 
 
+@pytest.mark.slow
 def test_errors_are_shown_at_their_fields_and_input_is_preserved(
     module_pages: Pages, rota: str
 ) -> None:
@@ -136,6 +137,7 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     assert module_pages.went == [("on_call", {})]
 
 
+@pytest.mark.slow
 def test_a_job_links_to_its_triggers_and_to_a_new_trigger(module_pages: Pages) -> None:
     module_pages.client.triggers.create(
         {"name": "paid", "job": "nightly-backup", "event_types": ["order.*"]}

@@ -12,7 +12,7 @@ from engine.core.clock import SystemClock
 from engine.model.incident import NotificationReason
 from engine.state.messages.incidents import RecordIncidents
 from engine.state.messages.resources import ApplyResources, Draft
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 from tests.kit.incidents import incident
 
 CHANNEL = {"name": "ops", "address": "http://127.0.0.1:9/s3cret"}
@@ -23,9 +23,8 @@ WEEK = "/api/v1/rotas/week"
 @pytest.fixture
 async def pair(tmp_path):
     """A node on the system clock, which `now()` reads in SQL."""
-    async with open_door(tmp_path, clock=SystemClock()) as (door, client):
+    async with scratch_door(tmp_path, clock=SystemClock()) as (door, client):
         yield door, client
-        door.history.discard()
 
 
 async def expect_ok(request: Any) -> Any:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 
 from app.features.search import manual
 from engine.model.runs.execution import AttemptOutcome
@@ -49,6 +50,7 @@ async def test_pages_templates_and_actions_are_found(client: httpx.AsyncClient) 
     assert (await search_results(client, "new job"))[0]["page"] == "editor"
 
 
+@pytest.mark.slow
 async def test_a_run_is_found_by_its_id_and_failures_by_their_job(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -123,6 +125,7 @@ async def test_pages_are_read_by_their_former_names(client: httpx.AsyncClient) -
     assert page.json()["data"]["name"] == "insights/autoscaling"
 
 
+@pytest.mark.slow
 async def test_runs_are_found_by_their_job_description(
     door: Door, client: httpx.AsyncClient
 ) -> None:
@@ -141,6 +144,7 @@ async def test_runs_are_found_by_their_job_description(
     assert not await search_results(client, "failed runs of orders since:2999-01-01")
 
 
+@pytest.mark.slow
 async def test_runs_are_found_by_their_error_and_only_for_the_named_job(
     client: httpx.AsyncClient, door: Door
 ) -> None:
@@ -171,6 +175,7 @@ async def test_runs_are_found_by_their_error_and_only_for_the_named_job(
         assert found[0]["detail"].endswith(errors[job])
 
 
+@pytest.mark.slow
 async def test_search_reports_what_it_leaves_out(client: httpx.AsyncClient, door: Door) -> None:
     async def search(query: str, **params: Any) -> Any:
         return (await client.get("/api/v1/search", params={"q": query, **params})).json()["data"]

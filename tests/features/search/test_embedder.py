@@ -61,6 +61,7 @@ async def test_a_small_model_finds_what_keyword_search_misses(tmp_path: Path) ->
     assert len(vectors.data) == 2 * 4 * vectors.width
 
 
+@pytest.mark.slow
 async def test_a_directory_without_a_model_falls_back_to_keyword_search(tmp_path: Path) -> None:
     embedder = Embedder(str(tmp_path), tmp_path)
     cluster = SearchBench(embedder.embeddings)

@@ -6,9 +6,12 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 from tests.kit.cluster import ROOT
 
 
+@pytest.mark.slow
 def test_onnx_runtime_does_not_start_its_telemetry(tmp_path):
     """With telemetry, it would store a device ID in the home directory."""
     environment = {"PATH": os.environ["PATH"], "HOME": str(tmp_path)}

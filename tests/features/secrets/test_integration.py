@@ -35,6 +35,8 @@ from tests.kit.leaks import Secrets
 from tests.kit.servers.redis import redis_server
 from tests.kit.vaults import vaults
 
+pytestmark = pytest.mark.slow
+
 SECRET = "qz7-unfindable-secret"
 API_PATHS = [
     "/api/v1/jobs",

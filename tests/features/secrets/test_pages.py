@@ -38,6 +38,7 @@ def test_a_new_value_is_saved_and_an_empty_field_keeps_the_old_one(
     assert open_secret(door.store.view, door.keyring, "default/slack").value == "new"
 
 
+@pytest.mark.slow
 def test_a_new_secret_is_created_in_the_chosen_namespace(module_pages: Pages) -> None:
     at = module_pages.open("secrets.secrets", ns="ops")
     assert "No secret yet" in texts(at)
@@ -60,6 +61,7 @@ def test_the_page_offers_to_extract_inline_secrets(module_pages: Pages) -> None:
     assert ["default/nightly"] in [secret["used_by"] for secret in client.secrets.list()]
 
 
+@pytest.mark.slow
 def test_a_vault_is_tested_in_the_list_and_in_the_editor(
     module_pages: Pages, clouds: Clouds
 ) -> None:

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from app.writes.resources import open_vault
 from tests.kit.door import Door
 from tests.kit.fixtures.cli import Run
 from tests.kit.servers.clouds import Clouds
 
 
+@pytest.mark.slow
 def test_a_vault_is_created_updated_and_tested(run: Run, served_door: Door) -> None:
     clouds = Clouds()
     try:

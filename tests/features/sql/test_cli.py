@@ -13,6 +13,7 @@ from tests.kit.fixtures.cli import Run
 SQL = "SELECT 'job-' || range AS job, range AS runs FROM range(3)"
 
 
+@pytest.mark.slow
 def test_a_truncated_report_says_so(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "runs.pdf"
     result = run("sql", SQL, "--limit", "2", "--title", "Mine", "--file", str(file))

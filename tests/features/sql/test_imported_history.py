@@ -10,7 +10,7 @@ import pytest
 
 from engine.core.clock import SystemClock
 from engine.history.export import exporter
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 JOB = {"name": "live", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/run"}}
 
@@ -18,9 +18,8 @@ JOB = {"name": "live", "schedule": "@daily", "webhook": {"url": "http://127.0.0.
 @pytest.fixture
 async def pair(tmp_path):
     """A node on the system clock, which `current_date` reads."""
-    async with open_door(tmp_path, clock=SystemClock()) as (door, client):
+    async with scratch_door(tmp_path, clock=SystemClock()) as (door, client):
         yield door, client
-        door.history.discard()
 
 
 @pytest.fixture(autouse=True)
@@ -65,6 +64,7 @@ async def test_a_query_fails_if_an_import_cannot_be_exported(
     assert response.status_code == 503
 
 
+@pytest.mark.slow
 async def test_the_day_of_an_imported_run_is_the_day_on_which_it_ended(
     door: Door, client: httpx.AsyncClient
 ) -> None:

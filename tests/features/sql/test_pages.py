@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from app.features.sql.saved_queries import built_in_queries
 from pages.sql.library import SAMPLES
 from pages.sql.sql import REQUEST
@@ -28,6 +30,7 @@ def test_a_link_runs_a_saved_query_but_not_its_own_sql(module_pages: Pages) -> N
         assert REQUEST not in at.session_state
 
 
+@pytest.mark.slow
 def test_saved_queries_follow_the_namespace_and_open_in_the_editor(module_pages: Pages) -> None:
     for namespace in ("ops", "shop"):
         sql = f"SELECT '{namespace}'"

@@ -26,6 +26,7 @@ from engine.history.export.snapshots import SNAPSHOTS
 from tests.kit.cluster import wait_for
 from tests.kit.fixtures.cli import Run, server
 from tests.kit.served import ServedNode
+from tests.kit.sizes import sampled
 
 ROWS = 120_000
 LARGE = f"SELECT range AS n, repeat('x', 100) AS text FROM range({ROWS})"
@@ -66,7 +67,7 @@ def wait_until_idle(served: ServedNode) -> None:
     assert not [*(served.door.history.export_dir / SNAPSHOTS).iterdir()]
 
 
-@pytest.mark.parametrize("form", MEDIA)
+@pytest.mark.parametrize("form", sampled(MEDIA, quick=2))
 @pytest.mark.parametrize("rows", [0, ROWS])
 def test_a_file_without_a_limit_has_all_rows(served: ServedNode, form: str, rows: int) -> None:
     with download(served, form, {"sql": f"{LARGE} WHERE range < {rows}"}) as response:
@@ -85,7 +86,7 @@ def test_a_limited_file_is_never_cut_below_its_limit(served: ServedNode) -> None
         assert b"omit the limit" in response.read()
 
 
-@pytest.mark.parametrize("form", MEDIA)
+@pytest.mark.parametrize("form", sampled(MEDIA, quick=1))
 def test_a_download_that_fails_midway_breaks_and_cannot_be_read(
     served: ServedNode, form: str
 ) -> None:
@@ -100,6 +101,7 @@ def test_a_download_that_fails_midway_breaks_and_cannot_be_read(
         READERS[form](file)
 
 
+@pytest.mark.slow
 def test_the_sdk_returns_whole_tables_and_batches(chronos: Client) -> None:
     assert chronos.query_dataframe(LARGE)["n"].tolist() == [*range(ROWS)]
     sizes = [batch.num_rows for batch in chronos.query_batches(LARGE)]
@@ -158,6 +160,7 @@ def test_a_dataframe_keeps_large_integers_exact(chronos: Client) -> None:
     assert frame.iloc[1, :4].isna().all()
 
 
+@pytest.mark.slow
 async def test_the_async_client_does_the_same(served: ServedNode) -> None:
     async with AsyncClient(served.url) as chronos:
         assert len(await chronos.query_dataframe(LARGE)) == ROWS
@@ -178,6 +181,7 @@ def test_a_failing_query_raises_its_reason(chronos: Client, sql: str, reason: st
         chronos.query_dataframe(sql)
 
 
+@pytest.mark.slow
 def test_a_response_that_ends_anywhere_before_its_last_byte_raises(served: ServedNode) -> None:
     headers = {"Accept": f"{frames.MEDIA_TYPE}, {MEDIA['arrow']}"}
     whole = httpx.post(
@@ -196,6 +200,7 @@ def test_a_response_that_ends_anywhere_before_its_last_byte_raises(served: Serve
         assert chronos.query_arrow("SELECT 1").num_rows == 1
 
 
+@pytest.mark.slow
 def test_a_cancelled_stream_raises_and_does_not_block_other_queries(chronos: Client) -> None:
     streams = [chronos.query_batches(ENDLESS) for _ in range(2)]
     for batches in streams:
@@ -232,6 +237,7 @@ def test_a_missing_library_is_named(
             chronos.query_dataframe("SELECT 1")
 
 
+@pytest.mark.slow
 def test_the_command_writes_all_rows_or_keeps_the_old_file(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "rows.parquet"
     assert run("sql", LARGE, "--file", str(file)).exit_code == 0

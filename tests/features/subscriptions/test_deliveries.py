@@ -19,7 +19,7 @@ from engine.core.clock import rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.executions import TriggerJob
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.event_receiver import EventReceiver
 from tests.kit.item_failures import Injector
 
@@ -105,7 +105,7 @@ async def test_events_arrive_in_order_per_key_despite_errors(
 ) -> None:
     chosen, statuses = random.Random(1), [200, 200, 500, 503, 429]
     program.answer = lambda *_: chosen.choice(statuses)
-    async with open_door(tmp_path) as (door, client), run_manager(door):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "crm", program.url, key="event.data.shop", retries=100)
         orders = [(n, {"shop": n % 7, "n": n}) for n in range(200)]
         await send(client, *orders)
@@ -117,11 +117,12 @@ async def test_events_arrive_in_order_per_key_despite_errors(
         assert by_shop == {shop: [*range(shop, 200, 7)] for shop in range(7)}
 
 
+@pytest.mark.slow
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
     program: EventReceiver, tmp_path: Path
 ) -> None:
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
-    async with open_door(tmp_path) as (door, client), run_manager(door):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "crm", program.url, retries=2, secret=KEY)
         await send(client, (1, "good"), (2, "bad"), (3, "fine"))
         await wait_for_events(program, "/crm", 2)
@@ -136,11 +137,12 @@ async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
         await status(client, "crm", lambda data: not data["undelivered"])
 
 
+@pytest.mark.slow
 async def test_an_unavailable_subscriber_delays_no_other_and_catches_up(
     program: EventReceiver, tmp_path: Path
 ) -> None:
     program.answer = lambda path, _: 503 if path == "/away" else 200
-    async with open_door(tmp_path) as (door, client), run_manager(door):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "away", program.url, retries=0)
         await subscribe(client, "there", program.url)
         await send(client, *((n, n) for n in range(50)))
@@ -155,7 +157,7 @@ async def test_an_unavailable_subscriber_delays_no_other_and_catches_up(
 async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
     program: EventReceiver, tmp_path: Path
 ) -> None:
-    async with open_door(tmp_path) as (door, client):
+    async with scratch_door(tmp_path) as (door, client):
         webhook = {"url": "http://127.0.0.1:9/"}
         job = {"name": "load", "schedule": "@yearly", "webhook": webhook}
         job_id = (await client.post("/api/v1/jobs", json=job)).json()["data"]["id"]
@@ -195,7 +197,7 @@ async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
 async def test_events_that_violate_a_schema_or_loop_are_rejected(
     program: EventReceiver, tmp_path: Path
 ) -> None:
-    async with open_door(tmp_path) as (_, client):
+    async with scratch_door(tmp_path) as (_, client):
         await subscribe(client, "crm", program.url)
         schema = {"name": "order", "event_types": ["order.*"], "definition": {"type": "object"}}
         response = await client.post("/api/v1/schemas", json=schema)
@@ -223,7 +225,7 @@ async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
 
 
 async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
-    async with open_door(tmp_path) as (door, client), run_manager(door):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
             await subscribe(client, "crm", program.url)

@@ -13,7 +13,7 @@ from engine.model.circuit import Circuit
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.targets import PutOff, PutOffAttempts, RecordTargets
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 USAGE = "/api/v1/targets/-/usage"
 ROOT = bearer(ADMIN)
@@ -22,7 +22,7 @@ Pair = tuple[Door, httpx.AsyncClient]
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[Pair]:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as opened:
         yield opened
 
 

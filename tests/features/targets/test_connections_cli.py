@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from app.writes.resources import open_connection
 from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
@@ -85,6 +87,7 @@ def test_each_field_of_a_connection_is_an_option(
     assert "auth: is not an allowed value (did you mean oauth2?)" in refused.stderr
 
 
+@pytest.mark.slow
 def test_explain_describes_nested_protocol_options(run: Run) -> None:
     assert (
         "The NATS subject to publish to, such as a.b."

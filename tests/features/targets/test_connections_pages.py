@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import field, press, texts, unescaped_texts
 from tests.kit.served import ServedNode
@@ -9,6 +11,7 @@ from tests.kit.served import ServedNode
 PAGE = "targets.connections"
 
 
+@pytest.mark.slow
 def test_a_connection_is_created_tested_edited_and_deleted(
     served: ServedNode, pages: Pages
 ) -> None:

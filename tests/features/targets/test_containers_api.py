@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 ENGINE = {"name": "docker-1", "namespace": "mine", "url": "docker://127.0.0.1:2376"}
 
@@ -18,7 +18,7 @@ def job(name: str, **options: Any) -> dict[str, Any]:
 
 
 async def test_container_options_that_expose_the_host_need_command_run(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         created = await client.post("/api/v1/connections", json=ENGINE, headers=bearer(ADMIN))
         assert created.status_code == 201, created.text
         operator = await issue_key(client, "dev", ["operator"], "mine")

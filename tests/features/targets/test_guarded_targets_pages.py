@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from engine.model.circuit import Circuit
 from engine.state.messages.targets import RecordTargets
 from tests.kit.fixtures.pages import Pages
@@ -9,6 +11,7 @@ from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
 
 
+@pytest.mark.slow
 def test_a_circuit_is_shown_and_opened_for_a_duration(served: ServedNode, pages: Pages) -> None:
     at = pages.open("targets.targets")
     assert "No endpoint was called recently" in texts(at)

@@ -71,6 +71,7 @@ def test_a_protocol_is_chosen_filled_in_and_saved(module_pages: Pages) -> None:
     }
 
 
+@pytest.mark.slow
 def test_arguments_may_repeat_and_span_lines(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "Kubernetes")
     field(at, "selectbox", "Connection").set_value("web")
@@ -85,6 +86,7 @@ def test_arguments_may_repeat_and_span_lines(module_pages: Pages) -> None:
     }
 
 
+@pytest.mark.slow
 def test_option_errors_are_shown_at_their_fields(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "NATS")
     field(at, "text_input", "Name").set_value("incomplete")
@@ -95,6 +97,7 @@ def test_option_errors_are_shown_at_their_fields(module_pages: Pages) -> None:
     assert not at.error
 
 
+@pytest.mark.slow
 def test_a_draft_of_options_survives_navigation(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "NATS")
     field(at, "text_input", "Subject").set_value("orders.new").run(timeout=30)
@@ -103,6 +106,7 @@ def test_a_draft_of_options_survives_navigation(module_pages: Pages) -> None:
     assert "Unsaved draft" in texts(at)
 
 
+@pytest.mark.slow
 def test_a_missing_library_shows_the_install_command(
     module_pages: Pages, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -112,6 +116,7 @@ def test_a_missing_library_shows_the_install_command(
     assert "run pip install" in at.warning[0].value
 
 
+@pytest.mark.slow
 def test_a_heartbeat_is_edited_in_the_same_form(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "Heartbeat monitor")
     field(at, "text_input", "Grace").set_value("10m")
@@ -119,6 +124,7 @@ def test_a_heartbeat_is_edited_in_the_same_form(module_pages: Pages) -> None:
     assert (job["dispatch"]["type"], options(job)) == ("heartbeat", {"grace": "10m"})
 
 
+@pytest.mark.slow
 def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     module_node: ServedNode, module_pages: Pages
 ) -> None:
@@ -155,6 +161,7 @@ def test_a_message_shows_its_response_and_is_replayed_with_another_body(
     assert "uses a different protocol" in texts(module_pages.open("executions.again", id=run))
 
 
+@pytest.mark.slow
 def test_a_connection_can_be_tested_and_takes_a_multiline_key(module_pages: Pages) -> None:
     client = module_pages.client
     client.connections.create({"name": "tested", "url": client.url})
@@ -170,6 +177,7 @@ def test_a_connection_can_be_tested_and_takes_a_multiline_key(module_pages: Page
         assert "does not work" in press(at, "Test").error[0].value
 
 
+@pytest.mark.slow
 def test_a_multiline_command_is_saved_with_the_defaults_of_commands(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
     assert "3 attempts, timeout 5m" in texts(at)
@@ -181,6 +189,7 @@ def test_a_multiline_command_is_saved_with_the_defaults_of_commands(module_pages
     assert (job["timeout"], job["retry_policy"]["max_attempts"]) == ("24h", 1)
 
 
+@pytest.mark.slow
 def test_sandbox_options_are_shown_and_saved_only_in_that_mode(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "Command")
     assert "Memory" not in [number.label for number in at.number_input]
@@ -191,12 +200,14 @@ def test_sandbox_options_are_shown_and_saved_only_in_that_mode(module_pages: Pag
     assert options(save(module_pages, at, "unboxed")) == {"run": "date"}
 
 
+@pytest.mark.slow
 def test_an_entered_timeout_is_kept_when_the_target_type_changes(module_pages: Pages) -> None:
     at = module_pages.open("jobs.editor")
     field(at, "text_input", "Timeout").set_value("36h").run(timeout=30)
     assert "1 attempt, timeout 36h" in texts(choose(at, "Command"))
 
 
+@pytest.mark.slow
 def test_a_container_command_is_a_string_or_a_list(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "Container")
     field(at, "text_input", "Image").set_value("alpine")
@@ -210,6 +221,7 @@ def test_a_container_command_is_a_string_or_a_list(module_pages: Pages) -> None:
     assert field(at, "text_area", "Command").value == "- sh\n- -c\n- date -u\n"
 
 
+@pytest.mark.slow
 def test_a_cloud_run_job_is_filled_in_and_saved(module_pages: Pages) -> None:
     at = choose(module_pages.open("jobs.editor"), "Google Cloud Run")
     field(at, "selectbox", "Connection").set_value("web")

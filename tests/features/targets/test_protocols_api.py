@@ -13,6 +13,7 @@ from tests.kit.cluster import free_ports
 from tests.kit.door import Door
 from tests.kit.servers import Server
 from tests.kit.servers.nats import nats_server
+from tests.kit.sizes import sampled
 
 PASSWORD = "s3cr3t-of-the-broker"
 BODY = '{"day": 1, "token": "t0p"}'
@@ -137,18 +138,21 @@ async def test_a_message_is_shown_redacted_and_replayed_with_changes(
 
 @pytest.mark.parametrize(
     ("change", "field"),
-    [
-        ({"options": {"connection": "other"}}, "change.options.connection"),
-        ({"url": "nats://127.0.0.1"}, "change.url"),
-        ({"method": "GET"}, "change.method"),
-        ({"options": {"subject": "a b"}}, "change.options.subject"),
-        ({"options": {"subjet": "a"}}, "change.options.subjet"),
-        ({"options": []}, "change.options"),
-        ({"timeout": "soon"}, "change.timeout"),
-        ({}, "change"),
-        ({"body": None}, "change.body"),
-        ({"body": '{"password": "***"}'}, "change.body"),
-    ],
+    sampled(
+        [
+            ({"options": {"connection": "other"}}, "change.options.connection"),
+            ({"url": "nats://127.0.0.1"}, "change.url"),
+            ({"method": "GET"}, "change.method"),
+            ({"options": {"subject": "a b"}}, "change.options.subject"),
+            ({"options": {"subjet": "a"}}, "change.options.subjet"),
+            ({"options": []}, "change.options"),
+            ({"timeout": "soon"}, "change.timeout"),
+            ({}, "change"),
+            ({"body": None}, "change.body"),
+            ({"body": '{"password": "***"}'}, "change.body"),
+        ],
+        quick=2,
+    ),
 )
 async def test_an_invalid_change_names_its_field(
     client: httpx.AsyncClient, change: dict[str, Any], field: str

@@ -22,6 +22,7 @@ from engine.model.templates.template_document import sample_values, validate_tem
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known
 from tests.kit.services import SERVICES, Peer, peer
+from tests.kit.sizes import sampled
 
 NUMBERS = count()
 TEMPLATES = {shelf.newest.ref: shelf.newest for shelf in built_in()}
@@ -88,7 +89,7 @@ def test_every_template_has_a_mock_service() -> None:
 
 
 @pytest.mark.parametrize("text", ["", AWKWARD], ids=["samples", "awkward"])
-@pytest.mark.parametrize("ref", sorted(SERVICES))
+@pytest.mark.parametrize("ref", sampled(sorted(SERVICES), quick=6))
 def test_a_service_accepts_what_its_template_sends(
     ref: str, text: str, service: Peer, results: tuple[Worker, list[AttemptResult]]
 ) -> None:

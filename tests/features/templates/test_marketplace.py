@@ -25,6 +25,7 @@ from engine.model.templates.template_document import (
     template_document,
     validate_template_values,
 )
+from tests.kit.sizes import sampled
 
 CATALOG = {shelf.newest.ref: shelf for shelf in built_in()}
 ALL_VERSIONS = [template for shelf in built_in() for template in shelf.versions]
@@ -63,7 +64,9 @@ def test_a_template_renders_a_valid_job_from_defaults_and_examples(template: Tem
 
 
 @pytest.mark.parametrize(
-    "template", ALL_VERSIONS, ids=lambda template: f"{template.ref}@{template.version}"
+    "template",
+    sampled(ALL_VERSIONS, quick=8),
+    ids=lambda template: f"{template.ref}@{template.version}",
 )
 def test_a_template_survives_export_and_import(template: Template) -> None:
     (document,) = read_yaml(write_yaml(template_document(template)))
@@ -71,7 +74,9 @@ def test_a_template_survives_export_and_import(template: Template) -> None:
 
 
 @pytest.mark.parametrize(
-    "template", ALL_VERSIONS, ids=lambda template: f"{template.ref}@{template.version}"
+    "template",
+    sampled(ALL_VERSIONS, quick=8),
+    ids=lambda template: f"{template.ref}@{template.version}",
 )
 def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template) -> None:
     secret = "Zq9" * 12

@@ -87,6 +87,7 @@ def test_a_form_is_generated_from_the_variables_and_previewed(module_pages: Page
     assert json.loads(at.code[1].value) == {"limit": 10, "loud": True}
 
 
+@pytest.mark.slow
 def test_errors_are_shown_until_the_job_is_installed(module_pages: Pages) -> None:
     at = module_pages.open("templates.template", ref=SLACK)
     labelled(at.text_input, "Webhook URL ∗").set_value(HOOK)

@@ -8,7 +8,7 @@ from app.config.load import load_config
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 from tests.kit.jobs import new_job
 
 TRACES = {"endpoint": "http://127.0.0.1:9", "link": "http://t/{trace_id}", "successes": 0.0}
@@ -16,7 +16,7 @@ TRACES = {"endpoint": "http://127.0.0.1:9", "link": "http://t/{trace_id}", "succ
 
 async def test_a_run_has_a_trace_url_only_if_its_trace_was_sampled(tmp_path: Path) -> None:
     config = load_config(None, {"cluster": {"data_dir": str(tmp_path)}, "traces": TRACES})
-    async with open_door(tmp_path, config) as (door, client):
+    async with scratch_door(tmp_path, config) as (door, client):
         job = new_job("a", next_us=1 << 60, retry_policy={"max_attempts": 1})
         door.store.apply(CreateJobs(jobs=(job,)))
 

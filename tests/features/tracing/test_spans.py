@@ -27,8 +27,9 @@ from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.jobs import CreateJobs
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 from tests.kit.jobs import known, new_job, spec
+from tests.kit.sizes import sampled
 from tests.kit.steps import advance, create, create_nightly, start_nightly
 
 SECRET = "canary-5d1f"
@@ -65,7 +66,7 @@ class TraceHarness:
 
 @pytest.fixture
 async def traced(tmp_path: Path) -> AsyncIterator[TraceHarness]:
-    async with open_door(tmp_path) as (door, _):
+    async with scratch_door(tmp_path) as (door, _):
         yield TraceHarness(door)
 
 
@@ -256,7 +257,7 @@ CALLER = f"00-{'a' * 32}-{'b' * 16}-01"
 @pytest.fixture
 async def api(tmp_path):
     config = load_config(None, {"traces": {"to": "jaeger", "endpoint": "http://127.0.0.1:9"}})
-    async with open_door(tmp_path, config) as (door, client):
+    async with scratch_door(tmp_path, config) as (door, client):
         await create_nightly(client)
         yield TraceHarness(door), client
 
@@ -315,7 +316,9 @@ async def test_a_failed_step_and_its_ancestors_are_always_sampled(api):
     assert ended.root_of(deepest.execution.id) == run
 
 
-@pytest.mark.parametrize("way", ["job", "workflow", "event attribute", "event header", "invalid"])
+@pytest.mark.parametrize(
+    "way", sampled(["job", "workflow", "event attribute", "event header", "invalid"], quick=1)
+)
 async def test_a_trace_links_to_the_span_of_its_caller(api, way):
     traced, client = api
     door, view = traced.door, traced.door.store.view

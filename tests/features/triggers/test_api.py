@@ -261,6 +261,7 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
     assert (await shop.get("/api/v1/triggers/paid/-/events")).json()["data"]["total"] == 1
 
 
+@pytest.mark.slow
 async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, door):
     once = {"retry_policy": {"max_attempts": 1}}
     await post_ok(client, "jobs", JOB | once)

@@ -15,7 +15,7 @@ from cloudevents.core.v1.event import CloudEvent
 from engine.model.events.event import event_of, identity_of
 from tests.features.triggers.test_api import JOB, ORDER, post_ok, send
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 EVENTS = "/api/v1/events"
 BINARY = {"ce-specversion": "1.0", "ce-id": "1", "ce-source": "/shop", "ce-type": "order.paid"}
@@ -112,7 +112,7 @@ async def test_invalid_events_are_refused(
 
 async def test_the_handshake_consents_only_for_callers_that_may_send(tmp_path: Path) -> None:
     config = config_with_auth(str(tmp_path), server={"http": {"event_origins": [SENDER]}})
-    async with open_door(tmp_path, config) as (_, client):
+    async with scratch_door(tmp_path, config) as (_, client):
         sender = await issue_key(client, "sender", ["operator"], "shop")
         viewer = await issue_key(client, "viewer", ["viewer"], "shop")
 

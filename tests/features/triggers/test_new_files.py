@@ -21,12 +21,12 @@ from app.node.watched_folders import WatchedFolders
 from engine.core.clock import SystemClock
 from engine.core.containment import RECOVERY_S, ItemFailures, item_failures
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 
 def open_node(data_dir, config=None):
     """Open a node on the system clock, from which files get their times."""
-    return open_door(data_dir, config, SystemClock())
+    return scratch_door(data_dir, config, SystemClock())
 
 
 async def create_file_trigger(door: Door, client: Any, pattern: Path) -> FileWatcher:
@@ -250,9 +250,9 @@ def wait_for_a_later_ctime(folder):
     wait_for(lambda: probe.touch() or probe.stat().st_ctime_ns > now_ns)
 
 
-async def test_old_files_do_not_hide_new_ones(tmp_path):
+async def test_old_files_do_not_hide_new_ones(tmp_path, size):
     (tmp_path / "old").touch()
-    for number in range(12_000):
+    for number in range(size(quick=200, full=12_000)):
         os.link(tmp_path / "old", tmp_path / f"old-{number}.csv")
     async with open_node(tmp_path / "node") as (door, client):
         watcher = await create_file_trigger(door, client, tmp_path / "*.csv")

@@ -81,6 +81,7 @@ def test_the_event_log_lists_the_events_of_the_chosen_namespace(module_pages: Pa
     assert [*module_pages.open(PAGE, ns="shop").dataframe[0].value["trigger"]] == ["shop/sent"]
 
 
+@pytest.mark.slow
 def test_a_trigger_is_created_from_a_job_connection_and_topic(module_pages: Pages) -> None:
     at = module_pages.open(PAGE, new="trigger", job="backup")
     field(at, "Secret").set_value("only for webhooks").run()
@@ -140,6 +141,7 @@ def test_the_example_requests_start_the_job(module_pages: Pages, sender: str) ->
         assert json.loads(response)["data"]["events"][0]["results"][0]["execution_id"]
 
 
+@pytest.mark.slow
 def test_the_form_and_both_pages_warn_that_a_disabled_job_is_started(module_pages: Pages) -> None:
     client, warning = module_pages.client, "is disabled, but triggers still start it"
     job = {"name": "off", "schedule": "@daily", "webhook": {"url": f"{client.url}/echo"}}

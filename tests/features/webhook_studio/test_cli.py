@@ -58,6 +58,7 @@ class LocalServer(HTTPServer):
     heard: list[tuple[str, str, bytes]]
 
 
+@pytest.mark.slow
 def test_listen_forwards_new_captures_and_those_missed_while_stopped(
     run: Run, served: ServedNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:

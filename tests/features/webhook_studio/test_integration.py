@@ -102,6 +102,7 @@ def test_a_bin_returns_its_configured_responses(served: ServedNode, client: http
     assert [capture["status"] for capture in reversed(listed)] == [418, None, 200, 200, 200]
 
 
+@pytest.mark.slow
 def test_a_burst_is_fully_captured_and_survives_a_restart(tmp_path: Path) -> None:
     number = 300
     served = ServedNode(tmp_path)

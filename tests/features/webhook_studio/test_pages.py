@@ -55,6 +55,7 @@ def test_a_signature_is_explained(module_pages: Pages, capture_id: str) -> None:
     assert "signed with another secret" in unescaped_texts(at)
 
 
+@pytest.mark.slow
 def test_a_capture_is_resent_with_changes(module_pages: Pages, capture_id: str) -> None:
     at = opened(module_pages, capture_id, "Resend")
     at.text_input[0].input(create_bin(module_pages, "receiver"))

@@ -14,7 +14,7 @@ from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.worker_registry import SILENCE_US
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.cluster import wait_for
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 
 ROOT = {"Authorization": "Bearer an-administrator's-key"}
 W1 = "/api/v1/workers/w1"
@@ -163,7 +163,7 @@ async def test_unregistered_workers_and_invalid_requests_are_rejected(
 
 
 async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         secret = {"name": "pg", "value": "s3cret"}
         assert (await client.post("/api/v1/secrets", json=secret, headers=ROOT)).is_success
         role = {"name": "poor", "permissions": ["worker:run"]}
@@ -191,7 +191,7 @@ async def test_secrets_are_sent_only_to_workers_with_permission(tmp_path: Path) 
 
 
 async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         key = await issue_key(client, "red", ["worker"], "red")
         blue = await pending_run(door, client, "a", ROOT, namespace="blue")
         red = await pending_run(door, client, "b", ROOT, namespace="red")
@@ -212,7 +212,7 @@ async def test_a_worker_claims_only_runs_of_its_keys_namespaces(tmp_path: Path) 
 
 
 async def test_another_key_cannot_keep_a_worker_alive(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         red, blue = [await issue_key(client, name, ["worker"], name) for name in ("red", "blue")]
         await join(client, headers=red)
         await join(client, "/api/v1/workers/w2", headers=blue)

@@ -12,7 +12,7 @@ from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import ROOT, claim, run_report
 from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.access import config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 PATH = "/api/v1/workflows/default/nightly"
 CONFIG = {"run": "true", "labels": {"role": "web"}, "env": {"WORKER": "${{ item }}"}}
@@ -180,7 +180,7 @@ async def test_the_step_fails_if_no_worker_matches(cluster):
 
 
 async def test_only_workers_whose_key_covers_the_namespace_are_selected(tmp_path):
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         cluster = Cluster(door, client)
         for name, namespace in (("ours", "default"), ("moved", "default"), ("theirs", "red")):
             cluster.keys[name] = await issue_key(client, name, ["worker"], namespace)

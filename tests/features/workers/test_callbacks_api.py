@@ -11,6 +11,7 @@ from app.node.callback_tokens import SealedCallbacks
 from engine.dispatch.http.async_targets import TOKEN_HEADER
 from engine.state.messages.executions import Begin, StartExecutions
 from tests.kit.door import Door
+from tests.kit.sizes import sampled
 
 ACCEPTED = {"timeout": "2h", "silence": "10m"}
 
@@ -100,7 +101,10 @@ async def test_a_callback_requires_the_token_of_its_run(
 
 @pytest.mark.parametrize(
     ("body", "field"),
-    [({"status": "good"}, "status"), ({"output": 1}, "output"), ({"result": "x"}, "result")],
+    sampled(
+        [({"status": "good"}, "status"), ({"output": 1}, "output"), ({"result": "x"}, "result")],
+        quick=1,
+    ),
 )
 async def test_an_invalid_report_does_not_end_the_run(
     door: Door, client: httpx.AsyncClient, body: Any, field: str

@@ -63,6 +63,7 @@ def _runs(served: ServedNode, folder: Path) -> list[str]:
     return [response.json()["data"]["id"] for response in responses]
 
 
+@pytest.mark.slow
 def test_no_run_is_lost_when_workers_are_killed(
     served: ServedNode, run: Run, crew: list[WorkerProcess], tmp_path: Path
 ) -> None:

@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import open_door
+from tests.kit.door import scratch_door
 
 COMMAND = {
     "name": "dump",
@@ -33,7 +33,7 @@ async def test_writing_a_command_job_requires_command_run(
     tmp_path: Path, dispatch: dict[str, Any]
 ) -> None:
     command = COMMAND | {"dispatch": dispatch}
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (_, client):
         root = bearer(ADMIN)
         developer = await issue_key(client, "dev", ["developer"], "mine")
         refused = await client.post("/api/v1/jobs", json=command, headers=developer)
@@ -51,7 +51,7 @@ async def test_writing_a_command_job_requires_command_run(
 
 
 async def test_live_output_is_visible_only_to_callers_who_can_read_the_run(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         root = bearer(ADMIN)
         job = await post_ok(client, "jobs", COMMAND, headers=root)
         run = (await post_ok(client, f"jobs/{job['id']}/trigger", {}, headers=root))["id"]

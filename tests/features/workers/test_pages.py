@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from app.api.problems import answer
 from tests.kit.page_node import PageNode, assert_rendered, buttons, texts
 
 
+@pytest.mark.slow
 def test_the_page_explains_how_to_start_a_worker_and_then_lists_it(tmp_path: Path) -> None:
     with PageNode().serve(tmp_path) as node:
         app = node.pages.open("workers.workers")

@@ -25,8 +25,9 @@ from engine.dispatch.commands.shim import GRACE_S
 from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import join, pending_run
 from tests.kit.commands import ALL
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
 from tests.kit.injection import InjectedError
+from tests.kit.sizes import sampled
 
 JOURNALS: list[Journal] = []
 
@@ -356,12 +357,15 @@ async def test_a_command_has_a_lease_only_while_another_worker_could_repeat_it(
 @pytest.mark.usefixtures("quick_renewals")
 @pytest.mark.parametrize(
     ("task", "method", "is_draining"),
-    [
-        ("worker-claims", "_claim", False),
-        ("worker-claims", "_claim", True),
-        ("worker-leases", "_renew", False),
-        ("worker-reports", "_deliver", False),
-    ],
+    sampled(
+        [
+            ("worker-claims", "_claim", False),
+            ("worker-claims", "_claim", True),
+            ("worker-leases", "_renew", False),
+            ("worker-reports", "_deliver", False),
+        ],
+        quick=1,
+    ),
 )
 async def test_a_failed_task_is_restarted_and_the_command_continues(
     door, client, tmp_path, monkeypatch, task, method, is_draining
@@ -399,7 +403,7 @@ async def test_a_failed_task_is_restarted_and_the_command_continues(
 
 @pytest.fixture
 async def pair(tmp_path: Path) -> Any:
-    async with open_door(tmp_path / "node") as opened:
+    async with scratch_door(tmp_path / "node") as opened:
         yield opened
 
 

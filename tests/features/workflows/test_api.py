@@ -15,7 +15,8 @@ from engine.state.messages.executions import Begin, RecordExecutions, StartExecu
 from tests.features.workers.test_api import W1, claim, join, run_report
 from tests.features.workers.test_callbacks_api import token
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
-from tests.kit.door import Door, open_door
+from tests.kit.door import Door, scratch_door
+from tests.kit.sizes import sampled
 
 NIGHTLY: dict[str, Any] = {
     "name": "nightly",
@@ -333,7 +334,7 @@ async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
 
 
 async def test_writing_running_and_approving_require_permissions(tmp_path: Path) -> None:
-    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
         leader = FakeLeader(door)
         sign = {"type": "approval", "config": {"approvers": ["key:boss"]}}
         document = {"name": "a", "namespace": "mine", "nodes": {"sign": sign}}
@@ -414,6 +415,7 @@ async def test_a_deeply_nested_response_fails_only_the_step_that_uses_it(
     assert (await response_data(client.get(path)))["status"] == "cancelled"
 
 
+@pytest.mark.slow
 async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -> None:
     def nodes(url):
         urls = {"a": "http://h/a", "b": url}
@@ -434,11 +436,14 @@ async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -
 
 @pytest.mark.parametrize(
     ("ran", "output", "error"),
-    [
-        ({"output": "warning\nready\n", "step_output": "ready"}, "ready", ""),
-        ({"output": "ready", "written": 5}, "ready", ""),
-        ({"output": "rea", "written": 10**6}, None, "truncated by an outdated worker"),
-    ],
+    sampled(
+        [
+            ({"output": "warning\nready\n", "step_output": "ready"}, "ready", ""),
+            ({"output": "ready", "written": 5}, "ready", ""),
+            ({"output": "rea", "written": 10**6}, None, "truncated by an outdated worker"),
+        ],
+        quick=1,
+    ),
 )
 async def test_a_worker_reports_the_output_of_a_step(client, leader, ran, output, error) -> None:
     nodes = {
@@ -486,6 +491,7 @@ async def test_a_completion_callback_passes_on_its_full_output(door, client, lea
     assert steps["b"]["output"] == 9_000
 
 
+@pytest.mark.slow
 async def test_listed_steps_have_the_same_states_as_in_each_run(
     client: httpx.AsyncClient, leader: FakeLeader, monkeypatch: pytest.MonkeyPatch
 ) -> None:

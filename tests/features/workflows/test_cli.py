@@ -17,6 +17,7 @@ from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
 
+@pytest.mark.slow
 def test_a_workflow_is_applied_run_restarted_and_approved(
     run: Run, served_door: Door, tmp_path: Path
 ) -> None:
@@ -75,6 +76,7 @@ edges:
 """
 
 
+@pytest.mark.slow
 def test_workflow_yaml_keeps_its_comments_and_formatting(
     run: Run, served: ServedNode, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

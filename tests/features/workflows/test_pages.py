@@ -59,6 +59,7 @@ def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
     assert pages.went == [("workflow", {"new": "1"})]
 
 
+@pytest.mark.slow
 def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     workflow = create(module_pages, "saved")
     at = module_pages.open(PAGE, id=workflow["id"], workflow_tab="Editor")
@@ -72,6 +73,7 @@ def test_the_yaml_is_saved_with_its_comments(module_pages: Pages) -> None:
     assert saved["edges"] == workflow["edges"]
 
 
+@pytest.mark.slow
 def test_name_and_schedule_are_fields_and_a_taken_name_is_reported(module_pages: Pages) -> None:
     create(module_pages, "taken")
     at = module_pages.open(PAGE, new="1")
@@ -95,6 +97,7 @@ def test_saving_does_not_overwrite_a_newer_version(module_pages: Pages) -> None:
     assert (stored["version"], stored["description"]) == (2, "newer")
 
 
+@pytest.mark.slow
 def test_the_graph_shows_a_step_and_an_earlier_version_is_restored(module_pages: Pages) -> None:
     client, workflow = module_pages.client, create(module_pages, "versions")["id"]
     client.workflows.patch(workflow, {"nodes": {"load": {"config": {"url": "http://h/new"}}}})
@@ -143,6 +146,7 @@ def _labelled(elements: Any, label: str) -> Any:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("chosen")
 def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> None:
     workflow = create(module_pages, "form")
@@ -164,6 +168,7 @@ def test_the_form_of_the_selected_step_edits_the_yaml(module_pages: Pages) -> No
     assert "is not YAML" in unescaped_texts(at)
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("chosen")
 def test_every_type_of_step_has_a_form(module_pages: Pages) -> None:
     at = module_pages.open(PAGE, new="1")
@@ -187,6 +192,7 @@ def test_a_waiting_step_is_shown_first_and_approved(
     assert steps["sign"]["status"] == "success"
 
 
+@pytest.mark.slow
 def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
@@ -257,6 +263,7 @@ def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: Fa
     assert list(at.dataframe[0].value["worker"]) == ["a", "b"]
 
 
+@pytest.mark.slow
 def test_a_failed_step_is_corrected_and_its_run_resumed_from_the_editor(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
@@ -280,6 +287,7 @@ def test_a_failed_step_is_corrected_and_its_run_resumed_from_the_editor(
     assert module_pages.went[-1] == ("workflow", {"id": stored["id"], "run": resumed["id"]})
 
 
+@pytest.mark.slow
 def test_a_step_that_is_opened_before_its_run_ends_can_resume_the_run(
     module_pages: Pages, leader: FakeLeader
 ) -> None:

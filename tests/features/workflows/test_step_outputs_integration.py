@@ -53,6 +53,7 @@ def final_steps(node, path, run):
     return wait_for(finished, what="the run has ended")
 
 
+@pytest.mark.slow
 def test_script_outputs_keep_their_values_also_after_a_restart(node, tmp_path):
     scripts = {
         "many": script("seq 1 6000"),
@@ -76,6 +77,7 @@ def test_script_outputs_keep_their_values_also_after_a_restart(node, tmp_path):
     assert final_steps(node, path, restarted)["reuse"]["output"] == expected
 
 
+@pytest.mark.slow
 def test_an_output_over_the_limit_fails_the_step_that_refers_to_it(node, tmp_path, files_url):
     (tmp_path / "medium").write_text(json.dumps({"shops": SHOPS}))
     (tmp_path / "large").write_text(json.dumps({"shops": SHOPS * 6}))

@@ -41,6 +41,7 @@ async def test_the_costs_of_a_workflow_include_its_steps_under_its_tags(door, cl
     }
 
 
+@pytest.mark.slow
 async def test_budgets_and_reports_count_each_run_of_a_workflow_once(door, client):
     await create_nightly(client)
     foreign = {"name": "pay", "namespace": "bank", "schedule": "@manually"}

@@ -7,6 +7,7 @@ from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.messages.executions import Begin, StartExecutions, TriggerJob
 from tests.features.workflows.test_api import FakeLeader, response_data
 from tests.kit.flows import Flows
+from tests.kit.sizes import sampled
 
 PATH = "/api/v1/workflows/default/nightly"
 
@@ -76,6 +77,7 @@ async def test_only_failed_entries_run_again_however_often_a_run_is_resumed(work
     assert states(run) == {"first": "reused", "fan": "success", "last": "success"}
 
 
+@pytest.mark.slow
 async def test_a_fan_out_is_done_when_its_failed_entry_is_removed(workflows):
     await workflows.create({"fan": call("${{ item }}", each="inputs.items")}, inputs={"items": []})
     run = await workflows.start(inputs={"items": [*"ab"]}, broken="b")
@@ -94,6 +96,7 @@ async def test_entries_that_a_cancel_prevented_from_starting_run_on_resume(workf
     assert workflows.called == ["b"]
 
 
+@pytest.mark.slow
 async def test_a_sub_workflow_continues_where_it_failed(workflows):
     inner = {name: call(name + "${{ inputs.n }}") for name in ("get", "put", "end")}
     await workflows.create(inner, "get -> put", "put -> end", name="inner", inputs={"n": 0})
@@ -110,6 +113,7 @@ async def test_a_sub_workflow_continues_where_it_failed(workflows):
     assert workflows.called == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("attempts", [1, 2])
 async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
     workflows, client, door, attempts
@@ -167,6 +171,7 @@ async def test_steps_that_read_a_compensated_output_run_again(workflows, guarant
     assert workflows.called == ["mk", "use2", "next2", "z"]
 
 
+@pytest.mark.slow
 async def test_a_computed_reference_counts_as_reading_every_earlier_step(workflows):
     nodes = {
         "early": call("early${{ size(steps) > 9 }}"),
@@ -199,6 +204,7 @@ def delete_run(door, run):
         db.execute("DELETE FROM executions WHERE id = $id", {"id": run})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("consent", [{"force": True}, {"from": ["sub"]}])
 async def test_a_sub_workflow_whose_run_was_deleted_restarts_only_on_request(
     workflows, door, consent
@@ -282,6 +288,7 @@ async def test_an_ambiguous_at_most_once_step_is_repeated_only_by_force(workflow
     assert workflows.called == ["pay"]
 
 
+@pytest.mark.slow
 async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(workflows, door):
     await workflows.create({"fan": call("${{ item }}", each="['a']")})
     await workflows.start()
@@ -319,7 +326,9 @@ async def test_resuming_from_a_later_step_still_cleans_up_after_the_failed_one(w
     assert sorted(workflows.called) == ["copy", "page", "unmount"]
 
 
-@pytest.mark.parametrize("amount", ["inputs.amount", "inputs['amount']", "steps.total.output"])
+@pytest.mark.parametrize(
+    "amount", sampled(["inputs.amount", "inputs['amount']", "steps.total.output"], quick=1)
+)
 @pytest.mark.parametrize("is_nested", [False, True])
 async def test_a_condition_on_a_changed_input_is_evaluated_again(workflows, amount, is_nested):
     nodes = {
@@ -341,7 +350,14 @@ async def test_a_condition_on_a_changed_input_is_evaluated_again(workflows, amou
 
 @pytest.mark.parametrize(
     ("inputs", "status"),
-    [({"amount": 5000}, "waiting"), ({"amount": 10}, "reused"), ({"amount_note": "b"}, "reused")],
+    sampled(
+        [
+            ({"amount": 5000}, "waiting"),
+            ({"amount": 10}, "reused"),
+            ({"amount_note": "b"}, "reused"),
+        ],
+        quick=1,
+    ),
 )
 async def test_an_approval_that_names_a_changed_input_is_requested_again(
     workflows, client, inputs, status
