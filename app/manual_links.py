@@ -63,6 +63,7 @@ ALARMS: Final = {
     ),
     f"{_TROUBLESHOOTING}#integrations": (
         "cannot read its source",
+        "misses messages during outages",
         "no event has reached the trigger",
         "events cannot be delivered to the subscription",
         "could not be delivered to the channel",

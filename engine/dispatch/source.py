@@ -110,7 +110,8 @@ class SourceConfig(NamedTuple):
 class Source(Protocol):
     """Connected reader of messages from a topic, queue or bucket.
 
-    Any exception ends the reader, and a new one continues from where it stopped.
+    Any exception ends the reader, and a new one continues from where it stopped. A reader that
+    cannot store its position gives the reason in the optional attribute `position_error`.
     """
 
     async def read(self) -> Sequence[SourceMessage]:

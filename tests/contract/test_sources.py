@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
+from app.features.triggers.metrics import SourceStates
 from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SystemClock
 from engine.dispatch.dispatcher import Request, WorkerLimits
@@ -104,6 +105,7 @@ def loop() -> Iterator[Loop]:
     loop.close()
 
 
+@pytest.mark.delivery
 def test_the_next_reader_resumes_after_the_last_acknowledged_message(
     peer: Peer, loop: Loop, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -144,6 +146,7 @@ def test_the_next_reader_resumes_after_the_last_acknowledged_message(
 
 
 @pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
+@pytest.mark.delivery
 def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loop: Loop) -> None:
     peer.broker.declare_stream("log")
 
@@ -170,6 +173,7 @@ def test_a_rabbitmq_stream_resumes_where_the_last_reader_stopped(peer: Peer, loo
 
 
 @pytest.mark.parametrize("peer", ["rabbitmq"], indirect=True, scope="module")
+@pytest.mark.delivery
 def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
     peer: Peer, loop: Loop
 ) -> None:
@@ -178,6 +182,9 @@ def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
     limits = WorkerLimits(connect_us_max=20_000_000)
     options = SourceConfig(peer.server, "audit", reader, CLOCK.now_us(), limits, CLOCK)
     source = loop.run(_open(peer.protocol, options))
+    states = SourceStates(CLOCK)
+    states.note("default/audit", None, source.position_error)
+    assert "misses messages during outages" in next(states.alarms())
     for message in "12":
         peer.broker.publish_to("audit", {RUN: message})
         assert _names(wait_for(lambda: loop.run(_read(source)))) == [message]
@@ -187,6 +194,7 @@ def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
 
 
 @pytest.mark.parametrize("peer", sorted(set(PEERS) - {"s3"}), indirect=True, scope="module")
+@pytest.mark.delivery
 def test_an_event_sent_by_a_subscription_is_read_back_unchanged(peer: Peer, loop: Loop) -> None:
     connection = Resource(
         kind="connection", namespace="default", name="p", body={"url": peer.server.url}

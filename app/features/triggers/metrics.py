@@ -27,6 +27,7 @@ class SourceState:
     error: str = ""
     failing_us: int = 0
     lag: int | None = None
+    position_error: str = ""
 
 
 @dataclass(eq=False)
@@ -49,10 +50,11 @@ class SourceStates(Collector):
         state.failing_us = (state.failing_us or self.clock.monotonic_us()) if error else 0
         state.lag = None  # no longer known
 
-    def note(self, trigger: str, lag: int | None) -> None:
+    def note(self, trigger: str, lag: int | None, position_error: str = "") -> None:
         """Record that a trigger's source was read, and how many messages are waiting in it."""
         self.fail(trigger, "")
         self.read[trigger].lag = lag
+        self.read[trigger].position_error = position_error
 
     def retain_only(self, triggers: Collection[str]) -> None:
         """Drop the source health of all triggers but these, as the others are no longer read."""
@@ -85,9 +87,12 @@ class SourceStates(Collector):
         """Yield alarms for the triggers in these namespaces that fail or receive no events."""
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):
-            is_failing = state.error and now_us - state.failing_us >= GRACE_US
-            if is_failing and trigger.partition("/")[0] in namespaces:
+            if trigger.partition("/")[0] not in namespaces:
+                continue
+            if state.error and now_us - state.failing_us >= GRACE_US:
                 yield f"the trigger {trigger} cannot read its source: {state.error}"
+            if reason := state.position_error:
+                yield f"the trigger {trigger} misses messages during outages: {reason}"
         for trigger, since in sorted(self.silent.copy().items()):
             if trigger.partition("/")[0] in namespaces:
                 yield f"no event has reached the trigger {trigger} for {since}"

@@ -120,7 +120,8 @@ class SourceReader:
                 async with asyncio.timeout(READ_TIMEOUT_S):
                     if messages:
                         await source.settle()
-                    states.note(self._name, await source.lag())
+                    position_error = getattr(source, "position_error", "")
+                    states.note(self._name, await source.lag(), position_error)
         finally:
             with contextlib.suppress(Exception):  # the connection may already be closed
                 async with asyncio.timeout(CLOSE_S):

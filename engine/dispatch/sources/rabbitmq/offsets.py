@@ -11,14 +11,11 @@ from datetime import datetime
 from typing import Final, Literal
 
 import aiormq
-import structlog
 from aiormq.channel import Channel
 
 from engine.core.clock import SECOND_US, to_datetime
 from engine.dispatch.protocols.rabbitmq import PERSISTENT, RabbitClient
 from engine.dispatch.source import SourceConfig
-
-log = structlog.get_logger(__name__)
 
 OFFSET: Final = "x-stream-offset"
 """Name of the consumer argument for the start position, and of a message's offset header."""
@@ -60,7 +57,8 @@ class OffsetStore:
     def __init__(self, channel: Channel, config: SourceConfig):
         self._channel = channel
         self._config = config
-        self._is_permitted = True
+        self.refusal = ""
+        """Why the position cannot be stored, if it cannot."""
 
     async def load(self) -> Position | Literal["next"]:
         """Return the stream position from which to start reading.
@@ -83,20 +81,14 @@ class OffsetStore:
                 return position
             await channel.basic_nack(stored.delivery_tag, requeue=True)
         except aiormq.ChannelAccessRefused as error:
-            log.warning(
-                "stream offset cannot be stored; messages sent during an outage will be missed",
-                stream=config.topic,
-                queue=config.reader,
-                error=str(error),
-            )
-            self._is_permitted = False
+            self.refusal = f"its offset cannot be stored in the queue {config.reader}: {error}"
             return "next"
         text = stored.body.decode()
         return int(text) if text.isdecimal() else datetime.fromisoformat(text)
 
     async def save(self, position: Position) -> None:
         """Replace the stored stream position, and wait until RabbitMQ has confirmed it."""
-        if not self._is_permitted:
+        if self.refusal:
             return
         await self._channel.basic_publish(
             str(position).encode(),
