@@ -157,3 +157,9 @@ def test_card_without_a_calendar_pattern_has_the_numbers_of_earlier_releases() -
     forecast = duration_at(card, 60 * DAY_US, "Asia/Tokyo")
     assert forecast is not None
     assert forecast.mean == card.numbers["mean"][1]
+
+
+@pytest.mark.parametrize(("days", "is_enough"), [(13, False), (14, True)])
+def test_runs_must_span_two_weeks(days: int, is_enough: bool) -> None:
+    card = duration_card("job", steady(days, DAY_US), days * DAY_US)
+    assert ("over 14 days are needed" not in card.why) == is_enough

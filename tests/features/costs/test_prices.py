@@ -11,14 +11,15 @@ import numpy as np
 import pytest
 
 from analytics.cost.money import DOLLAR
-from analytics.cost.prices import billed_size
+from analytics.cost.prices import Rate, billed_size, price_versions
 from analytics.cost.savings import billed_share_saved
 from analytics.models.runs import Runs
 from app.features.costs.breakdown import costs_between, node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
 from app.features.costs.price_books import cloud_services
 from engine.core.clock import to_datetime
-from engine.history.queries.costs import Charge
+from engine.history.queries.costs import Charge, JobVersionUsage
+from engine.model.kinds.rate import RateSpec
 from tests.kit.door import Door
 
 VENDORS = {"aws": "aws.amazon.com", "azure": "azure.microsoft.com", "gcp": "cloud.google.com"}
@@ -124,3 +125,9 @@ def test_faster_runs_save_nothing_below_the_minimum() -> None:
     runs = Runs.of_values(np.arange(2), np.array([30_000.0, 180_000.0]))
     assert billed_share_saved(runs, 0.5, Charge(least_ms=60_000)) == 90 / 240
     assert billed_share_saved(runs, 0.5, Charge(least_ms=180_000)) == 0
+
+
+def test_a_job_on_a_service_without_prices_is_reported_as_unpriced() -> None:
+    version = JobVersionUsage("job_a", 1, "a", "default", {}, "http://h/", "GET", 1, {})
+    rate = Rate("cloud", RateSpec.model_construct(service="discontinued"))
+    assert price_versions([version], [rate], {}, "2026-12-24") == ({}, [version], [])

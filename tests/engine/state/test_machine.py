@@ -1,0 +1,146 @@
+"""Tests for what every log entry goes through: its envelope, its time and its request ID."""
+
+from dataclasses import replace
+
+import pytest
+
+from engine.core.errors import Incompatible
+from engine.state.entry import Entry, decode, encode
+from engine.state.features import level_needed_by
+from engine.state.messages import Origin
+from engine.state.messages.cluster import Barrier
+from engine.state.messages.jobs import DeleteJob
+from engine.state.messages.time import SetTimeBack
+from engine.state.origin import Region
+from engine.state.replicas import ReplicationUpdate
+from engine.state.snapshot import decode_state, encode_state
+from tests.engine.state.machine import (
+    HEARTBEAT,
+    HOUR,
+    HTTP,
+    NOW,
+    ON_NODE,
+    Machine,
+    dispatch,
+    job_step,
+)
+from tests.kit.jobs import DAY, SECOND, spec
+
+
+@pytest.mark.parametrize("level", [2, 3, 4])
+def test_the_envelope_has_the_level_digest_and_origin_from_level_3_on(level):
+    caller = Region.from_name("us", ReplicationUpdate())
+    bare = Entry(at=1, actor=caller, request_id="r", command=Barrier(), level=1)
+    entry = replace(bare, level=level, sent="digest", origin=Origin(salt="s", notes=caller.notes))
+    assert decode(encode(entry)) == (entry if level >= 3 else bare)
+    with pytest.raises(Incompatible):
+        decode(encode(entry).replace(b"Barrier", b"Unknown"))
+    with pytest.raises(TypeError):
+        encode(replace(entry, actor=object()))
+
+
+def test_the_time_ignores_earlier_entries_and_those_from_before_a_correction(machine):
+    assert machine.do(Barrier(), at=NOW - 1).at == NOW
+    machine.lead(SetTimeBack, to_us=HOUR)
+    assert machine.do(Barrier(), clock=0).at == HOUR
+
+
+@pytest.mark.parametrize(
+    ("level", "gap_us", "is_trusted"), [(3, DAY, True), (3, DAY + 1, False), (2, DAY + 1, True)]
+)
+def test_nothing_expires_for_an_hour_after_a_leap(level, gap_us, is_trusted):
+    machine = Machine(level)
+    machine.do(Barrier(), at=NOW + gap_us)
+    assert bool(machine.state.expiry_cutoff(SECOND)) == is_trusted
+    machine.do(Barrier(), at=NOW + gap_us + HOUR)
+    assert machine.state.expiry_cutoff(SECOND) == machine.state.now - SECOND
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "code"),
+    [
+        ("a", "a", "NOT_FOUND"),
+        ("", "a", "NOT_FOUND"),
+        ("a", "", "NOT_FOUND"),
+        ("a", "b", "IDEMPOTENCY_MISMATCH"),
+    ],
+)
+def test_a_request_id_repeats_its_result_unless_the_request_differs(machine, first, second, code):
+    result = machine.do(DeleteJob(id="gone"), "r", sent=first).result
+    machine.view.replace_state(decode_state(encode_state(machine.state)))
+    assert (machine.view.result_of_request("r"), machine.view.request_digest("r")) == (
+        result,
+        first,
+    )
+    assert machine.do(Barrier(), "r", sent=second).result.code == code
+
+
+def test_results_are_remembered_for_a_day_and_up_to_a_limit(machine, monkeypatch):
+    monkeypatch.setattr("engine.state.machine.REQUESTS_MAX", 2)
+    for request, at in (("a", NOW), ("b", NOW), ("c", NOW + DAY)):
+        machine.do(Barrier(), request, at=at)
+    assert [*machine.state.requests] == ["b", "c"]
+
+
+@pytest.mark.parametrize("level", [1, 4])
+def test_a_snapshot_restores_last_runs_and_the_index_of_steps(machine, level):
+    machine.add()
+    machine.workflow({"call": job_step("a")})
+    machine.report(machine.fire())
+    machine.save("secret/default/s")
+    assert decode_state(encode_state(machine.state, level)) == machine.state
+
+
+LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
+COMMAND_STEP = {"type": "command", "config": {"run": "true", "labels": {"host": "db"}}}
+SQL = {"url": "postgresql://h/db", "statement": "CALL f(:x)"}
+
+
+@pytest.mark.parametrize(
+    ("fields", "level"),
+    [
+        ({"schedule": "@manually"}, 3),
+        ({"schedule": "@reboot"}, 4),
+        ({"schedule": "@daily; 5 * * * *"}, 4),
+        ({"concurrency": "queue"}, 4),
+        ({"webhook": {"url": "http://h/", "accepted": {}}}, 3),
+        (
+            {
+                "webhook": {
+                    "url": "http://h/",
+                    "method": "POST",
+                    "body": "{}",
+                    "cloudevent": {"type": "a"},
+                }
+            },
+            3,
+        ),
+        (ON_NODE | {"timeout": "24h"}, 3),
+        (ON_NODE | {"timeout": "25h"}, 4),
+        (HEARTBEAT, 3),
+        (dispatch("heartbeat", resume_on_ping=True), 4),
+        (dispatch("workflow", nodes={"a": COMMAND_STEP}), 3),
+        (dispatch("workflow", nodes={"a": COMMAND_STEP | {"every_worker": True}}), 4),
+        (dispatch("workflow", nodes={"a": HTTP | {"semaphores": ["db"]}}), 4),
+        (dispatch("workflow", nodes={"a": HTTP}, cleanup_timeout="1m"), 4),
+        (dispatch("sql", **SQL, parameters={"x": "1"}), 3),
+        (dispatch("sql", **SQL, parameters={"x": None}), 4),
+        (dispatch("aws", connection="aws", arn=LAMBDA), 3),
+        (dispatch("aws", connection="aws", arn=LAMBDA, body="[]"), 4),
+        (
+            dispatch(
+                "aws", connection="aws", arn="arn:aws:sns:eu-west-1:123456789012:t", body="[]"
+            ),
+            3,
+        ),
+    ],
+)
+def test_a_job_requires_the_level_of_its_target_and_schedule(fields, level):
+    assert level_needed_by(spec(**fields))[0] == level
+
+
+def test_the_required_level_names_the_webhook_field():
+    assert level_needed_by(spec(webhook={"url": "http://h/", "retry_codes": [418]})) == (
+        3,
+        "webhook.retry_codes of a job",
+    )
