@@ -95,6 +95,7 @@ def test_a_paused_job_shows_why_it_did_not_run(
     assert node.request("GET", f"/api/v1/jobs/{each_second}")["paused"] is None
 
 
+@pytest.mark.delivery
 def test_a_backfill_runs_past_fire_times(
     node: Node, console: str, page: Page, each_second: str
 ) -> None:

@@ -57,6 +57,7 @@ def test_lambda_reports_response_version_and_log(bench: DispatchHarness, cloud) 
 
 
 @only_lambda
+@pytest.mark.delivery
 def test_throttled_lambda_is_retried_after_the_delay_that_aws_requests(
     bench: DispatchHarness, cloud
 ) -> None:
@@ -101,6 +102,7 @@ def test_the_proxy_resolves_the_host_name(cloud) -> None:
         ("404 Oh", "ResourceNotFoundException", False, True),
     ],
 )
+@pytest.mark.delivery
 def test_an_aws_error_determines_whether_the_function_may_have_run(
     bench: DispatchHarness, cloud, status: str, kind: str, is_doubtful: bool, is_final: bool
 ) -> None:

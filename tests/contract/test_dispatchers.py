@@ -123,6 +123,7 @@ def bench(target: Target) -> Iterator[DispatchHarness]:
     instance.worker.stop(SECOND)
 
 
+@pytest.mark.delivery
 def test_an_attempt_that_succeeds_is_reported_once(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.good())
     wait_for(lambda: target.seen)  # a queue's consumer may lag behind the confirmation
@@ -132,12 +133,14 @@ def test_an_attempt_that_succeeds_is_reported_once(bench: DispatchHarness, targe
     assert result.started_us <= result.finished_us
 
 
+@pytest.mark.delivery
 def test_a_rejection_fails_the_attempt(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.refusing())
     assert result.outcome is AttemptOutcome.FAILED
     assert result.error
 
 
+@pytest.mark.delivery
 def test_an_unreachable_target_fails_the_attempt(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.absent())
     assert result.outcome is AttemptOutcome.FAILED
@@ -182,6 +185,7 @@ def test_a_connection_supplies_address_password_and_ca(
 
 
 @pytest.mark.target_has("tried")
+@pytest.mark.delivery
 def test_options_take_effect_and_a_rejection_affects_no_other_attempt(
     bench: DispatchHarness, target: Target
 ) -> None:
@@ -195,6 +199,7 @@ def test_options_take_effect_and_a_rejection_affects_no_other_attempt(
 
 
 @pytest.mark.target_has("publishes")
+@pytest.mark.delivery
 def test_a_publisher_that_is_connected_reports_the_same_results(
     bench: DispatchHarness, target: Target
 ) -> None:
@@ -208,6 +213,7 @@ def test_a_publisher_that_is_connected_reports_the_same_results(
         assert results[0] == results[1]
 
 
+@pytest.mark.delivery
 def test_a_killed_server_receives_every_run_after_its_restart(
     size, bench: DispatchHarness, target: Target
 ) -> None:
@@ -233,6 +239,7 @@ def test_a_killed_server_receives_every_run_after_its_restart(
         assert runs | {"exe_1", "exe_down"} <= set(target.kept())
 
 
+@pytest.mark.delivery
 def test_an_unresponsive_target_times_out(bench: DispatchHarness, target: Target) -> None:
     result = bench.one(target.silent() | {"timeout": "300ms"})
     assert result.outcome is AttemptOutcome.TIMEOUT
@@ -268,6 +275,7 @@ def test_secrets_are_sent_but_never_recorded(bench: DispatchHarness, target: Tar
     assert SECRET not in result.trace + result.error + result.response
 
 
+@pytest.mark.delivery
 def test_an_aborted_attempt_reports_nothing(bench: DispatchHarness, target: Target) -> None:
     bench.send("exe_1", target.silent())
     wait_for(lambda: target.seen)
@@ -294,6 +302,7 @@ def start_attempt_that_times_out(bench: DispatchHarness, target: Target) -> str:
     pytest.fail("no attempt reached the target")
 
 
+@pytest.mark.delivery
 def test_two_attempts_of_a_run_are_reported_separately(
     bench: DispatchHarness, target: Target
 ) -> None:

@@ -71,6 +71,7 @@ def test_a_cronjob_with_the_servers_defaults_is_imported_as_equal(server: Kubern
         )
 
 
+@pytest.mark.delivery
 def test_the_next_leader_reattaches_to_a_running_job(
     bench: DispatchHarness, server: KubernetesTarget
 ) -> None:

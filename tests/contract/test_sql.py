@@ -125,6 +125,7 @@ def test_run_variables_and_parameters_are_bound_as_values(
         ("SELECT 1; SELECT 2", "42", True),
     ],
 )
+@pytest.mark.delivery
 def test_an_error_has_its_sqlstate(
     bench: DispatchHarness, database: Database, statement: str, state: str, is_final: bool
 ) -> None:
@@ -140,6 +141,7 @@ def test_read_only_rejects_writes(bench: DispatchHarness, database: Database) ->
 
 
 @pytest.mark.parametrize("how", ["timeout", "cancel"])
+@pytest.mark.delivery
 def test_a_statement_is_aborted_on_timeout_or_cancellation(
     bench: DispatchHarness, database: Database, how: str
 ) -> None:
@@ -155,6 +157,7 @@ def test_a_statement_is_aborted_on_timeout_or_cancellation(
     wait_for(lambda: database.ask(RUNNING[database.SCHEME]) == [0])
 
 
+@pytest.mark.delivery
 def test_a_failed_login_is_not_in_doubt(bench: DispatchHarness, database: Database) -> None:
     wrong = database.url().replace("ann:", "bob:")
     result = bench.one(database.job("SELECT 1", url=wrong))

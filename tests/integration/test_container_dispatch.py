@@ -115,6 +115,7 @@ def successor(podman: Podman, socket: Path) -> Iterator[Node]:
     instance.worker.stop(SECOND)
 
 
+@pytest.mark.delivery
 def test_a_successor_adopts_the_running_container(
     podman: Podman, node: Node, successor: Node
 ) -> None:
@@ -131,6 +132,7 @@ def test_a_successor_adopts_the_running_container(
     assert [entry["Id"] for entry in podman.containers()] == [container["Id"]]
 
 
+@pytest.mark.delivery
 def test_a_container_that_exited_without_a_leader_is_reported_not_rerun(
     podman: Podman, node: Node, successor: Node
 ) -> None:
@@ -145,6 +147,7 @@ def test_a_container_that_exited_without_a_leader_is_reported_not_rerun(
     assert result.response == "one\ntwo\n"
 
 
+@pytest.mark.delivery
 def test_an_engine_that_restarts_loses_no_run_and_no_output(podman: Podman, node: Node) -> None:
     node.begin(WAITS)
     wait_for(lambda: "one" in node.shown)
@@ -201,6 +204,7 @@ def test_memory_usage_is_recorded(podman: Podman, node: Node) -> None:
     assert 25 < detail["memory"] < 200, detail
 
 
+@pytest.mark.delivery
 def test_a_container_that_never_started_is_recreated(podman: Podman, node: Node) -> None:
     podman.ask("create", "--name", "chronos-exe-1-1", IMAGE, "sh", "-c", "echo old")
     assert node.run("cat", attempt=2, input="new").response == "new"

@@ -87,6 +87,7 @@ def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
         ({"delivery": "jetstream"}, "no stream stores the subject open.a"),
     ],
 )
+@pytest.mark.delivery
 def test_the_error_quotes_the_server_or_the_operating_system(
     bench: Bench, caplog: pytest.LogCaptureFixture, how: dict[str, Any], reason: str
 ) -> None:
@@ -99,6 +100,7 @@ def test_the_error_quotes_the_server_or_the_operating_system(
     assert not caplog.records
 
 
+@pytest.mark.delivery
 def test_attempts_fail_while_the_server_is_down_and_succeed_afterwards(bench: Bench) -> None:
     assert not bench.sent().error
     bench.server.stop()

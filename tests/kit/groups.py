@@ -30,7 +30,7 @@ SERVERS = {
     "mosquitto": "mosquitto|mqtt",
     "nats": "nats",
     "podman": "podman|container",
-    "postgres": "postgres",
+    "postgres": r"postgres|[-\[]sql[-\]]",
     "prometheus": "prometheus|alertmanager",
     "rabbitmq": "rabbitmq",
     "redis": "redis",
@@ -55,7 +55,7 @@ def is_in_group(item: pytest.Item, name: str) -> bool:
 
 def may_retry(item: pytest.Item) -> bool:
     """Return whether a test can fail through no fault of Chronos, and checks no guarantee."""
-    if item.get_closest_marker("delivery"):
+    if item.get_closest_marker("delivery") or item.get_closest_marker("cluster"):
         return False
     group = group_of(item)
     return group == "browser" or (group == "servers" and bool(_servers(item)))

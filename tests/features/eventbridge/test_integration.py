@@ -281,6 +281,7 @@ def soon() -> str:
     return f"at({fire_time:%Y-%m-%dT%H:%M:%S})"
 
 
+@pytest.mark.delivery
 def test_a_one_time_schedule_fires_and_is_deleted(
     scheduler: Any, node: Node, aws: Ministack
 ) -> None:
@@ -306,6 +307,7 @@ def test_a_one_time_schedule_fires_and_is_deleted(
     assert wait_for(ended) == ["success"]
 
 
+@pytest.mark.delivery
 def test_an_undeliverable_message_goes_to_the_dead_letter_queue(
     scheduler: Any, aws: Ministack
 ) -> None:

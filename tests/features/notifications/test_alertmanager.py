@@ -98,6 +98,7 @@ async def leader(door, client, alertmanager):
 
 
 @pytest.mark.external
+@pytest.mark.delivery
 async def test_open_incidents_fire_again_after_a_restart_however_old(leader, alertmanager):
     old = {"opened_us": leader.now - 40 * DAY, "job_name": "default/a"}
     records = [leader.record(incident(id=f"inc_{n}", **old)) for n in range(BATCH_MAX + 1)]
