@@ -95,11 +95,12 @@ def test_a_restored_standby_node_dispatches_nothing_until_released(tmp_path: Pat
             assert refused.status_code == 409
             time.sleep(2.5)
             assert len(sink.arrivals) == arrival_count
+            released_at = time.time()
             done = standby.request("POST", "/api/v1/cluster/release", json={"from_now": True})
             assert done["cancelled"] >= 1
             wait_for(lambda: len(sink.arrivals) > arrival_count)
             first = sink.arrivals[arrival_count]
-            assert first.at - datetime.fromisoformat(first.scheduled).timestamp() < 2
+            assert datetime.fromisoformat(first.scheduled).timestamp() > released_at - 2
             skipped = wait_for(
                 lambda: [run for run in standby.executions() if run["status"] == "skipped"]
             )

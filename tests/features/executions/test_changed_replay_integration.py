@@ -3,27 +3,25 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.kit.cluster import Cluster, Node, wait_for
+from tests.kit.cluster import Node, cluster, wait_for
 
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture
-def node(tmp_path: Path) -> Iterator[Node]:
-    started = Cluster(tmp_path, 1).start()
-    yield started.nodes[0]
-    started.nodes[0].stop()
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
+    with cluster(tmp_path_factory.mktemp("replay"), 1) as nodes:
+        yield nodes.nodes[0]
 
 
-def failed_run(node: Node, **fields: Any) -> tuple[str, str]:
+def failed_run(node: Node, name: str) -> tuple[str, str]:
     document = {
-        "name": "broken",
+        "name": name,
         "schedule": "@yearly",
         "concurrency": "allow",
         "webhook": {
@@ -32,7 +30,6 @@ def failed_run(node: Node, **fields: Any) -> tuple[str, str]:
             "body": '{"day": 1, "password": "hunter2"}',
         },
         "retry_policy": {"max_attempts": 1},
-        **fields,
     }
     job = node.request("POST", "/api/v1/jobs", json=document)
     run = node.request("POST", f"/api/v1/jobs/{job['id']}/trigger", params={"wait": "60s"})
@@ -41,14 +38,14 @@ def failed_run(node: Node, **fields: Any) -> tuple[str, str]:
 
 
 def test_a_failed_run_succeeds_with_another_url_and_body(node: Node) -> None:
-    job, original = failed_run(node)
+    job, original = failed_run(node, "changed")
     change = {"url": f"{node.url}/echo?token=***", "body": '{"day": 2, "password": "***"}'}
     path = f"/api/v1/executions/{original}/replay"
     preview = node.request("POST", path, json={"change": change}, params={"dry_run": "true"})
     assert [difference["field"] for difference in preview["differences"]] == ["url", "body"]
     assert not preview["replay_execution_id"]
     replay = node.request("POST", path, json={"change": change})["replay_execution_id"]
-    run = wait_for(lambda: ended(node, replay), 60)
+    run = wait_for(lambda: ended(node, replay))
     assert run["status"] == "success"
     assert run["change"] == change
     assert run["request"]["body"] == '{"day": 2, "password": "***"}'
@@ -61,7 +58,7 @@ def test_a_failed_run_succeeds_with_another_url_and_body(node: Node) -> None:
 
 
 def test_a_change_survives_a_restart(node: Node) -> None:
-    job, original = failed_run(node)
+    job, original = failed_run(node, "restarted")
     update = node.request("GET", f"/api/v1/jobs/{job}")
     update["retry_policy"] = {
         "max_attempts": 2,
@@ -72,17 +69,17 @@ def test_a_change_survives_a_restart(node: Node) -> None:
     change = {"url": f"{node.url}/echo?status=500", "timeout": "7s"}
     path = f"/api/v1/executions/{original}/replay"
     replay = node.request("POST", path, json={"change": change})["replay_execution_id"]
-    wait_for(lambda: "waits" in read(node, replay)["reason"], 60)
+    wait_for(lambda: "waits" in read(node, replay)["reason"])
     node.stop()
     node.start()
-    wait_for(node.healthy, 60)
-    restored = wait_for(lambda: read(node, replay), 60)
+    wait_for(node.healthy)
+    restored = wait_for(lambda: read(node, replay))
     assert restored["change"] == change
     assert {difference["field"] for difference in restored["differences"]} == {"url", "timeout"}
 
 
 def test_an_invalid_change_names_its_field(node: Node) -> None:
-    _, original = failed_run(node)
+    _, original = failed_run(node, "invalid")
     response = httpx.post(
         f"{node.url}/api/v1/executions/{original}/replay", json={"change": {"url": "nowhere"}}
     )

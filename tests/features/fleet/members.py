@@ -13,7 +13,7 @@ READ = ("/api/v1/cluster/status", "/api/v1/overview")
 
 
 class Members:
-    """One server for many mock members. Those listed in `slow` respond after a minute."""
+    """One server for many mock members. Those listed in `slow` block until it closes."""
 
     def __init__(self, recorded: Node, slow: Sequence[str] = ()) -> None:
         responses = {path: HTTP.get(recorded.url + path).content for path in READ}
@@ -28,7 +28,7 @@ class Members:
                 member, _, path = self.path.partition("?")[0].removeprefix("/").partition("/")
                 requested.add(member)
                 if member in slow:
-                    ended.wait(60)
+                    ended.wait()
                 response = responses[f"/{path}"]
                 self.send_response(200)
                 self.send_header("Content-Length", str(len(response)))

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import asynccontextmanager
 from functools import partial
@@ -17,7 +16,7 @@ from app.features.fleet import enforcer, observer
 from app.features.fleet.enforcer import BaselineEnforcer
 from app.features.fleet.observer import FleetMonitor
 from app.features.fleet.states import GRACE_US, fleet_states
-from app.node.remote_clusters import cluster_connector
+from app.node.remote_clusters import ClusterClient, cluster_connector
 from tests.features.fleet.members import members
 from tests.kit.access import ADMIN, config_with_auth
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, job, wait_for
@@ -163,20 +162,21 @@ async def test_the_last_seen_time_survives_a_leader_change(tmp_path: Path, node:
         assert last_uses[0] == last_uses[1] is not None
 
 
-async def test_slow_and_dead_members_do_not_delay_others(tmp_path: Path, node: Node) -> None:
+async def test_slow_and_dead_members_do_not_delay_others(
+    tmp_path: Path, node: Node, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    # Without timeouts, a monitor that waited for a slow member would never finish.
+    monkeypatch.setattr(observer, "POLL_TIMEOUT_S", None)
+    monkeypatch.setitem(ClusterClient.request.__kwdefaults__, "silent_s", None)
     names = [f"m{number}" for number in range(100)]
     slow, dead = names[:5], names[5:10]
     with members(node, slow) as light:
         urls = {name: f"{light.url}/{name}" for name in names}
-        urls |= dict.fromkeys(dead, "http://127.0.0.1:9")
+        urls |= dict.fromkeys(dead, f"http://127.0.0.1:{free_ports(1)[0]}")
         async with monitoring_node(tmp_path) as control:
             await control.join(urls)
-            begun = time.monotonic()
             statuses = await control.until(
                 lambda fleet: sum(member["state"] == "healthy" for member in fleet.values()) == 90
-            )
-            assert time.monotonic() - begun < observer.POLL_TIMEOUT_S, (
-                "nobody waited for the slow ones"
             )
             assert {statuses[name]["state"] for name in slow} == {"new"}
 

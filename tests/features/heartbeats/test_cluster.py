@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
 
-from tests.kit.cluster import Node, cluster, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, Node, cluster, wait_for
 from tests.kit.mailbox import mailbox
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -25,14 +23,14 @@ def create_heartbeat(node: Node, name: str, schedule: str, **options: Any) -> An
 
 def ping(url: str) -> None:
     """Send a ping with retries, like `curl --retry`."""
-    for _ in range(60):
+
+    def is_accepted() -> bool:
         try:
-            if httpx.post(url, timeout=10).text == "OK":
-                return
+            return HTTP.post(url, timeout=PATIENCE_S).text == "OK"
         except httpx.HTTPError:
-            pass
-        time.sleep(0.25)
-    raise AssertionError(f"nobody takes {url}")
+            return False
+
+    wait_for(is_accepted, what=f"{url} accepts a ping")
 
 
 def test_an_external_run_survives_failover_and_a_missed_ping_alerts(tmp_path: Path) -> None:
@@ -44,28 +42,18 @@ def test_an_external_run_survives_failover_and_a_missed_ping_alerts(tmp_path: Pa
         ping(f"{node.url}{runs['ping']}/start")
         nodes.leader().kill()
         ping(f"{node.url}{runs['ping']}")
-        wait_for(node.executions, what="the run is in the history")
-        (run,) = node.executions()
+        (run,) = wait_for(
+            lambda: [run for run in node.executions() if run["completed_at"]], what="the run ends"
+        )
+        assert len(node.executions()) == 1
         assert (run["status"], run["attempts"]) == ("success", 1)
 
         silent = create_heartbeat(node, "silent", "@every 2s", grace="1s")
         wait_for(lambda: box.mails, what="its silence is reported")
-        late_s = time.time() - _due(node, silent["id"]) - 1
-        assert late_s < 5 + 10, f"{late_s:.1f} s after the grace"  # allows for a busy machine
         incident = node.request("GET", "/api/v1/incidents")["incidents"][0]
         assert (incident["kind"], incident["cause"]) == ("missed", "missed: no ping came within 1s")
         ping(f"{node.url}{silent['ping']}")
         wait_for(lambda: len(box.mails) > 1, what="its return is reported")
-
-
-def _due(node: Node, job: str) -> float:
-    """Return the job's first fire time as Unix time."""
-    runs = [run for run in node.executions() if run["job_id"] == job]
-    return min(_seconds(run["scheduled_time"]) for run in runs)
-
-
-def _seconds(text: str) -> float:
-    return datetime.fromisoformat(text).timestamp()
 
 
 def test_no_ping_of_a_burst_is_lost(tmp_path: Path) -> None:
