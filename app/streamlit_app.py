@@ -22,7 +22,7 @@ from app.console.address import console_url  # noqa: E402  # as above
 from app.console.changes import PATH, changes  # noqa: E402  # as above
 from app.console.embedded import EmbeddedNode, print_notice  # noqa: E402  # as above
 from app.console.guard_policy import ConsolePolicy, logged_response  # noqa: E402  # as above
-from app.console.page_switch import drop_stale_fragment_reruns  # noqa: E402  # as above
+from app.console.rerun_queue import install_rerun_queue  # noqa: E402  # as above
 from app.request_guard.middleware import RequestGuard  # noqa: E402  # as above
 
 
@@ -39,7 +39,7 @@ async def lifespan(_: object) -> AsyncIterator[None]:
     await anyio.to_thread.run_sync(node.stop)
 
 
-drop_stale_fragment_reruns()
+install_rerun_queue()
 app = st.App(
     ROOT / "app" / "console_script.py",
     lifespan=lifespan,

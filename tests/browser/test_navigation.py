@@ -9,7 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import idle
 from tests.kit.cluster import Node, job
-from tests.kit.console import choose_row
+from tests.kit.console import GO_TO, choose_row
 
 pytestmark = pytest.mark.browser
 
@@ -102,3 +102,16 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     page.go_back()
     expect(page.locator(".st-key-card_up_next").get_by_role("row")).to_have_count(1)
     assert page.url.endswith("/?ns=billing")
+
+
+def test_a_live_event_does_not_cancel_a_navigation(console: str, private_page: Page) -> None:
+    page = private_page
+    page.add_init_script(
+        "EventSource = class extends EventSource { constructor(url) { window.live = super(url) } }"
+    )
+    page.goto(f"{console}/notifications")
+    page.wait_for_function("window.live")
+    idle(page)
+    page.evaluate(f"url => {{ ({GO_TO})(url); live.onmessage() }}", f"{console}/conflicts")
+    idle(page)
+    expect(page.locator(".st-key-head_Conflicts")).to_be_visible()

@@ -111,46 +111,23 @@ def navigate(page: Page, url: str) -> None:
     This takes a fraction of the CPU time of `page.goto`, but continues the Streamlit session. It
     goes by way of a nearly empty page, so that Streamlit discards the state of all widgets.
     """
-    from playwright.sync_api import TimeoutError as PlaywrightTimeout
-
-    empty_page = page.locator(".st-key-head_Conflicts")
-
-    def arrived() -> bool:
-        try:
-            page.evaluate(GO_TO, urljoin(url, "/conflicts"))
-            empty_page.wait_for(timeout=20_000)
-            page.wait_for_selector(RAN)
-            page.evaluate(GO_TO, url)
-            empty_page.wait_for(state="detached", timeout=20_000)
-        except PlaywrightTimeout:  # a page that refreshes at the same moment cancels the navigation
-            return False
-        return True
-
     if page.url == "about:blank":
         page.goto(url)
     else:
-        wait_for(arrived, what=f"the console shows {url}")
+        empty_page = page.locator(".st-key-head_Conflicts")
+        page.evaluate(GO_TO, urljoin(url, "/conflicts"))
+        empty_page.wait_for()
+        page.wait_for_selector(RAN)
+        page.evaluate(GO_TO, url)
+        empty_page.wait_for(state="detached")
     idle(page)
 
 
 def choose_row(page: Page, number: int, *, shows: Locator) -> None:
-    """Select a row of the first table, and wait until the page shows that row's details.
-
-    A table is a canvas that ignores clicks until it is drawn, and Streamlit can drop a selection
-    that is made during a refresh, so a click may have to be repeated.
-    """
-    from playwright.sync_api import TimeoutError as PlaywrightTimeout
-
-    table = page.locator("[data-testid=stDataFrame] .dvn-scroller").first
-
-    def is_selected() -> bool:
-        idle(page)
-        if not shows.is_visible():  # a second click would deselect the row
-            table.click(position={"x": 16, "y": 17 + 36 * number})
-        try:
-            shows.wait_for(timeout=20_000)
-        except PlaywrightTimeout:
-            return False
-        return True
-
-    wait_for(is_selected, what=f"row {number} is selected")
+    """Select a row of the first table, and wait until the page shows that row's details."""
+    idle(page)
+    table = page.get_by_test_id("stDataFrame").first
+    # A table is a canvas that ignores clicks until it is drawn.
+    table.locator("canvas tbody tr").nth(number - 1).wait_for(state="attached")
+    table.locator(".dvn-scroller").click(position={"x": 16, "y": 17 + 36 * number})
+    shows.wait_for()

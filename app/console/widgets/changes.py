@@ -26,7 +26,7 @@ def redraw_on_changes(key: str, *, pace_s: float, filters: Mapping[str, Any] | N
     Args:
         key: the Streamlit key of the invisible element.
         pace_s: the minimum interval between reruns, in seconds. The first event after a quiet
-            period causes a rerun immediately.
+            period causes a rerun immediately, unless the user is clicking or typing.
         filters: event filters, as accepted by `GET /api/v1/events`. By default all events match.
     """
     params = {name: value for name, value in (filters or {}).items() if value is not None}

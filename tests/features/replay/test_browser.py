@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from contextlib import suppress
 from pathlib import Path
 
 import httpx
@@ -11,7 +10,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import THEMES, current_accessibility_violations, idle
-from tests.kit.cluster import Node, wait_for
+from tests.kit.cluster import Node
 
 pytestmark = pytest.mark.browser
 
@@ -128,18 +127,8 @@ def test_playback_stops_at_a_breakpoint(console: str, page: Page, failing: str) 
     status = page.locator(".stMarkdownBadge", has_text=STATUSES)
     page.keyboard.press("p")
     expect(status).to_have_text("running")
-
-    def has_paused():
-        """Press a key again, because one that arrives while playback redraws the page is lost."""
-        idle(page)
-        shown = status.inner_text()
-        if shown != "paused":
-            page.keyboard.press("Home" if shown == "completed" else "p")
-            with suppress(AssertionError):
-                expect(status).not_to_have_text(shown, timeout=5_000)
-        return shown == "paused"
-
-    wait_for(has_paused, what="playback pauses")
+    page.keyboard.press("p")
+    expect(status).to_have_text("paused")
     page.wait_for_url("**step=*")
     idle(page)
     page.keyboard.press("Home")
@@ -154,4 +143,4 @@ def test_playback_stops_at_a_breakpoint(console: str, page: Page, failing: str) 
     expect(page.get_by_text("after step 5", exact=True)).to_be_visible()
     idle(page)
     page.keyboard.press("p")
-    expect(status).to_have_text("running")
+    expect(page.get_by_text(re.compile(r"^after step 1\d$"))).to_be_visible()
