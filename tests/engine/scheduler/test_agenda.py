@@ -90,22 +90,9 @@ def test_the_scheduler_sleeps_until_it_can_plan_ahead(leader, agenda):
     assert agenda.idle_time_us(NOW + MINUTE - AHEAD_US, HOUR, bool) == HOUR
 
 
-@pytest.mark.parametrize("change", ["policy", "creation", "edit", "leadership"])
-def test_pending_policy_checks_shorten_the_sleep(leader, agenda, monkeypatch, change):
-    for name in "abc":
-        leader.add(name, NOW + HOUR)
+def test_pending_policy_checks_shorten_the_sleep(leader, agenda, monkeypatch):
+    leader.add(next_us=NOW + HOUR)
     leader.deny()
-    assert agenda.idle_time_us(NOW, SECOND, bool) == SECOND
-    for name in "abc":
-        match change:
-            case "policy":
-                leader.deny(rules=[{"message": name}])
-            case "creation":
-                leader.add(f"new-{name}", NOW + HOUR, dependencies=["a"])
-            case "edit":
-                leader.start_canary(name)
-            case "leadership":
-                agenda.begin(leader.view.epoch)
     with monkeypatch.context() as patch:
         patch.setattr(agenda_module, "POLICY_CHECK_BUDGET_US", 0)
         assert agenda.idle_time_us(NOW, SECOND, lambda: False) == POLICY_CHECK_PAUSE_US
@@ -191,3 +178,27 @@ def test_nothing_is_planned_long_before_it_is_due(leader, agenda):
     assert agenda.plan_due(NOW, NOW, 9) is None
     leader.add(next_us=NOW + SECOND)
     assert (agenda.plan_due(NOW, NOW, 9), agenda.plan_ahead(NOW)) == (None, False)
+
+
+def test_policies_are_checked_ahead_for_new_and_edited_jobs_and_by_a_new_leader(
+    leader, agenda, monkeypatch
+):
+    def checked_jobs():
+        jobs, find_job = [], leader.view.job
+        with monkeypatch.context() as patch:
+            patch.setattr(leader.view, "job", lambda key: jobs.append(key) or find_job(key))
+            agenda.idle_time_us(NOW, SECOND, bool)
+        return {*jobs}
+
+    leader.deny()
+    assert checked_jobs() == set()
+    for change in (leader.add, lambda: leader.edit(description="new"), lambda: agenda.begin(1)):
+        change()
+        assert [checked_jobs(), checked_jobs()] == [{"job_a"}, set()]
+
+
+def test_nothing_is_queued_again_until_the_last_job_is_rescheduled(leader, agenda):
+    leader.add()
+    agenda.plan_due(NOW, NOW, 9)
+    leader.lead(SetTimeBack, to_us=HOUR)
+    assert agenda.wait_us(HOUR, HOUR) is None

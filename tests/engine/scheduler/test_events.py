@@ -181,3 +181,24 @@ def test_a_batch_that_does_not_apply_becomes_a_failed_run(leader, injector):
     leader.take(1)
     start_task(leader)
     assert (leader.end("evt_1").status, injector.reported) == ("failed", [("run", "evt_1")])
+
+
+def test_a_policy_can_forbid_the_request_that_an_event_asks_for(leader):
+    leader.add(**TEMPLATED)
+    leader.deny(
+        rules=[{"condition": {"field": "webhook.body", "operator": "not_equals", "value": "drop"}}]
+    )
+    for mark, value in enumerate(("keep", "drop")):
+        leader.take(mark, text=json.dumps({"x": value}))
+    assert ["policy stop" in batch.error for batch in prepared(leader)] == [False, True]
+
+
+def test_a_stopped_task_does_not_use_its_closed_event_loop(leader):
+    leader.add()
+    start_task(leader)
+    leader.take(1, debounce_us=MINUTE)
+    leader.wait()
+    leader.trigger()
+    leader.stop()
+    leader.loop.close()
+    assert leader.take(2).value == [["evt_1", 1]]

@@ -131,3 +131,15 @@ def test_scans_are_rarer_with_many_runs_and_the_log_fills_the_gaps(leader, monke
     lease(leader)
     scanning.reset()
     assert len(scanning.current()) == 2
+
+
+def test_the_monitor_sees_old_and_new_leases_between_scans(leader, monitor, polls, monkeypatch):
+    monkeypatch.setattr(leases, "RUNS_PER_CHECK", 1)
+    leader.add()
+    old, new = lease(leader, status_url="http://h/", ask_us=NOW + SECOND), leader.fire()
+    leader.call(monitor.check_leases())
+    leader.report(new, lease=Lease(status_url="http://h/"))
+    leader.add("unrelated")
+    leader.wait(1)
+    leader.call(monitor.check_leases())
+    assert polls == [[leader.runs[old], leader.runs[new]]]

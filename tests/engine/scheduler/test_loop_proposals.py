@@ -194,3 +194,10 @@ def test_a_change_between_regions_wakes_the_scheduler(leader):
     scheduler.regions.on_change()
     leader.wait()
     assert [step_us for _, step_us in scheduler.steps] == [HOUR]
+
+
+def test_a_stopped_scheduler_does_not_use_its_closed_event_loop(leader):
+    schedule(leader)
+    leader.stop()
+    leader.loop.close()
+    assert leader.add()

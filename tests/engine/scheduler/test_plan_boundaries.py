@@ -279,3 +279,15 @@ def test_a_redrive_catches_up_two_seconds_without_overlapping_runs(leader, now, 
         run for command in plan_redrives(leader.view, **options) for run in command.runs
     ] == runs
     assert plan_backfills(leader.view, **options)[0]
+
+
+def test_a_backlog_can_skip_the_last_fire_time_of_a_schedule(leader):
+    leader.add(**SERIAL, ends_at="1970-01-01T10:00:05Z")
+    assert decisions(leader, 50, lines={"job_a": Backlog(NOW, 0, at(50), at(20))}) == "skip 0-0"
+
+
+def test_an_old_backlog_skips_nothing_of_a_new_one(leader):
+    leader.add(**SERIAL)
+    assert (
+        decisions(leader, 50, lines={"job_a": Backlog(at(-60), 0, at(-1), at(20))}) == "catch up 0"
+    )

@@ -389,3 +389,54 @@ def test_jobs_that_only_a_lost_region_has_raise_an_alarm(leader, exchange):
     leader.wait(3.5)
     (alarm,) = exchange.service.alarms
     assert "no other region has 1 of its jobs" in alarm
+
+
+@pytest.mark.parametrize("next_us", [NOW, NOW + HOUR], ids=["due", "idle"])
+def test_a_region_counts_as_outdated_once_an_edit_has_had_time_to_arrive(
+    leader, exchange, monkeypatch, next_us
+):
+    monkeypatch.setattr(handoffs, "RECHECK_US", HOUR)
+    monkeypatch.setattr("engine.federation.handoff.EDIT_DELAY_US", SECOND)
+    leader.add(next_us=next_us)
+    exchange.start()
+    exchange.mirror(handoff=None)
+    leader.wait(1.2)
+    leader.edit(description="new")
+    for seconds, confirmed in ((0.9, ("eu", "us")), (0.4, ("eu",))):
+        leader.wait(seconds)
+        assert exchange.report().handoff.assignment.confirmed == confirmed
+
+
+def test_a_job_moves_soon_after_the_run_that_held_it_back(leader, exchange, monkeypatch):
+    monkeypatch.setattr(handoffs, "RECHECK_US", HOUR)
+    leader.save("placement//all", mode="failover", runs="preferred", regions=["us", "eu"])
+    leader.add()
+    exchange.start()
+    exchange.mirror(handoff=None)
+    leader.wait(1)
+    assert exchange.report().active_from_us == NOW
+    leader.fire()
+    leader.wait(0.3)
+    assert exchange.report().active_from_us is None
+
+
+def test_all_reports_are_rebuilt_if_changes_were_dropped(leader, peer, monkeypatch):
+    monkeypatch.setattr(handoffs, "EVENTS_MAX", 2)
+    exchange = Exchange(leader, peer)
+    exchange.start()
+    jobs = {leader.add(name).id for name in "abc"}
+    assert exchange.page().reports.keys() == jobs
+
+
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_an_overdue_job_without_a_handoff_raises_an_alarm_if_it_is_shared(
+    leader, exchange, is_shared
+):
+    leader.add(next_us=NOW - HOUR)
+    copy_from(leader, "us")
+    if not is_shared:
+        leader.delete("placement//all")
+    exchange.is_reachable = False
+    exchange.start()
+    leader.wait(1.2)
+    assert len(exchange.service.alarms) == is_shared

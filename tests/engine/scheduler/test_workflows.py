@@ -10,6 +10,7 @@ from engine.scheduler.workflows import SLICE_US, plan_workflows
 from engine.state.messages.pauses import ResumeJobs
 from engine.state.messages.workflows import AdvanceWorkflows, Spread
 from tests.engine.state.machine import APPROVAL, HEARTBEAT, HOUR, HTTP, MINUTE, NOW, job_step
+from tests.kit.item_failures import REASON
 from tests.kit.jobs import SECOND
 
 FAN = HTTP | {"each": "[1, 2, 3]"}
@@ -134,3 +135,11 @@ def test_runs_that_wait_for_a_slot_keep_the_deadlock_check_running(leader):
     for has_work in (False, True):
         leader.fire()
         assert leader.due.has_work == has_work
+
+
+def test_an_error_at_the_end_of_a_wait_fails_only_its_step(leader, injector):
+    leader.launch({"ask": APPROVAL | {"config": {"timeout": "1m"}}})
+    injector.fail(workflows, "graph_of", lambda _: True)
+    leader.now += MINUTE
+    (failed,) = plan_runs(leader).command.settled
+    assert failed.error.endswith(REASON)

@@ -44,7 +44,6 @@ NOW = 10 * HOUR
 HTTP = {"type": "http", "config": {"url": "http://127.0.0.1:9/"}}
 APPROVAL = {"type": "approval"}
 ONCE = {"retry_policy": {"max_attempts": 1}}
-TWICE = {"retry_policy": {"max_attempts": 2}}
 RESOURCE_EVENTS = {ResourceSaved, ResourceDeleted, OwnershipChanged, OwnershipTransferred}
 
 

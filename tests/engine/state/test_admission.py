@@ -6,8 +6,10 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.model.kinds.namespace import PER_MINUTE, RUNNING
 from engine.model.runs.execution import Lease
 from engine.scheduler.backfills import plan_backfills
+from engine.state.broadcast import failure_summary
+from engine.state.flows import Items
 from engine.state.messages.backfills import BeginBackfill
-from engine.state.messages.cluster import ClusterStarted, ReportNodeStart
+from engine.state.messages.cluster import Barrier, ClusterStarted, ReportNodeStart
 from engine.state.messages.executions import (
     CancelExecution,
     CountTestRequest,
@@ -18,6 +20,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.jobs import DisableJob
 from engine.state.messages.redrives import BeginRedrive, CancelRedrive
 from engine.state.messages.workers import EndLeases, ReportAttempts
+from engine.state.slots import exhausted
 from tests.engine.state.machine import (
     APPROVAL,
     HEARTBEAT,
@@ -28,6 +31,7 @@ from tests.engine.state.machine import (
     ON_WORKER,
     ONCE,
     Machine,
+    dispatch,
 )
 from tests.kit.jobs import DAY, SECOND
 
@@ -351,3 +355,97 @@ def test_a_reboot_job_runs_if_it_predates_the_start_and_is_within_its_dates(
     assert bool(machine.view.next_us("job_a")) == runs
     machine.ok(ReportNodeStart(node="n1", started_us=1, quorum=1, jobs=()))  # its clock was behind
     assert machine.events(ClusterStarted)
+
+
+def test_a_retry_on_a_worker_does_not_wait_for_a_semaphore_that_was_added_meanwhile(machine):
+    machine.add(**ON_WORKER)
+    machine.add("holder", **DB)
+    machine.join()
+    run, _ = machine.fire(), machine.fire("holder")
+    machine.claim()
+    machine.report(run, "failed")
+    machine.edit(**ON_WORKER, **DB)
+    assert [machine.start(run)] == machine.claim()
+
+
+def test_a_run_that_queued_for_a_permit_keeps_it_while_it_waits_for_its_worker(machine):
+    machine.add(**ON_WORKER, **DB)
+    machine.join()
+    first, second = machine.fire(), machine.fire()
+    machine.claim()
+    assert machine.runs[machine.start(second)].is_waiting_for_permits
+    machine.report(first)
+    machine.start(second)
+    assert machine.view.use_of("semaphore/default/db", 9).holders == (machine.runs[second],)
+
+
+def test_a_run_is_blocked_only_by_the_semaphores_without_a_free_permit(machine):
+    machine.save("semaphore/default/wide", permits=2)
+    machine.quotas({RUNNING: 1})
+    machine.add(semaphores=["db", "wide"])
+    machine.fire()
+    assert exhausted(machine.state, machine.runs[machine.fire()]) == ["semaphore/default/db"]
+
+
+def test_the_last_permit_is_reserved_for_the_first_run_of_its_queue(machine):
+    machine.save("semaphore/default/other")
+    for name, semaphores in (("holder", ["other"]), ("both", ["db", "other"]), ("one", ["db"])):
+        machine.add(name, semaphores=semaphores)
+        machine.fire(name)
+    assert startable(machine) == []
+
+
+def test_level_4_frees_the_namespace_slots_of_running_workflows():
+    machine = Machine(3)
+    machine.quotas({RUNNING: 1})
+    running = machine.launch({"ask": APPROVAL}, concurrency="allow")
+    waiting = machine.start(machine.trigger("flow", inputs={"x": 1}))
+    machine.level = 4
+    machine.ok(Barrier())
+    assert (machine.runs[running].permits, startable(machine)) == ((), [waiting])
+
+
+def test_a_run_keeps_its_permit_and_start_time_when_its_retry_moves_to_another_worker(machine):
+    machine.add(**ON_WORKER, **DB)
+    machine.join()
+    run = machine.fire()
+    machine.claim()
+    machine.join()  # the same process again
+    assert machine.report(run, "failed") == 1
+    machine.now += SECOND
+    machine.start(run)
+    machine.edit(**dispatch("command", run="true", labels={"host": "web"}), **DB)
+    machine.join("w2", ("host=web",))
+    assert [machine.start(run)] == machine.claim("w2")
+    assert (machine.runs[run].started_us, len(machine.runs[run].permits)) == (NOW, 1)
+
+
+def test_permits_other_than_the_last_are_not_reserved(machine):
+    machine.save("semaphore/default/other")
+    for name, semaphores in (("holder", ["other"]), ("both", ["db", "other"]), ("one", ["db"])):
+        machine.add(name, semaphores=semaphores)
+        run = machine.fire(name)
+    machine.save("semaphore/default/db", permits=2)
+    assert startable(machine) == [run]
+
+
+def test_any_worker_runs_the_entries_of_an_ordinary_fan_out(machine):
+    machine.join()
+    machine.launch(
+        {
+            "fan": {
+                "type": "command",
+                "config": {"run": "true", "labels": {"host": "db"}},
+                "each": "['x']",
+            }
+        }
+    )
+    assert len(machine.claim()) == 1
+
+
+@pytest.mark.parametrize(("count", "ending"), [(20, "w19"), (21, "w19 and 1 more")])
+def test_a_failed_broadcast_names_up_to_twenty_workers(count, ending):
+    items = Items(
+        values=[f"w{number}" for number in range(count)], failed=dict.fromkeys(range(count))
+    )
+    assert failure_summary(items).endswith(ending)

@@ -17,11 +17,17 @@ from engine.state.messages.executions import (
     StartExecutions,
 )
 from engine.state.messages.jobs import DisableJob
-from engine.state.messages.targets import GiveUpRuns, PutOff, PutOffAttempts, RecordTargets
-from engine.state.messages.workers import AttemptLeased, ReportAttempts
+from engine.state.messages.targets import (
+    GiveUpRuns,
+    PutOff,
+    PutOffAttempts,
+    RecordTargets,
+    SwitchTarget,
+)
+from engine.state.messages.workers import AttemptLeased, AttemptOutput, ReportAttempts
 from engine.state.view.jobs import is_failing
 from tests.engine.state.machine import MINUTE, NOW, ON_NODE, ONCE, Machine
-from tests.kit.jobs import SECOND
+from tests.kit.jobs import DAY, SECOND
 
 POLLED = Lease(status_url="http://h/")
 
@@ -238,3 +244,23 @@ def test_giving_up_on_a_target_skips_only_runs_that_were_never_sent(
     assert machine.lead(GiveUpRuns, executions=(run, run)) == 1
     assert machine.end(run).status == status
     assert machine.lead(PutOffAttempts, attempts=(PutOff(run, 1, NOW, "host", "", 0),)) == 0
+
+
+def test_a_lease_keeps_the_output_that_was_reported_before_it(machine):
+    machine.add()
+    run = machine.fire()
+    machine.ok(ReportAttempts(said=(AttemptOutput(run, 1, "half"),)))
+    machine.report(run, lease=POLLED)
+    assert machine.runs[run].said == "half"
+
+
+def test_a_manually_closed_circuit_does_not_excuse_a_run_that_was_not_sent():
+    machine = Machine(3)
+    machine.add()
+    machine.ok(SwitchTarget(target="host", is_open=False, reason="", until_us=DAY))
+    run = machine.fire()
+    machine.report(run, lease=POLLED)
+    machine.put_off(run)
+    machine.now += MINUTE
+    machine.lead(GiveUpRuns, executions=(run,))
+    assert (machine.end(run).status, machine.end(run).execution.started_us) == ("failed", 0)

@@ -69,7 +69,7 @@ def test_a_batch_is_due_as_soon_as_it_reaches_its_size_limit(machine, batches, m
 
 
 def test_a_batch_starts_once_when_it_is_due_and_unchanged(machine, batches):
-    machine.take(1, 2, debounce_us=SECOND)
+    machine.take(1, 2, 2, debounce_us=SECOND)
     assert start(machine, count=2) == 0
     machine.now += SECOND
     assert [start(machine, count=count) for count in (1, 2, 2)] == [0, 1, 0]

@@ -13,6 +13,7 @@ from engine.state.messages.executions import FiresSkipped, Skip
 from engine.state.messages.jobs import CreateJobs, DeleteJob, DisableJob, EnableJob
 from engine.state.messages.pauses import ResumeJobs
 from engine.state.messages.resources import ApplyResources
+from engine.state.messages.templates import PublishTemplate
 from engine.state.messages.time import AimJobs, NextFireTime
 from engine.state.replicas import ReplicationUpdate
 from tests.engine.state.machine import HTTP, MINUTE, NOW, Machine, dispatch, draft, job_step
@@ -227,3 +228,26 @@ def test_resuming_ends_only_a_pause_that_is_still_to_end(level, changed_us):
     assert [(pause.until_us, pause.changed_us) for pause in machine.view.pauses()] == [
         (NOW, changed_us)
     ] * 2
+
+
+def test_a_template_needs_a_namespace_a_category_and_a_name(machine):
+    assert (
+        machine.refused(PublishTemplate(id="name", version="1.0.0", text="")).code
+        == "VALIDATION_ERROR"
+    )
+
+
+def test_a_new_job_needs_a_free_name_and_may_use_an_existing_connection(machine):
+    machine.save("connection/default/api")
+    machine.add(webhook={"url": "/", "connection": "api"})
+    assert (
+        machine.refused(CreateJobs(jobs=(structs.replace(new_job("a"), id="other"),))).field
+        == "name"
+    )
+
+
+def test_deleting_a_job_spares_the_backfills_of_others(machine):
+    machine.add()
+    machine.backfill()
+    machine.ok(DeleteJob(id=machine.add("b").id))
+    assert machine.view.backfills()[0].state == "running"

@@ -188,7 +188,9 @@ def test_one_entry_adds_each_model_once_and_stays_within_the_limit(machine, limi
         verdict=Verdict.SHOWN,
         why="",
     )
-    machine.ok(RecordModels(models=(card, *(replace(card, job_id=job) for job in jobs))))
+    assert (
+        machine.ok(RecordModels(models=(card, *(replace(card, job_id=job) for job in jobs)))) == 2
+    )
     assert [bool(machine.view.model(card.kind, job)) for job in jobs] == [True, True, False]
 
 
@@ -251,3 +253,20 @@ def test_a_resolved_incident_is_stored_unchanged_for_thirty_days(level, jobs):
         machine.live(passed_us)
         machine.lead(RecordIncidents, incidents=())
         assert machine.view.incidents() == incidents
+
+
+def test_resolving_an_incident_keeps_its_acknowledgement(machine):
+    incident = Incident(
+        id="i",
+        key="i",
+        kind=AlertKind.FAILED,
+        title="",
+        cause="",
+        opened_us=1,
+        last_us=1,
+        acknowledged_us=2,
+        note="on it",
+    )
+    machine.lead(RecordIncidents, incidents=(incident,))
+    machine.ok(AnswerIncident(id="i", is_over=True))
+    assert machine.view.incident("i") == structs.replace(incident, resolved_us=NOW, by="alice")

@@ -144,3 +144,7 @@ def test_the_required_level_names_the_webhook_field():
         3,
         "webhook.retry_codes of a job",
     )
+
+
+def test_a_wrapping_range_needs_level_3_only_in_the_aws_dialect():
+    assert level_needed_by(spec(dialect="quartz", schedule="0 0 20-2 ? * *"))[0] == 1

@@ -2,6 +2,7 @@
 
 import pytest
 
+from engine.model.kinds.namespace import PER_MINUTE
 from engine.model.runs.execution import Lease
 from engine.state.messages.targets import SwitchTarget
 from engine.state.messages.time import AimJobs, NextFireTime, SetTimeBack
@@ -86,3 +87,14 @@ def test_fire_times_that_ran_early_are_remembered_until_they_have_passed(machine
     assert [*machine.state.ran] == ["job_a"]
     machine.fire()
     assert machine.state.ran == {}
+
+
+def test_a_correction_resets_the_quotas_and_suspends_expiry(machine):
+    machine.quotas({PER_MINUTE: 1})
+    machine.add()
+    machine.fire()
+    set_back(machine)
+    assert (machine.view.begun_this_minute("default"), machine.state.expiry_cutoff(SECOND)) == (
+        0,
+        0,
+    )

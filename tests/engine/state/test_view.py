@@ -151,3 +151,15 @@ def test_a_step_waits_long_only_for_the_runs_of_others(machine):
     machine.now += MINUTE
     machine.report(*machine.steps("load"))
     assert_long_wait(machine, "another run of default/a to end", 2 * MINUTE)
+
+
+def test_a_job_that_never_ran_is_not_spent_and_its_runs_end_with_its_schedule(machine):
+    job = machine.add("a", None, after_last_run="delete", ends_at="1970-01-01T10:00:05Z")
+    assert (machine.view.spent_jobs(), [*machine.view.runs_from(job, NOW)]) == ([], [NOW])
+
+
+def test_the_run_of_a_deleted_job_has_no_sender(machine):
+    machine.add()
+    run = machine.runs[machine.fire()]
+    machine.ok(DeleteJob(id="job_a"))
+    assert machine.view.sent_by(run) is None

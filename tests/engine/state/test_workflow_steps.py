@@ -479,3 +479,90 @@ def test_a_recently_resumed_run_is_resumed_again_only_by_force(machine, monkeypa
     ).is_over
     machine.trigger(checkpoint=Checkpoint(run="newer", job_id=job))
     assert [*machine.state.resumed] == ["newer"]
+
+
+def test_a_deadlock_spares_the_running_entries_of_its_step(machine):
+    machine.save("semaphore/default/x")
+    machine.workflow(
+        {"ask": APPROVAL, "call": job_step("second")}, "ask -> call", name="first", semaphores=["x"]
+    )
+    first = machine.begin("job_first")
+    machine.add()
+    machine.now += SECOND
+    machine.launch(
+        {"fan": job_step("a") | {"each": "[1, 2, 3]", "parallel": 2}},
+        name="second",
+        concurrency="forbid",
+    )
+    done, running = machine.steps("fan")
+    machine.edit(semaphores=["x"])
+    machine.report(done)
+    machine.ok(AnswerStep(run=first, node="ask", is_approved=True))
+    machine.advance()
+    assert machine.history(ExecutionEnded)[-1].reason.startswith("deadlock")
+    assert machine.steps("fan") == [running]
+
+
+def test_no_step_starts_while_its_run_waits_for_a_retry(machine):
+    machine.workflow({"load": HTTP}, **RETRIED)
+    run = machine.begin()
+    planned = machine.due.plan(NOW, epoch=1, policies=None)
+    time_out(machine, run)
+    assert machine.ok(planned) == []
+
+
+def test_a_broadcast_that_succeeds_on_all_workers_has_no_error(machine):
+    machine.join()
+    run = machine.launch(
+        {
+            "all": {
+                "type": "command",
+                "config": {"run": "true", "labels": {"host": "db"}},
+                "every_worker": True,
+            }
+        }
+    )
+    machine.report(*machine.claim())
+    assert (step(machine, run, "all").status, step(machine, run, "all").error) == ("success", "")
+
+
+def test_a_step_that_awaits_any_end_runs_after_a_skip_that_a_failure_caused(machine):
+    machine.launch(
+        {"bad": HTTP, "skipped": HTTP, "last": HTTP | {"condition": "all_complete"}},
+        "bad -> skipped",
+        "skipped -> last",
+        **ONCE,
+    )
+    machine.finish()
+    assert sent(machine) == ["bad", "last"]
+
+
+def test_an_approved_step_does_not_time_out_later(machine):
+    run = machine.launch({"ask": APPROVAL | {"config": {"timeout": "1m"}}, "load": HTTP})
+    machine.ok(AnswerStep(run=run, node="ask", is_approved=True))
+    assert machine.view.flow(run).waits == {}
+
+
+def test_an_attempt_of_a_workflow_ends_once(machine):
+    run = machine.launch({"bad": HTTP}, **RETRIED)
+    machine.finish()
+    machine.lead(AdvanceWorkflows, over=(run,))
+    assert machine.runs[run].attempt == 2
+
+
+def test_a_run_with_a_step_in_doubt_is_undone_instead_of_retried(machine):
+    machine.add(guarantee="at_most_once")
+    machine.launch(SAGA | {"call": job_step("a")}, **RETRIED)
+    machine.report(*machine.steps("call"), "timeout")
+    machine.finish()
+    assert sent(machine) == ["book", "undo"]
+
+
+def test_level_3_neither_lends_permits_nor_cleans_up():
+    machine = Machine(3)
+    machine.save("semaphore/default/db")
+    machine.add(semaphores=["db"])
+    run = machine.launch({"call": job_step("a")}, semaphores=["db"], cleanup_timeout="1m")
+    assert machine.view.has_queued_runs
+    machine.ok(CancelExecution(id=run))
+    assert not machine.runs
