@@ -17,6 +17,7 @@ from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
 from engine.core.clock import SECOND_US
 from engine.core.containment import contained, describe_error, report_item_failure
+from engine.core.errors import NotReady
 from engine.core.ids import (
     ExecutionId,
     Instant,
@@ -28,7 +29,7 @@ from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event, identity_of
 from engine.model.events.event_batch import Intake
-from engine.model.expressions.expression import ExpressionError, as_text, evaluate
+from engine.model.expressions.expression import CelUnavailable, ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
 from engine.state.messages import Accepted
@@ -242,6 +243,8 @@ class EventWrites:
                         listener.resource.key
                     ) or self.schemas.validation_error(event)
                     outcome = refusal or _match_trigger(listener, intake, event, text)
+                except CelUnavailable as error:  # the sender must keep the event
+                    raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None
                 except Exception as error:
                     report_item_failure("trigger", listener.name, error)
                     intake, outcome = (

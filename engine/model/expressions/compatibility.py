@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
@@ -16,6 +17,11 @@ _COMPARISON_OR_STRING: Final = re.compile(
     rf"(?:{_ATTRIBUTE}\s*[=!]=\s*(?:{_EMPTY.pattern})|(?:{_EMPTY.pattern})\s*[=!]=\s*{_ATTRIBUTE})"
     rf"""(?!\s*["'.+])|{_STRING}"""
 )
+_OUTPUT_OR_STRING: Final = re.compile(
+    rf"""(?<![\w.])steps(?:\.\w+|\[["'][\w-]+["']\])\.output(?:\[\d+\])?(?![\w.\[])|{_STRING}"""
+)
+_NUMERIC_BEFORE: Final = re.compile(r"(?:[-*/]|(?<![\w.])[\d.]+\s*(?:\+|[<>]=?))\s*$")
+_NUMERIC_AFTER: Final = re.compile(r"\s*(?:[-*]|/(?!/)|(?:\+|[<>]=?)\s*-?\d)")
 
 
 def with_event_defaults(text: str) -> str:
@@ -34,25 +40,28 @@ def with_event_defaults(text: str) -> str:
     return _COMPARISON_OR_STRING.sub(rewrite, text)
 
 
-def with_numeric_outputs(steps: dict[str, Any]) -> dict[str, Any]:
-    """Convert the step outputs that are text only to preserve their digits to numbers.
+def with_numeric_operands(text: str, look_up: Callable[[str], Any]) -> str:
+    """Rewrite an expression to convert outputs such as "1.10" where only a number makes sense.
 
-    >>> with_numeric_outputs({"a": {"output": "1.10"}, "b": {"output": ["2.50", "7", "x"]}})
-    {'a': {'output': 1.1}, 'b': {'output': [2.5, '7', 'x']}}
+    That is in a subtraction, product or quotient, and in a sum or ordering with a literal number.
+
+    >>> with_numeric_operands("steps.a.output > 1.0 ? steps.a.output : ''", lambda _path: "1.10")
+    "double(steps.a.output) > 1.0 ? steps.a.output : ''"
     """
-    return {
-        name: step | {"output": _as_number(step["output"])} if "output" in step else step
-        for name, step in steps.items()
-    }
+
+    def rewrite(match: re.Match[str]) -> str:
+        before, after = text[: match.start()], text[match.end() :]
+        is_operand = _NUMERIC_BEFORE.search(before) or _NUMERIC_AFTER.match(after)
+        if is_operand and not match["quote"] and _is_preserved_number(look_up(match[0])):
+            return f"double({match[0]})"
+        return match[0]
+
+    return _OUTPUT_OR_STRING.sub(rewrite, text)
 
 
-def _as_number(output: Any) -> Any:
-    if isinstance(output, list):  # the outputs of a fan-out
-        return [_as_number(entry) for entry in output]
-    if not isinstance(output, str):
-        return output
+def _is_preserved_number(output: Any) -> bool:
+    """Return whether a step's output is text only because parsing would change its digits."""
     try:
-        number = msgspec.json.decode(output, type=int | float)
-    except msgspec.DecodeError:
-        return output
-    return output if str(number) == output.strip() else number
+        return bool(str(msgspec.json.decode(output, type=int | float)) != output.strip())
+    except (msgspec.DecodeError, TypeError):
+        return False

@@ -56,6 +56,10 @@ class ExpressionError(ValueError):
     """An expression is invalid or cannot be evaluated; the message gives the reason."""
 
 
+class CelUnavailable(InvalidDocument):
+    """This node cannot evaluate CEL. Unlike an `ExpressionError`, the input may be fine."""
+
+
 class _ValueLimitExceeded(Exception):
     """An expression's inputs contain more values than the limit allows."""
 
@@ -97,12 +101,11 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     try:
         return _run(program, text, named)
     except ExpressionError:
-        from engine.model.expressions.compatibility import with_numeric_outputs  # rarely needed
+        from engine.model.expressions.compatibility import with_numeric_operands  # rarely needed
 
-        steps = named.get("steps", {})
-        if (numeric := with_numeric_outputs(steps)) != steps:
-            with suppress(ExpressionError):  # the first error describes the actual values
-                return _run(program, text, named | {"steps": numeric})
+        with suppress(ExpressionError):  # the first error describes the actual values
+            if (numeric := with_numeric_operands(text, partial(evaluate, known=known))) != text:
+                return _run(_compiled(numeric), text, named)
         raise
 
 
@@ -215,9 +218,8 @@ def _env() -> Env:
     except ModuleNotFoundError as error:
         if error.name not in UNAVAILABLE:
             raise
-        # Not an `ExpressionError`, which a filter would take for an event that does not match.
         reason = "needs the CEL library, which is not available for this version of Python"
-        raise InvalidDocument([Problem("expression", reason, OLDER_PYTHON_ADVICE)]) from None
+        raise CelUnavailable([Problem("expression", reason, OLDER_PYTHON_ADVICE)]) from None
 
     variables = dict.fromkeys(NAMES, cel.Type.DYN)
     return cel.NewEnv(variables=variables, extensions=[ext_strings.ExtStrings()])

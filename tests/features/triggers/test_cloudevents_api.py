@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
 
 from engine.model.events.event import event_of, identity_of
+from engine.model.expressions import expression
 from tests.features.triggers.test_api import JOB, ORDER, post_ok, send
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.door import scratch_door
@@ -128,3 +130,15 @@ async def test_the_handshake_consents_only_for_callers_that_may_send(tmp_path: P
         for origin, status in ((SENDER, 202), (f"https://{SENDER}", 403), ("example.org", 403)):
             delivery = await client.post(EVENTS, json=ORDER, headers=sender | {"Origin": origin})
             assert delivery.status_code == status
+
+
+async def test_an_event_is_not_accepted_if_the_node_cannot_evaluate_its_filter(client, monkeypatch):
+    await post_ok(client, "jobs", JOB)
+    trigger = {"name": "t", "job": "invoice", "event_types": ["*"], "filter": "1 < 2"}
+    await post_ok(client, "triggers", trigger)
+    monkeypatch.setitem(sys.modules, "cel_expr_python", None)
+    monkeypatch.setattr(expression, "UNAVAILABLE", ("cel_expr_python",))
+    expression._env.cache_clear()
+    expression._compiled.cache_clear()
+    response = await client.post(EVENTS, json=ORDER)
+    assert (response.status_code, "Python 3.14" in response.text) == (503, True)
