@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from engine.core.errors import Problem
 
+SYMLINK: Final = "the file is a symbolic link, which Git sync does not follow"
 KUBERNETES: Final = "it has a document with an apiVersion"
 NO_KIND: Final = "it has a document without a kind"
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import Final, NamedTuple
 
 from app.features.gitops.digests import enabled_in, file_of, full_digest, is_same_document, is_short
-from app.features.gitops.documents import KUBERNETES
+from app.features.gitops.documents import KUBERNETES, SYMLINK
 from app.features.gitops.messages import RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
 from engine.core.errors import InvalidDocument, Problem
@@ -178,12 +178,14 @@ def plan_sync(
 def _check_deletions(
     deleted: Sequence[str], mistakes: Iterable[RepositoryEntry], synced: RepositorySyncState
 ) -> None:
-    """Refuse deletions if a file that seems meant for Chronos is newly skipped, or names one."""
+    """Refuse deletions if a file that seems meant for Chronos is skipped, and may define one."""
     names = {key.rpartition("/")[2] for key in deleted}
     problems = [
         Problem(entry.path, entry.ignored, entry.hint)
         for entry in mistakes
-        if entry.ignored != synced.ignored.get(entry.path) or names.intersection(entry.names)
+        if entry.ignored == SYMLINK
+        or entry.ignored != synced.ignored.get(entry.path)
+        or names.intersection(entry.names)
     ]
     if deleted and problems:
         raise InvalidDocument(problems)

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from app.features.gitops.documents import flatten, reason_to_ignore
+from app.features.gitops.documents import SYMLINK, flatten, reason_to_ignore
 from app.features.gitops.git import Git, open_repository
 from app.features.gitops.messages import Checkout, RepositoryEntry
 from app.formats.document import AmbiguousValuesError, parse
@@ -50,7 +50,7 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
     for path in links:
         yield RepositoryEntry(
             path=path,
-            ignored="the file is a symbolic link, which Git sync does not follow",
+            ignored=SYMLINK,
             hint="commit the file itself",
         )
     fresh = {path: digest for path, digest in files.items() if digest not in known_digests}

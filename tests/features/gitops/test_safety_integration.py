@@ -88,6 +88,8 @@ async def test_links_and_jobs_without_a_kind_are_skipped_unless_they_hide_a_dele
         assert (status["state"], keeper.jobs()) == ("synced", {"a", "b", "c"})
         assert [line.partition(":")[0] for line in status["ignored"]] == ["c.yaml", "link.yaml"]
         forge.commit({"b.yaml": None})
+        assert ((await keeper.now())["state"], keeper.jobs()) == ("failing", {"a", "b", "c"})
+        forge.commit({"link.yaml": None})
         assert ((await keeper.now())["state"], keeper.jobs()) == ("synced", {"a", "c"})
         forge.commit({"c.yaml": sample + without_kind("c")})
         assert ((await keeper.now())["state"], keeper.jobs()) == ("failing", {"a", "c"})
