@@ -75,12 +75,13 @@ def renamed(**names: str) -> Callable[[type[D]], type[D]]:
         if names:
             fields = get_type_hints(model, include_extras=True)
             types = get_type_hints(model)
-            model.__annotations__ = _with_both_names(fields, names)
+            model.__annotations__ = both = _with_both_names(fields, names)
+            model.__annotate__ = lambda _format: both  # subclasses read this since Python 3.14
             model.__required_keys__ |= {*names, *names.values()}
             for former, standard in names.items():
                 notice = Field(deprecated=True, description=f"Former name of `{standard}`.")
                 field_type = types.get(former) or types[standard]
-                model.__annotations__[former] = Annotated[field_type, notice]
+                both[former] = Annotated[field_type, notice]
         return model
 
     return declare

@@ -117,7 +117,7 @@ async def node(tmp_path: Path, cloud: MockCloud) -> AsyncIterator[Node]:
     config = load_config(
         None, {"dispatcher": {"node_identity": {"namespaces": ["default", "ops"]}}}
     )
-    async with open_door(tmp_path / "node", config) as (door, client):
+    async with open_door(tmp_path / "node", config, SystemClock()) as (door, client):
         instance = Node(door, client, cloud)
         yield instance
         instance.worker.stop(SECOND)
@@ -561,8 +561,7 @@ async def test_credentials_are_replaced_after_half_of_their_lifetime(
             return clock.monotonic_us() + 1801 * SECOND
 
     monkeypatch.setattr(node.opener._broker._cache, "_clock", Later())
-    # Runs use the old credentials until the new ones have arrived.
-    wait_for(lambda: node.login_of_run()["x-amz-security-token"] == "session-of-node-2")
+    assert node.login_of_run()["x-amz-security-token"] == "session-of-node-2"
 
 
 @pytest.mark.usefixtures("google_file")

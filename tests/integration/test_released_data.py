@@ -108,6 +108,7 @@ def test_everything_that_the_release_returned_is_still_returned(restored):
     assert lost == []
 
 
+@pytest.mark.slow
 def test_a_user_can_still_log_in(restored):
     login = {"user": "operator", "password": restored.expected["password"]}
     assert restored.node.request("POST", "/api/v1/auth/login", json=login)["user"] == "operator"

@@ -25,7 +25,15 @@ class Authority:
         self._key = ec.generate_private_key(ec.SECP256R1())
         self._name = _named(name)
         constraints = x509.BasicConstraints(ca=True, path_length=None)
-        certificate = self._signed(self._name, self._key, [(constraints, True)])
+        usage = x509.KeyUsage(
+            True,
+            *[False] * 4,
+            key_cert_sign=True,
+            crl_sign=True,
+            encipher_only=False,
+            decipher_only=False,
+        )
+        certificate = self._signed(self._name, self._key, [(constraints, True), (usage, True)])
         self.file = folder / f"{name}.pem"
         self.file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 

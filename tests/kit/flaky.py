@@ -41,10 +41,10 @@ class SecondTry:
 
     def pytest_runtest_logreport(self, report):
         if report.failed:
-            self._has_final_failure |= not getattr(report, "may_retry", False)
-            # The teardown of a module's last test reports what any of its tests left behind.
-            module = report.nodeid.partition("::")[0]
-            self._failed.add(module if report.when == "teardown" else report.nodeid)
+            # A teardown also reports what other tests left behind, which a retry would not repeat.
+            if report.when == "teardown" or not getattr(report, "may_retry", False):
+                self._has_final_failure = True
+            self._failed.add(report.nodeid)
 
     @pytest.hookimpl(trylast=True)
     def pytest_sessionfinish(self, session, exitstatus):

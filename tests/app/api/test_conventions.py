@@ -6,6 +6,7 @@ import contextlib
 import gzip
 import json
 import re
+import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -251,7 +252,8 @@ async def test_body_is_decoded_in_its_own_encoding(
         (TEXT.replace("{", '{"name": "b", ', 1).encode(), "the key 'name' appears twice"),
         (gzip.compress(TEXT.encode(), mtime=0), "compressed with gzip"),
         (b"// a\n{}", "JSON has no comments"),
-        (b"[" * 1000 + b"]" * 1000, "nested"),
+        # Later versions of Python parse this depth.
+        *([(b"[" * 1000 + b"]" * 1000, "nested")] if sys.version_info < (3, 12) else []),
     ],
 )
 async def test_invalid_json_error_gives_the_reason(

@@ -16,6 +16,7 @@ from structlog.testing import capture_logs
 from app.auth import bindings
 from app.auth.oidc_tokens import client_or_user
 from app.config.load import Config, OidcSettings, load_config
+from engine.core.clock import SystemClock
 from engine.guard.need import Need
 from engine.state.messages.cluster import RegisterNode
 from tests.kit.access import ADMIN, bearer, issue_key
@@ -98,7 +99,7 @@ def signer() -> Iterator[Signer]:
 
 @pytest.fixture
 async def api(tmp_path: Path, signer: Signer) -> AsyncIterator[Api]:
-    async with open_door(tmp_path, settings(tmp_path, signer)) as (door, client):
+    async with open_door(tmp_path, settings(tmp_path, signer), SystemClock()) as (door, client):
         yield Api(door, client, signer)
 
 

@@ -49,7 +49,7 @@ def test_every_operation_has_a_description_and_every_ref_resolves() -> None:
     for path, operations in document["paths"].items():
         for method, operation in operations.items():
             assert operation["description"], (method, path)
-    names = set(document["components"]["schemas"])
+    names = {*document["components"]["schemas"], *document["components"]["responses"]}
 
     def references(value: Any) -> set[str]:
         if isinstance(value, dict):

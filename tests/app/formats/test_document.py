@@ -40,7 +40,7 @@ VALUES = st.recursive(
         ("a: 1\nb:\u00a02\nc: 3", "x:3: .*no-break space"),
         ("```yaml\na: 1\n```", "leave out lines of ```"),
         (r'{"a": "\ud83d"}', "half a character"),
-        ("[" * 5000, "too deeply"),
+        pytest.param("[" * 500_000, "too deeply", id="nested"),
         ('{"a": 1, // one\n"b": 2}', "x:1: is not JSON: .*leave out comments"),
         ('{"a": 1 /* one */, "b": 2}', "x:1: is not JSON: .*leave out comments"),
         (r'{"a": "C:\apps"}', "x:1: is not JSON: .*for a backslash"),

@@ -38,5 +38,5 @@ def test_only_allowlisted_variables_and_directories_are_read(
 def test_a_symlink_loop_is_an_ordinary_error(tmp_path):
     loop = tmp_path / "loop"
     loop.symlink_to("loop")
-    with pytest.raises(ChronosError, match="symlink loop"):
+    with pytest.raises(ChronosError, match=r"symlink loop|levels of symbolic links"):
         LocalSecrets([], [tmp_path, loop]).open(f"file:{loop}/token")

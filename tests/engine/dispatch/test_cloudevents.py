@@ -80,7 +80,7 @@ def test_the_content_type_becomes_datacontenttype() -> None:
 
 
 def test_a_body_that_is_nested_too_deeply_is_sent_as_text() -> None:
-    body = "[" * 100_000 + "]" * 100_000
+    body = "[" * 500_000 + "]" * 500_000
     event = read(HTTP, *event_of(request(), {"mode": "structured"}, HTTP, {}, body))
     assert event.get_datacontenttype() == "text/plain; charset=utf-8"
     assert event.get_data() == body

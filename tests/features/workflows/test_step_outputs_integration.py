@@ -95,6 +95,7 @@ def test_an_output_over_the_limit_fails_the_step_that_refers_to_it(node, tmp_pat
         assert error.startswith(f"the output of step {name} exceeds the limit of 1 MiB")
 
 
+@pytest.mark.slow
 def test_a_number_that_stays_text_can_be_used_in_arithmetic(node):
     readers = {
         "compare": expression("steps.price.output > 2.0"),
