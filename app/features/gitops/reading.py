@@ -68,7 +68,7 @@ def _documents(git: Git, tree: str, checkout: Checkout) -> Iterator[RepositoryEn
 
 
 def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEntry]:
-    mistakes, names = [], []
+    mistakes, names = [], list[str]()
     documents, warnings = _parse(decode(data, path), path)
     yield from (RepositoryEntry(warning=str(warning)) for warning in warnings)
     for index, document in enumerate(documents):
@@ -77,7 +77,8 @@ def _documents_of(path: str, digest: str, data: bytes) -> Iterator[RepositoryEnt
             yield RepositoryEntry(path=path, digest=f"{digest}.{index}", document=document)
         elif skipped.hint:
             mistakes.append(skipped)
-            names.append(str(document.get("name", "")))
+            parts = (document, document.get("metadata"))
+            names += [str(part.get("name", "")) for part in parts if isinstance(part, dict)]
         else:
             yield RepositoryEntry(path=path, ignored=skipped.reason)
     if mistakes:  # only a file's last reason is stored, and it must change with each new mistake

@@ -20,8 +20,8 @@ _COMPARISON_OR_STRING: Final = re.compile(
 _OUTPUT_OR_STRING: Final = re.compile(
     rf"""(?<![\w.])steps(?:\.\w+|\[["'][\w-]+["']\])\.output(?:\[\d+\])?(?![\w.\[])|{_STRING}"""
 )
-_NUMERIC_BEFORE: Final = re.compile(r"(?:[-*/]|(?<![\w.])[\d.]+\s*(?:\+|[<>]=?))\s*$")
-_NUMERIC_AFTER: Final = re.compile(r"\s*(?:[-*]|/(?!/)|(?:\+|[<>]=?)\s*-?\d)")
+_NUMERIC_BEFORE: Final = re.compile(r"(?:[-*/]|(?<![\w.])[\d.]+\s*(?:\+|[<>]=?|[=!]=))\s*$")
+_NUMERIC_AFTER: Final = re.compile(r"\s*(?:[-*]|/(?!/)|(?:\+|[<>]=?|[=!]=)\s*-?\d)")
 
 
 def with_event_defaults(text: str) -> str:
@@ -41,22 +41,23 @@ def with_event_defaults(text: str) -> str:
 
 
 def with_numeric_operands(text: str, look_up: Callable[[str], Any]) -> str:
-    """Rewrite an expression to convert outputs such as "1.10" where only a number makes sense.
+    """Rewrite an expression to read outputs such as "1.10" as numbers, if all their uses need that.
 
-    That is in a subtraction, product or quotient, and in a sum or ordering with a literal number.
+    Those are a difference, product or quotient, and a sum or comparison with a literal number.
+    With any other use, the result would depend on a guess, so the expression stays as it is.
 
-    >>> with_numeric_operands("steps.a.output > 1.0 ? steps.a.output : ''", lambda _path: "1.10")
-    "double(steps.a.output) > 1.0 ? steps.a.output : ''"
+    >>> with_numeric_operands("steps.a.output > 1", lambda _path: "1.10")
+    'dyn(double(steps.a.output)) > 1'
     """
-
-    def rewrite(match: re.Match[str]) -> str:
-        before, after = text[: match.start()], text[match.end() :]
-        is_operand = _NUMERIC_BEFORE.search(before) or _NUMERIC_AFTER.match(after)
-        if is_operand and not match["quote"] and _is_preserved_number(look_up(match[0])):
-            return f"double({match[0]})"
-        return match[0]
-
-    return _OUTPUT_OR_STRING.sub(rewrite, text)
+    rewritten = text
+    for use in reversed([*_OUTPUT_OR_STRING.finditer(text)]):
+        if use["quote"] or not _is_preserved_number(look_up(use[0])):
+            continue
+        start, end = use.span()
+        if not (_NUMERIC_BEFORE.search(text[:start]) or _NUMERIC_AFTER.match(text, end)):
+            return text
+        rewritten = f"{text[:start]}dyn(double({use[0]})){rewritten[end:]}"
+    return rewritten
 
 
 def _is_preserved_number(output: Any) -> bool:

@@ -10,9 +10,10 @@ VALUES = {"steps": {"a": {"output": "10.50"}, "v": {"output": "1.10"}, "n": {"ou
 @pytest.mark.parametrize(
     ("text", "result"),
     [
-        ('steps.a.output > 5.0 ? steps.v.output : "none"', "1.10"),
-        ('steps.v.output == "1.10" && 5.0 < steps.a.output', True),
-        ('string(steps.v.output) + "-" + string(steps["a"].output * 2.0)', "1.10-21"),
+        ("steps.a.output > 10", True),
+        ("steps.a.output >= 10.5 && steps.a.output != 10.5", False),
+        ('5.0 < steps["a"].output - steps.v.output', True),
+        ("'v' + steps.v.output", "v1.10"),
         ('steps.a.output > 5.0 ? "steps.a.output * 2" : ""', "steps.a.output * 2"),
         ("steps.a.output > 5.0 ? steps.n.output * 2 : 0", 4),
     ],
@@ -21,6 +22,15 @@ def test_only_numeric_operands_are_converted(text, result):
     assert evaluate(text, VALUES) == result
 
 
-def test_an_ambiguous_sum_is_an_error():
+@pytest.mark.parametrize(
+    "text",
+    [
+        "steps.a.output + steps.v.output > 5.0",
+        "steps.a.output > 0.0 && steps.a.output > steps.v.output",
+        'steps.a.output > 5.0 ? steps.v.output : "none"',
+        'steps.v.output == "1.10" && 5.0 < steps.a.output',
+    ],
+)
+def test_mixing_numeric_and_other_uses_is_an_error(text):
     with pytest.raises(ExpressionError):
-        evaluate("steps.a.output + steps.v.output > 5.0", VALUES)
+        evaluate(text, VALUES)
