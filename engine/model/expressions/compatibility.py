@@ -18,7 +18,8 @@ _COMPARISON_OR_STRING: Final = re.compile(
     rf"""(?!\s*["'.+])|{_STRING}"""
 )
 _OUTPUT_OR_STRING: Final = re.compile(
-    rf"""(?<![\w.])steps(?:\.\w+|\[["'][\w-]+["']\])\.output(?:\[\d+\])?(?![\w.\[])|{_STRING}"""
+    r"""(?<![\w.])steps(?:\.[A-Za-z_]\w*|\["[\w-]+"\]|\['[\w-]+'\])"""
+    rf"\.output(?:\[\d{{1,9}}\])?(?![\w.\[])|{_STRING}"
 )
 _NUMERIC_BEFORE: Final = re.compile(r"(?:[-*/]|(?<![\w.])[\d.]+\s*(?:\+|[<>]=?|[=!]=))\s*$")
 _NUMERIC_AFTER: Final = re.compile(r"\s*(?:[-*]|/(?!/)|(?:\+|[<>]=?|[=!]=)\s*-?\d)")

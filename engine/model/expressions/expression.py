@@ -89,6 +89,11 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     if path:
         return _look_up(path, known)
     program = _compiled(text)
+    if ".output" in text:
+        from engine.model.expressions.compatibility import with_numeric_operands
+
+        with suppress(ExpressionError):  # an output is missing, which the expression may test for
+            program = _compiled(with_numeric_operands(text, partial(evaluate, known=known)))
     most = LOOP_VALUES_MAX if loops else VALUES_MAX
     budget = [most]
     try:
@@ -99,19 +104,7 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     except OverflowError:
         raise ExpressionError(f"{text[:60]!r} uses a number that is too large") from None
     try:
-        return _run(program, text, named)
-    except ExpressionError:
-        from engine.model.expressions.compatibility import with_numeric_operands  # rarely needed
-
-        with suppress(ExpressionError):  # the first error describes the actual values
-            if (numeric := with_numeric_operands(text, partial(evaluate, known=known))) != text:
-                return _run(_compiled(numeric), text, named)
-        raise
-
-
-def _run(program: Expression, text: str, variables: dict[str, Any]) -> Any:
-    try:
-        result = program.eval(data=variables)
+        result = program.eval(data=named)
     except RuntimeError as error:
         raise ExpressionError(_error_message(text, str(error))) from None
     value = result.plain_value()

@@ -11,6 +11,9 @@ VALUES = {"steps": {"a": {"output": "10.50"}, "v": {"output": "1.10"}, "n": {"ou
     ("text", "result"),
     [
         ("steps.a.output > 10", True),
+        ("steps.a.output > 1 && steps.a.output == 10.5", True),
+        ('steps.v.output == "1.10"', True),
+        ("has(steps.x) && steps.x.output > 1", False),
         ("steps.a.output >= 10.5 && steps.a.output != 10.5", False),
         ('5.0 < steps["a"].output - steps.v.output', True),
         ("'v' + steps.v.output", "v1.10"),
