@@ -16,6 +16,7 @@ import yaml
 from tests.docs.walkthrough import Walkthrough, steps
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, wait_for
+from tests.kit.servers.moto import running_moto
 
 pytestmark = pytest.mark.analytics  # turned on per page, in its settings
 
@@ -58,18 +59,6 @@ def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Itera
         node.stop()
 
 
-@contextmanager
-def running_s3() -> Iterator[str]:
-    from moto.server import ThreadedMotoServer
-
-    server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-    server.start()
-    try:
-        yield f"http://127.0.0.1:{server.get_host_and_port()[1]}"
-    finally:
-        server.stop()
-
-
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in PAGES if "" not in WALKTHROUGHS.get(name, Walkthrough()).skip]
@@ -89,7 +78,7 @@ def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path) -> None:
             other = stack.enter_context(running_node(tmp_path / region, {}, proxy))
             addresses[f"https://chronos.{region}.example.com"] = other.url
         if "$S3" in walkthrough.setup:
-            addresses[S3_ADDRESS] = stack.enter_context(running_s3())
+            addresses[S3_ADDRESS] = f"http://127.0.0.1:{stack.enter_context(running_moto())}"
         (tmp_path / "script").write_text(walkthrough.script(page, addresses))
         authority = Authority(tmp_path)
         environment = {

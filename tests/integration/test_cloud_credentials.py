@@ -39,6 +39,7 @@ from tests.kit.door import Door, open_door
 from tests.kit.jobs import SECOND, known, spec
 from tests.kit.scripted_api import ApiRequest, ApiResponse, scripted_api
 from tests.kit.servers.cloud_identity import MockCloud, mock_cloud, web_token
+from tests.kit.servers.moto import running_moto
 from tests.kit.vaults import Aws
 
 ROLE = "arn:aws:iam::123456789012:role/jobs"
@@ -147,14 +148,8 @@ def google_file(cloud: MockCloud, tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 
 @pytest.fixture(scope="module")
 def moto() -> Iterator[Aws]:
-    from moto.server import ThreadedMotoServer
-
-    server = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-    server.start()
-    try:
-        yield Aws(server.get_host_and_port()[1])
-    finally:
-        server.stop()
+    with running_moto() as port:
+        yield Aws(port)
 
 
 # ---- AWS --------------------------------------------------------------------------------------

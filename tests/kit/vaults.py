@@ -21,6 +21,7 @@ import httpx
 from engine.model.credentials.vault import VaultAccess
 from tests.kit.cluster import free_ports, wait_for
 from tests.kit.servers.clouds import CLIENT, SECRET, Clouds
+from tests.kit.servers.moto import running_moto
 from tests.kit.servers.vault import VaultServer
 
 
@@ -109,9 +110,8 @@ class Aws(Peer):
 
     def __init__(self, port: int):
         super().__init__(port)
-        self.trust(1_000)  # an earlier server in this process may have turned authentication on
         iam = self._client("iam", "x", "x")
-        name = f"jobs-{port}"  # moto has one account for all servers of a process
+        name = "jobs"
         iam.create_user(UserName=name)
         policy = {"Effect": "Allow", "Action": "secretsmanager:*", "Resource": "*"}
         document = json.dumps({"Version": "2012-10-17", "Statement": [policy]})
@@ -216,27 +216,24 @@ class Kubernetes(Azure):
 def vaults(folder: Path) -> Iterator[dict[str, Peer]]:
     """Start all secret stores and yield them by name. Names start with the provider."""
     from drongo.server import run
-    from moto.server import ThreadedMotoServer
 
     clouds, server = Clouds(), VaultServer(folder).start()
-    moto = ThreadedMotoServer("127.0.0.1", 0, verbose=False)
-    moto.start()
     (port,) = free_ports(1)
     threading.Thread(target=run, args=("127.0.0.1", port), daemon=True).start()
     wait_for(lambda: _is_reachable(f"http://127.0.0.1:{port}/drongo/health"))
     try:
-        yield {
-            "vault-kv2-approle": KeyValue(server, clouds),
-            "vault-kv1-kubernetes": KeyValueV1(server, clouds),
-            "vault-kv2-token": Token(server, clouds),
-            "aws": (aws := Aws(moto.get_host_and_port()[1])),
-            "aws-role": AwsRole(aws, clouds),
-            "google": Google(port, clouds),
-            "azure": Azure(clouds),
-            "kubernetes": Kubernetes(clouds),
-        }
+        with running_moto() as aws_port:
+            yield {
+                "vault-kv2-approle": KeyValue(server, clouds),
+                "vault-kv1-kubernetes": KeyValueV1(server, clouds),
+                "vault-kv2-token": Token(server, clouds),
+                "aws": (aws := Aws(aws_port)),
+                "aws-role": AwsRole(aws, clouds),
+                "google": Google(port, clouds),
+                "azure": Azure(clouds),
+                "kubernetes": Kubernetes(clouds),
+            }
     finally:
-        moto.stop()
         server.stop()
         clouds.stop()
 
