@@ -52,11 +52,14 @@ def _real(program: Path, home: Path, dags: str) -> Airflow:
 
 
 def _fake(home: Path) -> Airflow:
-    export = RECORDING.read_text().replace("/FOLDER", str(home.parent))
+    # Commands get the folder from a variable. The importer would take the number in a path such as
+    # `pytest-99` for the exit status that skips a task, and leave every command to Airflow.
+    export = RECORDING.read_text().replace("> /FOLDER", "> $FOLDER")
+    export = export.replace("/FOLDER", str(home.parent))
     (home / "dags.json").write_text(export)
     shutil.copy(fake_airflow.__file__, home / "airflow.py")
     program = home / "airflow"
     program.write_text(f"#!{sys.executable}\nfrom airflow.__main__ import main\nmain()\n")
     program.chmod(0o755)
     paths = {"PATH": f"{home}:/usr/bin:/bin", "PYTHONPATH": str(home), "AIRFLOW_HOME": str(home)}
-    return Airflow(paths, export)
+    return Airflow(paths | {"FOLDER": str(home.parent)}, export)

@@ -13,6 +13,7 @@ import subprocess
 import sys
 from datetime import datetime, timedelta
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 __version__ = "3.3.2"
@@ -56,7 +57,8 @@ class DAG:
             "ti": self.xcom.read_text() if self.xcom.exists() else None,
         }
         command = re.sub(r"{{ (\w+).*?}}", lambda name: str(values[name[1]]), task["bash_command"])
-        status = subprocess.call(["bash", "-c", command])
+        with TemporaryDirectory() as directory:
+            status = subprocess.call(["bash", "-c", command], cwd=directory)
         sys.stdout.write(f"exit code {status}\n")
         return {0: "success", 99: "skipped"}.get(status, "failed")
 
