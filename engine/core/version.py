@@ -6,7 +6,7 @@ VERSION = "0.1.2"
 BUILT_US = 1_796_083_200_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 
-LEVEL = 4
+LEVEL = 5
 """The highest log format level that this build supports. Each level adds features.
 
 - 0: everything that existed before levels were introduced.
@@ -20,6 +20,8 @@ LEVEL = 4
   log's time back; digests of requests sent with an idempotency key; no new version for edits that
   change nothing; redrives.
 - 4: the rules of release 0.1.2, which the state machine applies where `context.level >= 4`.
+- 5: run contexts, admission before every first attempt, outcomes of fire times, declared inputs,
+  reviews of job versions, and the rule for resuming a workflow.
 """
 
 RELEASED_LEVEL = 2

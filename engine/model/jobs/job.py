@@ -394,6 +394,8 @@ class Job(Value, frozen=True, kw_only=True):
     updated_at: Instant
     updated_by: str
     ping_key: str = ""
+    needs_review: bool = False
+    """Whether another user must approve this version. Until then, it runs by no path."""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""
