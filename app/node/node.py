@@ -43,6 +43,7 @@ from engine.core.supervisor import Supervisor, spawn
 from engine.guard.directory import PASSWORD
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import runs_of_accepted_events
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
 from engine.scheduler.loop import Scheduler
@@ -186,6 +187,7 @@ class Node:
             find_version=queries.version,
             find_execution=queries.execution,
             found_upto=self.history.written_upto,
+            find_contexts=partial(contexts_of, self.history),
             find_taken=partial(runs_of_accepted_events, self.history),
             find_imported=queries.find_imported,
             keyring=replication.keyring,

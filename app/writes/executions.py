@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+import asyncio
+from collections.abc import Callable, Collection, Mapping
 from datetime import datetime
 from typing import Any, Final
 
@@ -14,25 +15,29 @@ from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, values_not_stored
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import Instant, requested_execution_id
+from engine.core.ids import Instant, JobId, requested_execution_id
 from engine.model.expressions.expression import ExpressionError
 from engine.model.jobs.job import Job
 from engine.model.resource import key_of
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
-from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.inputs import evaluate_request, lacks_values
+from engine.model.runs.context import RunContext, first_context
+from engine.model.runs.execution import Change, Execution, Status, Trigger
+from engine.model.runs.inputs import takes_values
 from engine.model.runs.trace_context import valid_traceparent
 from engine.model.targets.workflow import Approval
 from engine.model.validation.reader import one_of
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.model.workflows.workflow import graph_of
-from engine.state.messages.executions import CancelExecution, TriggerJob
+from engine.scheduler.preparation import request_of
+from engine.scheduler.run_values import completed_context
+from engine.state.messages.executions import CancelExecution, MarkRunDone, TriggerJob
 from engine.state.messages.workflows import AnswerStep
 from engine.state.state import REQUESTS_MAX
 from engine.state.view import View
 
 FindExecution = Callable[[str], dict[str, Any] | None]
+FindContexts = Callable[[Collection[str]], Mapping[str, RunContext]]
 _SEARCH_MARGIN: Final = 1_000
 """Number of Raft log entries that may be added while the history is being searched."""
 
@@ -44,6 +49,7 @@ class Executions:
         proposer: proposes the commands.
         view: the state with the jobs and unfinished runs.
         find: returns a finished run by ID from this node's history.
+        find_contexts: returns the contexts of finished runs from that history.
         found_upto: waits briefly for a log entry, and returns the index up to which that history is
             written.
         policies: decide what may run.
@@ -55,6 +61,7 @@ class Executions:
         proposer: Proposer,
         view: View,
         find: FindExecution,
+        find_contexts: FindContexts,
         found_upto: Callable[[int], int],
         policies: Policies,
         level: ClusterLevel,
@@ -63,6 +70,7 @@ class Executions:
         self._proposer = proposer
         self._view = view
         self._find = find
+        self._find_contexts = find_contexts
         self._found_upto = found_upto
         self._policies = policies
 
@@ -101,13 +109,13 @@ class Executions:
             execution_id=requested_execution_id(job.id, request_id),
             version=self._canary_version(job),
             traceparent=valid_traceparent(traceparent) if self._view.level() >= 4 else "",
+            inputs=dict(inputs or {}),
         )
-        return await self._start(with_inputs(command, job, inputs or {}), actor, request_id)
+        return await self._start(command, actor, request_id)
 
     async def restart(
         self,
         checkpoint: Checkpoint,
-        inputs: Mapping[str, Any],
         *,
         overrides: Mapping[str, Any] | None = None,
         force: bool,
@@ -118,7 +126,6 @@ class Executions:
 
         Args:
             checkpoint: the finished run, and the work that is not repeated.
-            inputs: the inputs of the finished run.
             overrides: the inputs that the caller changes.
             force: whether to resume a run that was resumed before.
             actor: the caller.
@@ -128,29 +135,13 @@ class Executions:
             InvalidDocument: the inputs are invalid.
             Refused: for the same reasons as in `trigger`.
         """
-        run = checkpoint.run
-        finished = self._find(run)
-        if finished is None:
-            raise Refused("NOT_FOUND", f"there is no finished run {run}")
-        job = self._view.requested_version(
-            known_job(self._view, str(finished["job_id"])), finished["job_version"]
-        )
-        command = TriggerJob(
-            job_id=job.id,
-            execution_id=requested_execution_id(job.id, request_id),
-            trigger=Trigger.REPLAY,
-            replay_of=run,
-            version=self._canary_version(job),
-        )
-        if overrides:
-            fresh = structs.replace(command, replay_of="")
-            self._proposer.check(with_inputs(fresh, job, overrides), actor)
-            inputs = {**inputs, **overrides}
+        _, command = await self._repeat(checkpoint.run, request_id)
+        command = structs.replace(command, inputs=dict(overrides or {}))
         if self._level.has_checkpoints or checkpoint.entries or checkpoint.sub_runs:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:
             command = structs.replace(command, kept=checkpoint.steps)
-        return await self._start(with_inputs(command, job, inputs), actor, request_id)
+        return await self._start(command, actor, request_id)
 
     async def answer_step(
         self, run: str, node: str, *, is_approved: bool, note: str, actor: str, request_id: str
@@ -170,7 +161,7 @@ class Executions:
     async def replay(
         self, execution_id: str, *, actor: str, request_id: str, change: Any = None
     ) -> Execution:
-        """Replay a finished run by starting its job again, linked to the original run.
+        """Run a job again with the fire time, inputs and events of an earlier run.
 
         Args:
             execution_id: the ID of the original run.
@@ -183,25 +174,83 @@ class Executions:
             Refused: the run or its job is unknown, the job forbids overlap, or a policy denies the
                 run.
         """
-        active = self._view.execution(execution_id)
-        finished = self._find(execution_id)
-        if active is None and finished is None:
-            raise Refused("NOT_FOUND", f"there is no execution {execution_id}")
-        ref = active.job_id if active else str((finished or {})["job_id"])
-        sent = active.job_version if active else int((finished or {})["job_version"])
-        job = self._view.requested_version(known_job(self._view, ref), sent)
-        command = TriggerJob(
+        _, command = await self._repeat(execution_id, request_id, change)
+        return await self._start(command, actor, request_id)
+
+    async def preview_replay(self, execution_id: str, change: Any) -> tuple[Job, Change | None]:
+        """Return the job version that `replay` would run, and how its request would differ."""
+        job, command = await self._repeat(execution_id, "preview", change)
+        return job, await asyncio.to_thread(self._request, job, command)
+
+    async def mark_done(self, execution_id: str, *, note: str, actor: str, request_id: str) -> str:
+        """Declare the work of an unsuccessful run to be done, and return the ID of that record.
+
+        Raises:
+            Refused: the run is unknown, has not ended, or its work is done or being repeated.
+        """
+        job, repeat = await self._repeat(execution_id, request_id)
+        finished = await asyncio.to_thread(self._find, execution_id)
+        if finished is None or finished["status"] == Status.SUCCESS:
+            message = f"run {execution_id} has {'succeeded' if finished else 'not ended'}"
+            raise Refused("CONFLICT", f"{message}, so it cannot be marked as done")
+        assert repeat.repeats is not None
+        command = MarkRunDone(
+            job_id=job.id,
+            run=execution_id,
+            ended_us=from_datetime(datetime.fromisoformat(finished["completed_at"])),
+            repeats=repeat.repeats,
+            execution_id=repeat.execution_id,
+            note=note,
+        )
+        await self._proposer.propose(command, actor, request_id)
+        return command.execution_id
+
+    async def _repeat(
+        self, run: str, request_id: str, change: Any = None
+    ) -> tuple[Job, TriggerJob]:
+        """Return the command that repeats a run, and the job version that it runs."""
+        job_id, version, context = await asyncio.to_thread(self._original, run)
+        job = self._view.requested_version(known_job(self._view, job_id), version)
+        return job, TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
             trigger=Trigger.REPLAY,
-            replay_of=execution_id,
+            replay_of=run,
+            repeats=context,
             version=self._canary_version(job),
             change=None if change is None else parse_change(change, job),
         )
-        trigger = active.trigger if active else (finished or {})["trigger"]
-        if lacks_values(job_with_change(job, command.change).spec, trigger):
+
+    def _original(self, run: str) -> tuple[JobId, int, RunContext]:
+        """Return the job, version and context of an open or finished run."""
+        if active := self._view.execution(run):
+            context, progress = active.full_context, self._view.flow(run)
+            if not active.context:  # it may have started below level 5
+                inputs = progress.inputs if progress else {}
+                context = structs.replace(context, inputs=inputs, is_partial=bool(active.change))
+            return active.job_id, active.job_version, context
+        finished, contexts = self._find(run), self._find_contexts([run])
+        if finished is None or run not in contexts:
+            raise Refused("NOT_FOUND", f"there is no execution {run}")
+        return finished["job_id"], finished["job_version"], contexts[run]
+
+    def _request(self, job: Job, command: TriggerJob) -> Change | None:
+        """Evaluate a run's request as the leader will, so that wrong inputs are refused at once.
+
+        Raises:
+            InvalidDocument: an input is unknown, missing or of the wrong type.
+            Refused: the run repeats one whose values were not recorded.
+        """
+        _check_input_names(job, command.inputs)
+        run, spec = command.execution_id, job_with_change(job, command.change).spec
+        context = command.repeats or first_context(command.trigger, job.id, run, self._view.now_us)
+        if context.is_partial and not spec.is_workflow and takes_values(spec):
             raise values_not_stored(job)
-        return await self._start(command, actor, request_id)
+        try:
+            context = completed_context(self._view, job, run, context.with_inputs(command.inputs))
+            return request_of(job, run, context, command.change)
+        except ExpressionError as error:
+            raise InvalidDocument([Problem("inputs", str(error))]) from None
 
     async def cancel(self, execution_id: str, *, actor: str, request_id: str) -> None:
         """Cancel a run that has not finished.
@@ -234,17 +283,20 @@ class Executions:
         The history is checked too, because it remembers requests for longer than the Raft state
         does.
         """
-        identity = command.execution_id
+        identity, change = command.execution_id, None
         if self._proposer.earlier_result(request_id) is None:
             self._proposer.check(command, actor)
             job = self._view.requested_version(
                 known_job(self._view, command.job_id), command.version
             )
-            requested = job_with_change(job, command.change)
+            change = await asyncio.to_thread(self._request, job, command)
+            requested = job_with_change(job, change)
             if requested is not job:  # a changed request must pass the policies again
                 self._policies.check_jobs([(requested.spec, job.enabled)], job)
             self._policies.check_run(requested)
             self._check_residency(job)
+        if not self._level.has_run_contexts:
+            command = _without_context(command, known_job(self._view, command.job_id), change)
 
         def make() -> TriggerJob:
             forgotten = self._view.applied_index - REQUESTS_MAX  # the state covers later requests
@@ -266,42 +318,32 @@ class Executions:
             return execution
         # The run finished between the response and this lookup.
         return _as_requested(
-            command, known_job(self._view, command.job_id).version, self._view.now_us
+            command,
+            known_job(self._view, command.job_id).version,
+            command.repeats.fire_us if command.repeats else self._view.now_us,
         )
 
 
-def with_inputs(command: TriggerJob, job: Job, inputs: Mapping[str, Any]) -> TriggerJob:
-    """Return a trigger command with the run's inputs added.
-
-    Raises:
-        InvalidDocument: the job does not take these inputs.
-    """
-    if job.spec.is_workflow:
-        declared = graph_of(job).workflow.inputs
-        unknown = [name for name in inputs if name not in declared]
-        if unknown:
+def _check_input_names(job: Job, inputs: Mapping[str, Any]) -> None:
+    """Check that a job takes some inputs. One that declares none takes any that it may read."""
+    declared = [known.name for known in job.spec.declared_inputs]
+    if declared or job.spec.is_workflow:
+        reason = f"is not an input of this {'workflow' if job.spec.is_workflow else 'job'}"
+        if unknown := [name for name in inputs if name not in declared]:
             raise InvalidDocument(
-                [
-                    Problem(
-                        f"inputs.{name}"[:100],
-                        "is not an input of this workflow",
-                        one_of(name, [*declared]),
-                    )
-                    for name in unknown
-                ]
+                Problem(f"inputs.{name}"[:100], reason, one_of(name, declared)) for name in unknown
             )
-        return structs.replace(command, inputs=dict(inputs))
-    if not inputs:
-        return command
-    try:
-        change = evaluate_request(job.spec, {"inputs": inputs})
-    except ExpressionError as error:
-        raise InvalidDocument([Problem("inputs", str(error))]) from None
-    if change is None:
-        reason = "are not read by this job"
+    elif inputs and not takes_values(job.spec):
         hint = "use ${{ inputs.NAME }} in the job's request to read an input"
-        raise InvalidDocument([Problem("inputs", reason, hint)])
-    return structs.replace(command, change=change)
+        raise InvalidDocument([Problem("inputs", "are not read by this job", hint)])
+
+
+def _without_context(command: TriggerJob, job: Job, change: Change | None) -> TriggerJob:
+    """Return a command for nodes below level 5, which need the evaluated request."""
+    inputs = (command.repeats.inputs if command.repeats else {}) | command.inputs
+    return structs.replace(
+        command, repeats=None, change=change, inputs=inputs if job.spec.is_workflow else {}
+    )
 
 
 def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Collection, Sequence
 from typing import Any, TypeVar
 
 from app.node.keyring import Keyring
-from app.writes.executions import Executions, FindExecution
+from app.writes.executions import Executions, FindContexts, FindExecution
 from app.writes.fire_times import FireTimes
 from app.writes.jobs import CheckJobs, Jobs
 from app.writes.level import ClusterLevel
@@ -42,6 +42,7 @@ class Gate:
         members: the Raft addresses of the cluster.
         found_upto: waits for the history, and returns the last log index that it covers; 0 if that
             is unknown.
+        find_contexts: finds the contexts of finished runs.
         find_taken: finds the events that triggers have accepted already.
         is_held: returns whether the node is on standby, where nothing may run.
         on_forbidden: called when a caller lacks a permission.
@@ -62,6 +63,7 @@ class Gate:
         defaults: Defaults | None = None,
         members: Collection[str] = (),
         found_upto: Callable[[int], int] = lambda _: 0,
+        find_contexts: FindContexts = lambda _: {},
         find_taken: FindTaken = lambda _: {},
         is_held: Callable[[], bool] = lambda: False,
         on_forbidden: OnForbidden = lambda *_: None,
@@ -83,7 +85,9 @@ class Gate:
             proposer, view, self.fires, level, policies, clock, defaults or Defaults(), check_jobs
         )
         self.versions = Versions(self.jobs, view, find_version)
-        self.executions = Executions(proposer, view, find_execution, found_upto, policies, level)
+        self.executions = Executions(
+            proposer, view, find_execution, find_contexts, found_upto, policies, level
+        )
         self.resources = Resources(proposer, view, keyring, policies, confirm, check_holds)
         self._writers: dict[Callable[[Gate], Any], Any] = {}
 

@@ -22,6 +22,7 @@ from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.runs.inputs import evaluates_expressions
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.model.workflows.workflow import jobs_run_by
@@ -153,7 +154,7 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
-        spec, enabled = parse_job(document, job, self.defaults)
+        spec, enabled = self._parse(document, job)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
@@ -254,6 +255,21 @@ class Jobs:
         await self._proposer.decide(delete, actor, request_id)
         return job
 
+    def _parse(
+        self, document: Mapping[str, Any], stored: Job | None = None
+    ) -> tuple[JobSpec, bool]:
+        """Parse a job's document, and warn if its runs can send an expression as text."""
+        spec, enabled = parse_job(document, stored, self.defaults)
+        if spec.is_workflow or not (stored or spec.has_expressions):
+            return spec, enabled
+        if not self._level.has_run_contexts:
+            spec = structs.replace(spec, has_expressions=False)
+        if not spec.has_expressions and evaluates_expressions(spec, None):
+            reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
+            hint = "once all nodes are upgraded, edit the request or declare inputs"
+            warn(spec, Problem("inputs", reason, hint))
+        return spec, enabled
+
     def _warn_about_missing_jobs(self, specs: Sequence[JobSpec]) -> None:
         """Warn about workflow steps whose job neither exists nor is among `specs`.
 
@@ -307,7 +323,7 @@ class Jobs:
         news, problems = [], []
         for position, document in enumerate(documents):
             try:
-                spec, enabled = parse_job(document, defaults=self.defaults)
+                spec, enabled = self._parse(document)
                 if shared:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)

@@ -40,6 +40,11 @@ class ClusterLevel:
         """Whether all nodes can resume a workflow run from a checkpoint."""
         return self._level >= 4
 
+    @property
+    def has_run_contexts(self) -> bool:
+        """Whether all nodes store the inputs and events of runs, and copy them to repeats."""
+        return self._level >= 5
+
     def supports(self, command: Command) -> bool:
         """Return whether all nodes support a command."""
         return command.required_level()[0] <= self._level

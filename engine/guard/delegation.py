@@ -15,15 +15,16 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
 from engine.model.resource import REPOSITORY, Resource
-from engine.model.runs.inputs import takes_values
-from engine.model.workflows.workflow import graph_of, job_run_by
+from engine.model.runs.inputs import takes_values, variables_read
+from engine.model.workflows.workflow import job_run_by
 
 OWNED_KINDS: Final = frozenset(
     {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}
 )
 """The resource kinds that can have an owner. Backups, regions and so on belong to the cluster."""
 _ACTIONS: Final = attrgetter(
-    *("namespace", "webhook", "report", "target", "steps", "secrets", "semaphores", "depends_on")
+    *("namespace", "webhook", "report", "target", "steps", "secrets", "semaphores", "depends_on"),
+    *("inputs", "schedule_inputs"),
 )
 _HARMLESS_FIELDS: Final = ("enabled", "description")
 
@@ -35,13 +36,11 @@ def job_delegations(spec: JobSpec, known: StateLookup) -> Iterator[Need]:
         yield from _input_needs(ref, known, set())
 
 
-def workflow_input_needs(
-    workflow: Job, inputs: Mapping[str, Any], known: StateLookup
-) -> Iterator[Need]:
-    """Yield the permissions needed to start a workflow with non-default inputs."""
-    defaults = graph_of(workflow).workflow.inputs
-    if any(value != defaults.get(name) for name, value in inputs.items()):
-        yield from _value_needs(workflow.spec, known, {workflow.id})
+def input_needs(job: Job, inputs: Mapping[str, Any], known: StateLookup) -> Iterator[Need]:
+    """Yield the permissions needed to start a job with inputs other than its defaults."""
+    defaults = {declared.name: declared.default for declared in job.spec.declared_inputs}
+    if any(name not in defaults or value != defaults[name] for name, value in inputs.items()):
+        yield from _value_needs(job.spec, known, {job.id})
 
 
 def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
@@ -134,10 +133,11 @@ def _value_needs(spec: JobSpec, known: StateLookup, visited: set[str]) -> Iterat
 
 
 def _takes_events(job: Job | None) -> bool:
-    """Return whether a job can receive a trigger's events. Workflows must declare the input."""
+    """Return whether a job can receive a trigger's events. A workflow must refer to them."""
     if job is None or not job.spec.is_workflow:
         return True
-    return not {"event", "events"}.isdisjoint(graph_of(job).workflow.inputs)
+    names = variables_read(job.spec) | {declared.name for declared in job.spec.declared_inputs}
+    return not names.isdisjoint({"event", "events"})
 
 
 def _fixed_delegations(resource: Resource) -> Iterator[Need]:

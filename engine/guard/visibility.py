@@ -74,6 +74,7 @@ _ROWS: Final = {
     "incidents": "{shared_runs}",
     "workflow_steps": "{runs}",
     "workflow_records": "{runs}",
+    "run_contexts": "{runs}",
     "events": "{runs}",
     "journal": "{shared_runs}",
     "undelivered": "{runs}",

@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from concurrent.futures import Executor
 from functools import partial
+from itertools import islice
 
 import structlog
 
@@ -21,6 +22,7 @@ from engine.scheduler.backfills import plan_backfills
 from engine.scheduler.backlog import Backlog, backlog_after_run
 from engine.scheduler.clock_watch import ClockJumpDetector
 from engine.scheduler.planner import FAULT_PAUSE_US, GRACE_US, Plan, plan
+from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives
 from engine.scheduler.regions import RegionRouter
@@ -28,7 +30,7 @@ from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.scheduler.workflows import plan_workflows
 from engine.state.messages import Committed, Event
 from engine.state.messages.backfills import BeginBackfill
-from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.executions import ExecutionEnded, PrepareRuns
 from engine.state.messages.jobs import JobCreated, JobUpdated
 from engine.state.messages.redrives import BeginRedrive
 from engine.state.messages.time import JobsAimed, TimeSetBack
@@ -263,6 +265,19 @@ class Agenda:
         for job, error in planned.errors:
             self._record_job_error(job, error)
 
+    @property
+    def has_unprepared_runs(self) -> bool:
+        """Whether any run waits for its inputs and request to be evaluated."""
+        return bool(self._queue.unprepared)
+
+    async def plan_preparations(self, log_now: Instant, executor: Executor) -> PrepareRuns | None:
+        """Prepare a batch of runs in a thread, because expressions can be slow."""
+        runs = [*islice(self._queue.unprepared, FIRST_BATCH_MAX)]
+        for run in runs:
+            del self._queue.unprepared[run]
+        prepare = partial(plan_preparations, self._view, runs, epoch=self._epoch, now=log_now)
+        return await asyncio.get_running_loop().run_in_executor(executor, prepare) if runs else None
+
     async def plan_steps(self, log_now: Instant, executor: Executor) -> AdvanceWorkflows | None:
         """Plan the next steps of workflow runs in a thread, because expressions can be slow."""
         if deadlocked := self.workflows.check_deadlock(log_now, self._epoch):
@@ -284,11 +299,11 @@ class Agenda:
 
     def plan_backfills_and_redrives(self, now: Instant) -> Sequence[BeginBackfill | BeginRedrive]:
         """Plan as many backfill and redrive runs as there is capacity for."""
-        view, epoch, policies = self._view, self._epoch, self._policies
-        commands, errors = plan_backfills(view, epoch=epoch, now=now, policies=policies)
+        view, epoch = self._view, self._epoch
+        commands, errors = plan_backfills(view, epoch=epoch, now=now)
         for job, error in errors:
             self._record_job_error(job, error)
-        redrives = plan_redrives(view, epoch=epoch, now=now, policies=policies)
+        redrives = plan_redrives(view, epoch=epoch, now=now)
         planned: list[BeginBackfill | BeginRedrive] = [*commands, *redrives]
         if not self._suspended:
             return planned

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from engine.core.ids import Instant, JobId
-from engine.guard.policy.runs import RunPolicies
 from engine.model.jobs.job import Concurrency
 from engine.model.runs.backfill import Backfill, BackfillState
+from engine.model.runs.context import fire_time_key
+from engine.model.runs.outcome import Outcome
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.view import View
 
@@ -15,17 +16,16 @@ PlanningErrors = list[tuple[JobId, Exception]]
 
 
 def plan_backfills(
-    view: View, *, epoch: int, now: Instant, policies: RunPolicies | None = None
+    view: View, *, epoch: int, now: Instant
 ) -> tuple[list[BeginBackfill], PlanningErrors]:
     """Plan as many runs of each active backfill as there is capacity for.
 
     Return the commands to propose, and the jobs that could not be planned with their errors.
 
     Args:
-        view: the current state. A paused job's backfills wait until the pause ends.
+        view: the current state. A backfill waits while a pause or a policy holds its job.
         epoch: the leadership epoch in which the runs start.
         now: the current time, in microseconds UTC.
-        policies: the run policies, whose denials hold back backfills as a pause does.
     """
     commands: list[BeginBackfill] = []
     errors: PlanningErrors = []
@@ -33,7 +33,7 @@ def plan_backfills(
         if backfill.state is not BackfillState.RUNNING or backfill.next_us is None:
             continue
         try:
-            fires = tuple(_next_backfill_fires(view, backfill, now, policies))
+            fires = tuple(_next_backfill_fires(view, backfill, now))
         except Exception as error:  # an internal error in one job must not stop the others
             errors.append((backfill.job_id, error))
             continue
@@ -43,12 +43,10 @@ def plan_backfills(
 
 
 def _next_backfill_fires(
-    view: View, backfill: Backfill, now: Instant, policies: RunPolicies | None
+    view: View, backfill: Backfill, now: Instant
 ) -> Iterator[tuple[Instant, Instant | None]]:
     job = view.job(backfill.job_id)
-    if job is None or view.pause_at(job, now) is not None:
-        return
-    if policies and any(denial.holds(now) for denial in policies.denials(job, now, now)):
+    if job is None or view.held_at(job, now) is not None:
         return
     capacity = backfill.parallel - backfill.open
     if job.spec.concurrency is not Concurrency.ALLOW:
@@ -56,6 +54,9 @@ def _next_backfill_fires(
     schedule, fire = backfill.fires(view.fires(job)), backfill.next_us
     for _ in range(capacity):
         if fire is None:
+            return
+        work = fire_time_key(job.id, fire)
+        if backfill.skips_done and view.recent_outcome(job.id, work) is Outcome.OPEN:
             return
         following = schedule.next_after(fire)
         yield fire, following

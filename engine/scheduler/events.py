@@ -1,7 +1,6 @@
 """Leader task that starts the runs requested by events, separately from the scheduler loop.
 
-Expressions are evaluated here because they can be slow, and neither the state machine nor the
-scheduler loop may wait for them.
+Below log format level 5, runs store no events, so their expressions are evaluated here.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from engine.model.runs.inputs import takes_values
 from engine.model.workflows.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
-from engine.scheduler.inputs import allowed_change
+from engine.scheduler.preparation import allowed_change
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
@@ -169,7 +168,7 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
         return ReadyBatch(batch.id, count, error=f"the trigger is {reason}")
     if job is not None and job.spec.runs_elsewhere:
         return ReadyBatch(batch.id, count, error="the job runs elsewhere, and only reports here")
-    if job is None or not (job.spec.is_workflow or takes_values(job.spec)):
+    if job is None or view.level() >= 5 or not (job.spec.is_workflow or takes_values(job.spec)):
         return ReadyBatch(batch.id, count)
     events = [orjson.loads(text) for text in batch.events]
     if job.spec.is_workflow:

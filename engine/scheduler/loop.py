@@ -30,9 +30,10 @@ from engine.state.messages.executions import (
     Begin,
     CancelExecution,
     Fire,
+    PreparedRun,
+    PrepareRuns,
     RecoverExecutions,
     Skip,
-    StartExecutions,
 )
 from engine.state.messages.redrives import BeginRedrive
 from engine.state.messages.workflows import AdvanceWorkflows, InternalStepResult, Spread, StepStart
@@ -129,14 +130,17 @@ class Scheduler:
             executor.shutdown(wait=False)
 
     async def _advance_workflows(self, executor: Executor) -> None:
-        """Plan and propose workflow steps. Job scheduling never waits for this."""
+        """Prepare runs and propose workflow steps. Job scheduling never waits for this."""
         due = self._agenda.workflows
         while True:
             self._wake_workflows.clear()
+            prepared = await self._agenda.plan_preparations(self._store.now_us(), executor)
+            if prepared and not await self._propose(prepared):
+                return
             steps = await self._agenda.plan_steps(self._store.now_us(), executor)
-            if steps is not None:
-                if not await self._propose(steps):
-                    return
+            if steps and not await self._propose(steps):
+                return
+            if steps or self._agenda.has_unprepared_runs:
                 await asyncio.sleep(0)
                 continue
             wait_us = due.wait_us(self._store.now_us())
@@ -160,7 +164,7 @@ class Scheduler:
         self._wake.clear()
         while self._arrived:
             agenda.on_committed(self._arrived.popleft())
-        if agenda.workflows.has_work:
+        if agenda.workflows.has_work or agenda.has_unprepared_runs:
             self._wake_workflows.set()
         if self._store.view.epoch != epoch:  # otherwise noticed only when something is due
             return False
@@ -249,8 +253,9 @@ class Scheduler:
         waiting = self._store.view.next_in_line(BATCH_MAX)
         if not waiting:
             return True
-        begins = tuple(Begin(run.id, run.attempt) for run in waiting)
-        return await self._propose(StartExecutions(epoch=epoch, begins=begins))
+        return await self._propose(
+            self._store.view.begin_command(waiting, epoch, self._store.now_us())
+        )
 
     async def _propose(self, command: Command) -> bool:
         try:
@@ -277,6 +282,12 @@ class Scheduler:
         reason = f"the scheduler could not record it: {describe_error(error)}"
         if isinstance(command, BeginBackfill | BeginRedrive):
             self._agenda.suspend_backfill_or_redrive(command, error)
+        elif isinstance(command, PrepareRuns) and isinstance(item, PreparedRun):
+            report_item_failure("run", item.id, error)
+            unfit = PreparedRun(id=item.id, version=item.version, error=reason)
+            await self._store.propose(
+                PrepareRuns(epoch=command.epoch, runs=(unfit,)), actor=self._node
+            )
         elif isinstance(item, Fire | Skip):
             self._agenda.suspend_job(item.job_id, error)
         elif isinstance(command, AdvanceWorkflows) and isinstance(

@@ -10,6 +10,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from types import MappingProxyType
 
+from msgspec import structs
+
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.version import LEVEL
@@ -18,11 +20,12 @@ from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.jobs.job import Job, MissedRunPolicy
 from engine.model.pause import Pause, pause_of
 from engine.model.pause_document import describe_pause
-from engine.model.runs.execution import Status
+from engine.model.runs.execution import Execution, Status
+from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import heartbeat_of, period_of
 from engine.scheduler.backlog import OVERLAP, Backlog, backlog_of, runs_backlog_serially
 from engine.scheduler.regions import RegionRouter
-from engine.state.messages.executions import Begin, Fire, Skip, StartExecutions
+from engine.state.messages.executions import Fire, Skip, StartExecutions
 from engine.state.view import View
 from engine.timing.interval import shortest_interval
 from engine.timing.misfire import split_missed
@@ -146,11 +149,10 @@ def plan(
             new_backlogs[job_id] = line if is_next or decided[1] else None
     if level < IN_LINE_LEVEL:
         fires, in_line = fires + in_line, []
-    command = StartExecutions(
-        epoch=epoch,
+    command = structs.replace(
+        view.begin_command([*_due_runs(view, executions, log_now)], epoch, log_now),
         skips=tuple(skips),
         fires=tuple(fires),
-        begins=tuple(_begins(view, executions, log_now)),
         in_line=tuple(in_line),
     )
     return Plan(command, tuple(later), tuple(errors), new_backlogs)
@@ -405,12 +407,15 @@ def _skip_beyond_catch_up(
     return Skip(job.id, job.generation, first, last, fires, following, reason)
 
 
-def _begins(view: View, executions: Iterable[ExecutionId], log_now: Instant) -> Iterable[Begin]:
-    for execution_id in executions:
-        execution = view.execution(execution_id)
-        if (
-            execution is not None
-            and execution.status is Status.PENDING
-            and execution.due_us <= log_now
-        ):
-            yield Begin(execution_id, execution.attempt)
+def _due_runs(
+    view: View, executions: Iterable[ExecutionId], log_now: Instant
+) -> Iterable[Execution]:
+    """Yield the pending runs that are due, except those that would wait for the same thing."""
+    for run in map(view.execution, executions):
+        if run is None or run.status is not Status.PENDING or run.due_us > log_now:
+            continue
+        if run.hold or run.wants:
+            obstacle = view.obstacle(run, log_now)
+            if (obstacle.reason if obstacle else Reason.WORKER) is run.wait_reason:
+                continue
+        yield run

@@ -15,8 +15,10 @@ from collections.abc import Callable, Iterable, Iterator
 from engine.core.clock import SECOND_US
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.resource import NAMESPACE
-from engine.model.runs.execution import EARLIER_RUN, Execution
+from engine.model.runs.execution import Execution
+from engine.model.runs.reason import Reason
 from engine.scheduler.advance_plans import AHEAD_US
+from engine.state.admission import wait_limit_us
 from engine.state.messages import Committed
 from engine.state.messages.calendars import CalendarSaved
 from engine.state.messages.cluster import ClusterStarted
@@ -62,6 +64,8 @@ class DueQueue:
         """Jobs whose next fire time waits for the end of a run."""
         self._with_queue: set[JobId] = set()
         """Jobs with runs that wait for earlier runs."""
+        self.unprepared: dict[ExecutionId, None] = {}
+        """The runs whose inputs and request must be evaluated."""
 
     def rebuild(self) -> None:
         """Rebuild the queue from the state, at startup and on becoming leader."""
@@ -121,8 +125,18 @@ class DueQueue:
         for run in executions:
             if run.starts_at_due_time or run.after:
                 heapq.heappush(self._starts, (run.due_us, run.id))
-            if run.waited == EARLIER_RUN:
+            else:
+                self._watch(run, run.due_us)
+            if run.is_queued:
                 self._with_queue.add(run.job_id)
+
+    def _watch(self, run: Execution, now: Instant) -> None:
+        """Check a run again at the next whole second, if time alone can end its wait."""
+        if run.hold is Reason.PREPARATION:
+            self.unprepared[run.id] = None
+        job = self._view.job(run.job_id) if run.wants else None
+        if run.hold or (job and wait_limit_us(job, run)):
+            heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 
     def _advance_queue(self, job: JobId) -> None:
         """Schedule a job's first queued run, and the workflow steps that may overtake it."""
@@ -236,4 +250,6 @@ class DueQueue:
         executions: dict[ExecutionId, None] = {}
         while self._starts and self._starts[0][0] <= now and len(executions) < limit:
             executions[heapq.heappop(self._starts)[1]] = None
+        for run in filter(None, map(self._view.execution, executions)):
+            self._watch(run, now)
         return list(executions)

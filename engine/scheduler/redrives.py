@@ -7,8 +7,8 @@ from typing import Final
 
 from engine.core.containment import contained
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.policy.runs import RunPolicies
 from engine.model.jobs.job import Concurrency
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive, RedriveState
 from engine.state.messages.redrives import BeginRedrive
 from engine.state.rules.redrives import CATCH_UP_US
@@ -17,9 +17,7 @@ from engine.state.view import View
 REDRIVE_BATCH_MAX: Final = 200
 
 
-def plan_redrives(
-    view: View, *, epoch: int, now: Instant, policies: RunPolicies | None = None
-) -> list[BeginRedrive]:
+def plan_redrives(view: View, *, epoch: int, now: Instant) -> list[BeginRedrive]:
     """Plan the runs of each active redrive that may start now; see `plan_backfills`."""
     commands = []
     for redrive in view.redrives():
@@ -28,13 +26,13 @@ def plan_redrives(
         behind_us = min(now - redrive.next_us, CATCH_UP_US)
         capacity = min(REDRIVE_BATCH_MAX, 1 + behind_us // max(1, redrive.every_us))
         with contained("redrive", redrive.id):
-            if runs := tuple(_startable_runs(view, redrive, capacity, now, policies)):
+            if runs := tuple(_startable_runs(view, redrive, capacity, now)):
                 commands.append(BeginRedrive(epoch=epoch, id=redrive.id, runs=runs))
     return commands
 
 
 def _startable_runs(
-    view: View, redrive: Redrive, capacity: int, now: Instant, policies: RunPolicies | None
+    view: View, redrive: Redrive, capacity: int, now: Instant
 ) -> Iterator[ExecutionId]:
     """Yield a redrive's first runs that can start; one per job if the job forbids overlap."""
     full: set[JobId] = set()
@@ -45,13 +43,18 @@ def _startable_runs(
             continue
         job = view.job(job_id)
         if job is not None:
-            is_held = view.pause_at(job, now) is not None or (
-                policies and any(denial.holds(now) for denial in policies.denials(job, now, now))
-            )
+            is_held = view.held_at(job, now) is not None
             overlaps = job.spec.concurrency is Concurrency.ALLOW
             if not overlaps or is_held:
                 full.add(job_id)
             if is_held or (not overlaps and view.is_busy(job_id)):
+                continue
+            context = redrive.contexts.get(run)
+            if (
+                context
+                and view.recent_outcome(job_id, context.work, redrive.failed_us[run])
+                is Outcome.OPEN
+            ):
                 continue
         capacity -= 1
         yield run

@@ -13,7 +13,6 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
-from engine.core.clock import rfc3339
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
@@ -40,8 +39,8 @@ from engine.model.workflows.workflow import (
     step_job,
     step_job_id,
 )
-from engine.scheduler.inputs import allowed_change
-from engine.scheduler.step_values import StepValues
+from engine.scheduler.preparation import allowed_change
+from engine.scheduler.run_values import workflow_variables
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
 from engine.state.flows import ITEMS_MAX, Items
@@ -261,6 +260,8 @@ class _RunPlan:
 
     def _begin(self, name: str, node: Node, items: Items | None, capacity: int) -> None:
         job = self._job_of(name, node)
+        if violation := self._view.residency_violation(job):
+            raise ExpressionError(f"data residency: {violation}")
         if self._is_blocked(job) or self._is_denied_as_step(job):
             return
         if job.spec.concurrency is not Concurrency.ALLOW:
@@ -310,7 +311,7 @@ class _RunPlan:
         if is_inline_step(node):
             return allowed_change(self._view, job, variables, self._now), {}
         inputs = resolve_expressions(OtherJob.model_validate(node.config).inputs, variables)
-        if job.spec.is_workflow:
+        if job.spec.is_workflow or self._view.level() >= 5:
             return None, inputs
         values = {**variables, "inputs": inputs}
         return allowed_change(self._view, job, values, self._now) if inputs else None, {}
@@ -328,27 +329,11 @@ class _RunPlan:
     @cached_property
     def _variables(self) -> dict[str, Any]:
         """The variables available to the workflow's expressions."""
-        run, workflow, options = self._progress.run, self._progress.workflow, self._graph.workflow
-        variables: dict[str, Any] = {
-            "run": {
-                "id": run.id,
-                "workflow": workflow.name,
-                "namespace": workflow.namespace,
-                "scheduled_time": rfc3339(self._progress.scheduled_us),
-                "attempt": run.attempt,
-            }
-        }
-        variables["inputs"] = resolve_expressions(options.inputs, variables) | self._progress.inputs
-        variables["variables"] = resolve_expressions(options.variables, variables)
-        variables["steps"] = StepValues(self._progress.steps, self._progress.items)
-        return variables
+        return workflow_variables(self._progress)
 
     def _is_blocked(self, job: Job) -> bool:
         """Return whether a pause or a policy prevents a job's runs from starting now."""
-        now, policies = self._now, self._policies
-        is_held = self._view.pause_at(job, now) is not None or bool(
-            policies and any(denial.holds(now) for denial in policies.denials(job, now, now))
-        )
+        is_held = self._view.held_at(job, self._now) is not None
         self.is_held |= is_held
         return is_held
 

@@ -35,6 +35,8 @@ _FIELD_LEVELS: Final = {
     "written": 3,
     "steps": 3,
     "anomaly_sensitivity": 4,
+    "inputs": 5,
+    "schedule_inputs": 5,
 }
 """The log format level that introduced each job field. Default values need no level."""
 _LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")
@@ -87,6 +89,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "an input for Lambda or Step Functions that is not a JSON object"))
     if spec.runs_elsewhere and spec.target and spec.target.options.get("resume_on_ping"):
         requirements.append((4, "the field resume_on_ping of a heartbeat"))
+    if spec.has_expressions:
+        requirements.append((5, "expressions that every run evaluates"))
     if spec.concurrency is Concurrency.QUEUE:
         requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):

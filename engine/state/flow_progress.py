@@ -41,7 +41,7 @@ def progress_of(state: State, run: ExecutionId) -> Progress | None:
     return Progress(
         run=execution,
         workflow=workflow,
-        inputs=flow.inputs,
+        inputs=flow.inputs | execution.full_context.inputs,
         steps=flow.steps.copy(),
         ready=tuple(flow.ready) if is_running else (),
         waits=flow.waits.copy() if is_running else {},

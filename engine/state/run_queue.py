@@ -1,4 +1,4 @@
-"""The order in which the runs of a job with `concurrency: queue` start.
+"""The order in which the runs of a job that allows no overlap start.
 
 The queue is the job's list of open runs, so it needs no state of its own. A queued run is due; the
 leader proposes it again whenever a run of its job ends, and the state machine checks its turn.
@@ -6,10 +6,12 @@ leader proposes it again whenever a run of its job ends, and the state machine c
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Concurrency
+from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Execution
 from engine.state.step_overlap import starts_after
 
@@ -17,19 +19,38 @@ if TYPE_CHECKING:
     from engine.state.state import State
 
 
-def runs_ahead(state: State, execution: Execution) -> list[ExecutionId]:
-    """Return the open runs of the same job that must end before `execution` starts.
+def competing_runs(state: State, run: Execution) -> list[Execution]:
+    """Return the job's open runs that its concurrency policy weighs against a new run.
+
+    Only these are replaced by the new run, or make it skip. Runs that do different work take turns,
+    so that a backfill, a repeat or an event never costs a fire time.
+    """
+    others = [state.executions[key] for key in state.open_by_job.get(run.job_id, ())]
+    return [other for other in others if state.level < 5 or not _is_other_work(run, other)]
+
+
+def _is_other_work(run: Execution, other: Execution) -> bool:
+    if run.is_repeat or other.is_repeat:
+        return run.full_context.work != other.full_context.work
+    context = other.full_context
+    is_requested = other.trigger is Trigger.EVENT or (
+        other.trigger is not Trigger.SCHEDULE and bool(context.inputs)
+    )
+    return run.trigger is Trigger.SCHEDULE and is_requested
+
+
+def runs_ahead(state: State, execution: Execution) -> Iterator[ExecutionId]:
+    """Yield the open runs of the same job that must end before `execution` starts.
 
     A workflow step overtakes runs that cannot start before its own workflow has ended.
     """
     if execution.started_us or state.job_of(execution).spec.concurrency is Concurrency.ALLOW:
-        return []
+        return
     workflows = [run.id for run in state.lineage(execution)] if execution.part else []
-    ahead, is_earlier = [], True
-    for key in state.open_by_job[execution.job_id]:
+    is_earlier = True
+    for key in state.open_by_job.get(execution.job_id, ()):
         other = state.executions[key]
         if key == execution.id or (workflows and starts_after(state, other, workflows)):
             is_earlier = False
         elif is_earlier or other.started_us or other.wants:
-            ahead.append(key)
-    return ahead
+            yield key

@@ -19,7 +19,7 @@ from itertools import islice
 from operator import itemgetter
 from typing import Final, NamedTuple
 
-from msgspec import Struct
+from msgspec import Struct, structs
 
 from engine.core.clock import MINUTE_US
 from engine.core.ids import ExecutionId, Instant
@@ -181,6 +181,40 @@ def capacity_for(
         return Capacity(slots, lacks, from_us)
     key = first_unavailable_slot(state, slots, leaving=leaving)
     return Capacity(slots, describe_slot(state, key) if key else "")
+
+
+def apply_rate_quota(state: State, run: Execution) -> Execution:
+    """Return a new run, delayed if its namespace has used up this minute's quota."""
+    room = capacity_for(state, state.job_of(run), state.now) if state.shares.quotas else None
+    if room is None or not room.from_us:
+        return run
+    return structs.replace(run, due_us=max(run.due_us, room.from_us), waited=room.shortage)
+
+
+def acquire_slots(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:
+    """Return the run started with its concurrency slots, or queued if they are not free.
+
+    If the run is already queued for them, return `waiting` itself.
+    """
+    own_slots = required_slots(state, job)
+    slots = with_loans(state, waiting, own_slots)
+    in_line = waiting.is_waiting_for_permits and queue_keys(slots) == queue_keys(waiting.permits)
+    key = first_unavailable_slot(state, slots, in_line=in_line)
+    if not key:
+        return structs.replace(running, permits=slots)
+    if in_line:
+        return waiting
+    if slots != own_slots and not first_unavailable_slot(
+        state, own_slots
+    ):  # the loan is in use, but another permit is free
+        return structs.replace(running, permits=own_slots)
+    waited = describe_slot(state, key)
+    if waiting.has_yielded:  # `due_us` was the end of its wait for the target
+        waiting = structs.replace(waiting, due_us=min(waiting.due_us, state.now))
+    due_us = waiting.due_us or waiting.scheduled_us
+    return structs.replace(
+        waiting, due_us=due_us, permits=slots, waited=waited, wants=(), awaits=""
+    )
 
 
 def describe_slot(state: State, key: str) -> str:

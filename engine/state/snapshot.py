@@ -21,10 +21,11 @@ import msgspec
 
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, JobId
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import Job
 from engine.state.referrers import index_steps
-from engine.state.state import LastRun, State, full_name
+from engine.state.state import State, full_name
 
 FORMAT: Final = 2
 WITH_RESOURCES: Final = 3

@@ -19,6 +19,7 @@ from engine.model.circuit import Circuit
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.jobs.canary import Canary
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Job
 from engine.model.kinds.user import Identity
 from engine.model.model_card import ModelCard
@@ -27,7 +28,7 @@ from engine.model.pause import Pause
 from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import Resource
 from engine.model.runs.backfill import Backfill
-from engine.model.runs.execution import Execution, Status
+from engine.model.runs.execution import Execution
 from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
@@ -61,25 +62,6 @@ def full_name(namespace: str, name: str) -> str:
     'default/backup'
     """
     return f"{namespace}/{name}"
-
-
-class LastRun(msgspec.Struct, frozen=True, gc=False):
-    """The outcome of a job's latest run.
-
-    Attributes:
-        failures: the number of consecutive failures, not counting injected ones.
-        before_experiment: set if a chaos experiment caused this outcome; see `real`.
-    """
-
-    scheduled_us: Instant
-    status: Status
-    failures: int = 0
-    before_experiment: LastRun | msgspec.UnsetType | None = msgspec.UNSET
-
-    @property
-    def real(self) -> LastRun | None:
-        """The job's latest run whose outcome was not caused by a chaos experiment."""
-        return self if self.before_experiment is msgspec.UNSET else self.before_experiment
 
 
 class Erased(msgspec.Struct, frozen=True, gc=False):
@@ -146,6 +128,7 @@ class State:
             there are `@reboot` jobs.
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
+        repairs: when recent repeats succeeded, by the key of their work.
     """
 
     format: int = 2
@@ -208,6 +191,7 @@ class State:
     node_starts: dict[str, NodeStarted] = field(default_factory=dict)
     cluster_started_us: Instant = 0
     ownerships: dict[str, Ownership] = field(default_factory=dict)
+    repairs: dict[str, Instant] = field(default_factory=dict)
 
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.

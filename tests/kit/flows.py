@@ -10,6 +10,7 @@ from engine.core.ids import ExecutionId
 from engine.model.jobs.document import parse_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.model.workflows.workflow_document import as_job
+from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (
@@ -74,6 +75,12 @@ class Flows(Log):
         if due:
             begins = tuple(Begin(run.id, run.attempt) for run in due)
             self.ok(StartExecutions(epoch=self.state.epoch, begins=begins))
+        self.prepare()
+
+    def prepare(self) -> None:
+        runs, epoch = self.state.executions, self.state.epoch
+        if command := plan_preparations(self.view, runs, epoch=epoch, now=self.now):
+            self.ok(command)
 
     def step(self) -> bool:
         """Run one leader pass and complete the sent attempts. Return False if nothing is left."""
@@ -81,6 +88,7 @@ class Flows(Log):
         command = self.due.plan(self.now, epoch=self.state.epoch, policies=None)
         if command is not None:
             self.ok(command)
+            self.prepare()
         running = [
             execution
             for execution in self.state.executions.values()

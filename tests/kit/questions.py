@@ -11,9 +11,10 @@ from app.features.search.embeddings import EmbeddingStore
 from app.features.search.finder import Finder
 from app.features.search.results import SearchResult, SearchScope
 from engine.guard.access import FULL_ACCESS
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Job, JobSpec, Webhook
 from engine.model.runs.execution import Status
-from engine.state.state import LastRun, State
+from engine.state.state import State
 from engine.state.view import View
 
 FOLDER = Path(__file__).parents[1] / "data/search"

@@ -20,6 +20,7 @@ from engine.model.events.event_batch import EventBatch
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.jobs.canary import Canary
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
@@ -44,7 +45,6 @@ from engine.model.trial import Trial
 from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress
 from engine.state.slots import SemaphoreUsage
-from engine.state.state import LastRun
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
 from engine.state.view.jobs import is_failing

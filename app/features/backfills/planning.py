@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Final
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.history.queries.fire_times import spans_needing_backfill
 from engine.history.queries.job_patterns import usual_duration_ms
+from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes
 from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
 from engine.model.runs.backfill_document import BackfillRequest, Which
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome, reason_of
+from engine.model.runs.reason import Reason
 from engine.timing.parse import schedule_of
 from engine.timing.schedule import Schedule, Span
 
@@ -73,6 +76,7 @@ def plan_backfill(
         parallel=_parallel(job, request.parallel),
         note=request.note,
         by=actor,
+        skips_done=request.which is not Which.ALL,
     )
     fires = blank.fires(schedule)
     total = fires.count(request.since_us - 1, request.until_us - 1) if spans else 0
@@ -85,20 +89,20 @@ def plan_backfill(
     usual_ms = usual_duration_ms(history, job.id)
     lasts = None if usual_ms is None else int(total * usual_ms * 1000 / blank.parallel)
     return BackfillPlan(
-        backfill=Backfill(
-            id=identity,
-            job_id=job.id,
-            spans=spans,
-            total=total,
-            next_us=first[0],
-            parallel=blank.parallel,
-            note=request.note,
-            by=actor,
-        ),
+        backfill=replace(blank, total=total, next_us=first[0]),
         first=tuple(first),
         usual_ms=usual_ms,
         lasts_us=lasts,
     )
+
+
+def _is_selected(decided: FireTimeOutcome, which: Which) -> bool:
+    """Return whether a backfill covers fire times. A run that a user stopped stays stopped."""
+    if decided.outcome is Outcome.FAILED:
+        return which is not Which.SKIPPED
+    if which is Which.UNDONE and reason_of(decided.reason) is Reason.OTHER_REGION:
+        return False
+    return which is not Which.FAILED and decided.status == Status.SKIPPED
 
 
 def _parallel(job: Job, requested: int) -> int:
@@ -110,14 +114,14 @@ def _spans(
 ) -> tuple[Span, ...]:
     if request.which is Which.ALL:
         return ((request.since_us, request.until_us),)
-    incomplete = spans_needing_backfill(
-        history,
-        job.id,
-        request.since_us,
-        request.until_us,
-        skipped=request.which is not Which.FAILED,
-        failed=request.which is not Which.SKIPPED,
+    outcomes = fire_time_outcomes(
+        history, [job.id], request.since_us, request.until_us, omits_usual=True
     )
+    incomplete = [
+        (decided.first_us, decided.last_us + 1)
+        for decided in outcomes[job.id]
+        if _is_selected(decided, request.which)
+    ]
     apart = clip_spans(merge_spans(incomplete), request.since_us, request.until_us)
     spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
     if len(spans) > TIME_RANGES_MAX:

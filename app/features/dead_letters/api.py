@@ -26,15 +26,14 @@ from app.features.dead_letters.selection import (
     DeadLetterEntry,
     default_to_last_week,
     find_dead_letters,
+    plan_redrive,
 )
 from app.features.dead_letters.writes import RedriveWrites
 from app.features.executions.queries import catch_up
 from app.node.services import Services
-from app.writes.refused import values_not_stored
 from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import redrive_id
-from engine.model.runs.inputs import lacks_values
 from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection, parse_redrive, redrive_document
 
@@ -122,23 +121,20 @@ async def start_redrive(request: Request, key: Key, dry_run: bool = False) -> Re
         raise Refusal(
             "NOT_FOUND", reason, [Problem("executions", reason, "GET /api/v1/dead-letters")]
         )
-    matching = letters
-    letters = [
-        letter for letter in matching if not lacks_values(letter.job.spec, letter.run.trigger)
-    ]
-    if not letters:
-        raise values_not_stored(matching[0].job)
-    left_out = len(matching) - len(letters)
-    warning = f"{left_out:,} left out, because they need inputs or an event" if left_out else ""
-    redrive = Redrive(
-        id="" if dry_run else identity,
-        # Oldest first, in their original order.
-        runs=tuple((letter.run.id, letter.job.id) for letter in reversed(letters)),
-        namespaces=tuple(sorted({letter.job.namespace for letter in letters})),
-        total=len(letters),
-        every_us=MINUTE_US // options.per_minute,
-        note="; ".join(filter(None, (options.note, warning))),
-        by=actor,
+    redrive = await run_in_threadpool(
+        plan_redrive,
+        services.history,
+        letters,
+        Redrive(
+            id="" if dry_run else identity,
+            runs=(),
+            namespaces=(),
+            total=0,
+            every_us=MINUTE_US // options.per_minute,
+            note=options.note,
+            by=actor,
+        ),
+        has_contexts=services.gate.level.has_run_contexts,
     )
     if dry_run:
         return answer(_describe_redrive(redrive))

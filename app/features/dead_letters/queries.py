@@ -22,6 +22,7 @@ class DeadLetter(NamedTuple):
     trigger: str
     scheduled_us: Instant
     completed_us: Instant
+    work: str
 
 
 def dead_letters(

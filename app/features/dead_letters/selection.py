@@ -2,22 +2,33 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
+from dataclasses import replace
+from itertools import accumulate
 from typing import Final, NamedTuple
 
+from msgspec import json
+
 from app.features.dead_letters.queries import DeadLetter, dead_letters
+from app.writes.refused import values_not_stored
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.dispatch.target_names import job_target_name, normalize_target_name
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
-from engine.model.runs.execution import Status, Trigger
-from engine.model.runs.redrive import RUNS_MAX
+from engine.model.runs.context import RunContext
+from engine.model.runs.execution import Status
+from engine.model.runs.inputs import takes_values
+from engine.model.runs.redrive import RUNS_MAX, Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
 from engine.model.workflows.workflow import is_step
 from engine.state.view import View
 
 DAYS: Final = 7
 FOREVER_US: Final = 1 << 60
+CONTEXT_BYTES_MAX: Final = 4 << 20
+"""The total size of the inputs and events of one redrive, which must fit in a log entry."""
 
 
 class DeadLetterEntry(NamedTuple):
@@ -67,7 +78,7 @@ def find_dead_letters(
         # a workflow is restarted instead
         if job is None or not job.spec.has_target or is_step(job.id):
             continue
-        if run.id in busy or (job.id, run.scheduled_us) in busy:
+        if run.id in busy or run.work in busy:
             continue
         last = view.last_run(job.id)
         is_recovered = (
@@ -83,12 +94,53 @@ def find_dead_letters(
     return letters, len(runs) > RUNS_MAX
 
 
-def _being_resent(view: View) -> set[object]:
-    """Return the failed runs being rerun: run IDs, and (job, fire time) pairs of backfills."""
-    busy: set[object] = {run for redrive in view.redrives() for run, _ in redrive.runs}
+def _being_resent(view: View) -> set[str]:
+    """Return the IDs and the work of the failed runs that are being repeated."""
+    busy = {run for redrive in view.redrives() for run, _ in redrive.runs}
     for execution in view.open_executions():
-        if execution.replay_of:
-            busy.add(execution.replay_of)
-        elif execution.trigger is Trigger.BACKFILL:
-            busy.add((execution.job_id, execution.scheduled_us))
+        busy |= {execution.replay_of, execution.full_context.work}
     return busy
+
+
+def plan_redrive(
+    history: Readable, letters: list[DeadLetterEntry], blank: Redrive, *, has_contexts: bool
+) -> Redrive:
+    """Fill a redrive with dead letters, oldest first. Its note says how many were left out.
+
+    `has_contexts` is whether all nodes can give a repeat the context of its first run.
+
+    Raises:
+        Refused: every run needs values that a repeat would not have.
+    """
+    contexts = contexts_of(history, [letter.run.id for letter in letters])
+    repeatable = [
+        letter
+        for letter in reversed(letters)
+        if (context := contexts.get(letter.run.id))
+        and not (
+            _loses_values(context, has_contexts=has_contexts) and takes_values(letter.job.spec)
+        )
+    ]
+    if not repeatable:
+        raise values_not_stored(letters[0].job)
+    sizes = accumulate(len(json.encode(contexts[letter.run.id])) for letter in repeatable)
+    chosen = repeatable[: max(1, bisect_right([*sizes], CONTEXT_BYTES_MAX))]
+    left_out = {
+        "they need inputs or an event that were not recorded": len(letters) - len(repeatable),
+        "their values are too large for one redrive; start another": len(repeatable) - len(chosen),
+    }
+    notes = [f"{count:,} left out, because {cause}" for cause, count in left_out.items() if count]
+    copied = [letter.run for letter in chosen if has_contexts]
+    return replace(
+        blank,
+        runs=tuple((letter.run.id, letter.job.id) for letter in chosen),
+        namespaces=tuple(sorted({letter.job.namespace for letter in chosen})),
+        total=len(chosen),
+        note="; ".join(filter(None, (blank.note, *notes))),
+        contexts={run.id: contexts[run.id] for run in copied},
+        failed_us={run.id: run.completed_us for run in copied},
+    )
+
+
+def _loses_values(context: RunContext, *, has_contexts: bool) -> bool:
+    return context.is_partial or (bool(context.events) and not has_contexts)

@@ -197,7 +197,6 @@ class CompanyActivity:
         plan = await run_in_threadpool(planner.plan, job, run)
         resumed = await self._gate.executions.restart(
             plan.checkpoint,
-            plan.inputs,
             overrides={"outage_day": "none"},
             force=False,
             **self._write("resume"),

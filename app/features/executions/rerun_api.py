@@ -17,7 +17,6 @@ from app.features.executions.rerun_schemas import ReplayRequest
 from app.features.executions.schemas import CalledRequest, ExecutionDetail, Replayed
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.runs.change import change_document, job_with_change
-from engine.model.runs.change_document import parse_change
 from engine.model.runs.public_request import public_request
 
 router = ApiRouter(prefix="/api/v1", needs="execution:replay", tags=["executions"])
@@ -66,7 +65,7 @@ async def _replay(
     services = services_of(request)
     change = await _read_change(request)
     if dry_run:
-        return answer(_preview(request, original, change))
+        return answer(await _preview(request, original, change))
     identity = original["id"]
     replay = await services.gate.executions.replay(
         identity, actor=actor_of(request), request_id=key, change=change
@@ -95,12 +94,10 @@ async def _read_change(request: Request) -> Any:
     return body.get("change")
 
 
-def _preview(request: Request, original: ExecutionDetail, requested_change: Any) -> Replayed:
+async def _preview(request: Request, original: ExecutionDetail, requested_change: Any) -> Replayed:
     services = services_of(request)
-    job = services.view.requested_version(
-        find_job(services, original["job_id"]), original["job_version"]
-    )
-    change = None if requested_change is None else parse_change(requested_change, job)
+    find_job(services, original["job_id"])  # the job may have moved out of the caller's sight
+    job, change = await services.gate.executions.preview_replay(original["id"], requested_change)
     spec = job_with_change(job, change).spec
     sent = cast("CalledRequest | None", public_request(spec))
     preview = {

@@ -179,6 +179,7 @@ class WorkerService:
             most=claim.most,
             namespaces=tuple(sorted(namespaces.names)),
             others=namespaces.others,
+            restrictions=self._view.worker_restrictions(self._clock.now_us()),
         )
         claimed = await self._proposer.propose(command, actor, "")
         executions = [self._view.execution(execution_id) for execution_id in claimed]

@@ -289,7 +289,6 @@ async def restart_workflow_run(
         raise Refused("CONFLICT", message, (Problem("force", risks[-1], hint),))
     fresh = await services.gate.executions.restart(
         plan.checkpoint,
-        plan.inputs,
         overrides=inputs,
         force=force,
         actor=actor_of(request),

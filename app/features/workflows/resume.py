@@ -14,6 +14,7 @@ from app.features.workflows.schemas import Resume
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
+from engine.history.queries.run_contexts import inputs_of
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
@@ -35,14 +36,13 @@ _OPEN: Final = ("pending", "running")
 
 
 class ResumePlan(NamedTuple):
-    """The checkpoint from which a workflow run resumes, and the earlier run's inputs.
+    """The checkpoint from which a workflow run resumes.
 
     `risks` describes work that resuming could repeat. If there is any, the user must force the
     resume.
     """
 
     checkpoint: Checkpoint
-    inputs: dict[str, Any]
     risks: list[str]
 
 
@@ -148,7 +148,7 @@ class ResumePlanner:
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
         restarted = graph.with_descendants(restart_from)
-        earlier = {**graph.workflow.inputs, **records.start.inputs}
+        earlier = {**graph.workflow.inputs, **inputs_of(self._history, run["id"])}
         changed = [name for name, value in (overrides or {}).items() if value != earlier.get(name)]
         affected = input_readers(graph, changed)
         for node in incomplete:
@@ -187,9 +187,7 @@ class ResumePlanner:
                     f"step {node} is at_most_once and would run again, "
                     "because it used the output of a compensated step"
                 )
-        inputs = records.start.inputs
-        declared = {name: value for name, value in inputs.items() if name in graph.workflow.inputs}
-        return ResumePlan(checkpoint, declared, risks)
+        return ResumePlan(checkpoint, risks)
 
     def _job_of(self, workflow: Job, node: str) -> Job | None:
         name = job_run_by(workflow.spec, node)
@@ -235,7 +233,7 @@ class ResumePlanner:
         if ended is None or ended["job_id"] != job.id:
             return None
         job = self._view.requested_version(job)
-        inputs = graph_of(job).workflow.inputs if has_new_inputs else ()
+        inputs = [declared.name for declared in job.spec.declared_inputs if has_new_inputs]
         plan = self.plan(job, ended, overrides=dict.fromkeys(inputs, msgspec.UNSET))
         return plan._replace(risks=risks + plan.risks)
 

@@ -13,6 +13,7 @@ from app.features.workflows.resume import PastWork
 from app.features.workflows.schemas import ItemCounts, NodeState, NodeStatus, WorkflowRun
 from app.features.workflows.worker_results import recorded_results
 from engine.core.clock import rfc3339
+from engine.history.queries.run_contexts import inputs_of
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
@@ -58,7 +59,7 @@ def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> W
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     states = finished_step_states(graph_of(workflow), steps, records)
     document = summary(run)
-    document.update({"inputs": records.start.inputs, "node_states": states})
+    document.update({"inputs": inputs_of(history, run["id"]), "node_states": states})
     return document
 
 

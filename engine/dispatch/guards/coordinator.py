@@ -26,7 +26,6 @@ from engine.model.circuit import Circuit, State
 from engine.model.jobs.job import MissedRunPolicy
 from engine.model.runs.execution import Execution, Trigger
 from engine.raft.store import Store, accepted
-from engine.state.messages.executions import Begin, StartExecutions
 from engine.state.messages.targets import (
     GiveUpRuns,
     PutOff,
@@ -208,8 +207,8 @@ class TargetCoordinator:
             await self._store.propose(GiveUpRuns(epoch=epoch, executions=late), actor=self._node)
         able = self._startable_runs([run for run in waiting if run.due_us > now], statuses)
         if able:
-            begins = tuple(Begin(run.id, run.attempt) for run in able[:BATCH_MAX])
-            await self._store.propose(StartExecutions(epoch=epoch, begins=begins), actor=self._node)
+            command = self._store.view.begin_command(able[:BATCH_MAX], epoch, now)
+            await self._store.propose(command, actor=self._node)
 
     def _startable_runs(
         self, waiting: Sequence[Execution], statuses: Mapping[str, TargetStatus]
@@ -234,7 +233,9 @@ class TargetCoordinator:
             elif target and _is_exempt(execution, target, exempt[execution.awaits]):
                 exempt[execution.awaits].add(execution.job_id)
                 able.append(execution)
-            elif execution.change is None and self._target_changed(execution):
+            elif (
+                execution.change is None or (execution.prepared_for and not execution.overrides)
+            ) and self._target_changed(execution):
                 able.append(execution)
         return able
 

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from bisect import bisect_left, bisect_right
-from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -73,45 +71,6 @@ def missed_ranges(
     parameters = {"since": since_us, "job_id": job_id, "most": most}
     with history.cursor() as db:
         return [MissedRange(*row) for row in db.execute(sql("missed"), parameters).fetchall()]
-
-
-def spans_needing_backfill(
-    history: Readable,
-    job_id: JobId,
-    since_us: Instant,
-    until_us: Instant,
-    *,
-    skipped: bool,
-    failed: bool,
-) -> list[tuple[Instant, Instant]]:
-    """Return the spans in [since, until) with skipped or failed fire times not yet backfilled.
-
-    Each span includes its start and excludes its end. The spans are in ascending order and may
-    overlap.
-    """
-    parameters = {"job_id": job_id, "since": since_us, "until": until_us}
-    with history.cursor() as db:
-        rows = db.execute(sql("undone"), parameters).fetchall()
-    done = sorted(first for status, first, _ in rows if status == "success")
-    included = {"skipped": skipped, "failed": failed, "unknown": failed}
-    return [
-        part
-        for status, first, last in rows
-        if included.get(status)
-        for part in _without(first, last, done)
-    ]
-
-
-def _without(
-    first: Instant, last: Instant, done: Sequence[Instant]
-) -> Iterator[tuple[Instant, Instant]]:
-    """Split the inclusive range `first` to `last` into spans without the `done` fire times."""
-    for done_us in done[bisect_left(done, first) : bisect_right(done, last)]:
-        if first < done_us:
-            yield first, done_us
-        first = done_us + 1
-    if first <= last:
-        yield first, last + 1
 
 
 def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> list[FireTimeDecision]:

@@ -15,6 +15,7 @@ from engine.history.storage.schema import (
     INJECTIONS,
     JOURNAL,
     REPLAY_CHANGES,
+    RUN_CONTEXTS,
     UNDELIVERED,
     WORKFLOW_RECORDS,
     WORKFLOW_STEPS,
@@ -125,11 +126,9 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
             )) AND run_id NOT IN ({protected})
         """  # noqa: S608  # trusted SQL
 
+    of_runs = f"execution_id IN (SELECT id FROM executions WHERE {runs})"  # noqa: S608  # trusted
     return {
-        # trusted SQL
-        REPLAY_CHANGES: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608
-        # trusted SQL
-        INJECTIONS: f"execution_id IN (SELECT id FROM executions WHERE {runs})",  # noqa: S608
+        **dict.fromkeys((REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS), of_runs),
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",

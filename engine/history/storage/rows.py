@@ -29,6 +29,7 @@ from engine.history.storage.changes import incident_changes, resource_change
 from engine.history.storage.row_values import Row, Rows, make_row
 from engine.history.storage.run_rows import (
     attempt_row,
+    context_row,
     execution_row,
     imported_rows,
     replay_change_row,
@@ -48,6 +49,7 @@ from engine.state.messages.executions import (
     ExecutionAdded,
     ExecutionEnded,
     FiresSkipped,
+    RunPrepared,
 )
 from engine.state.messages.findings import FindingChanged
 from engine.state.messages.imports import ExecutionsImported
@@ -63,6 +65,7 @@ _RARE: Final = frozenset(
         FindingChanged,
         ExecutionsImported,
         ExecutionAdded,
+        RunPrepared,
         JobCreated,
         JobUpdated,
         JobSwitched,
@@ -166,6 +169,9 @@ def project(committed: Committed, rows: Rows) -> int:
             if event.execution.part is not None:
                 rows["workflow_steps"].append(step_row(head, count, event))
                 count += 1
+            if event.execution.context is not UNSET:
+                rows["run_contexts"].append(context_row(head, count, event))
+                count += 1
             if event.execution.exposure is not UNSET:
                 count += _project_label(head, count, event, rows)
         elif type(event) is FiresSkipped:
@@ -248,7 +254,7 @@ def _project_rare(
         rows["audit"].append(make_row(head, position, (*columns, "", "", 1, [], "", *salts, None)))
     elif isinstance(event, FindingChanged):
         rows["findings"].append(finding_row(head, position, event))
-    elif isinstance(event, ExecutionAdded):
+    elif isinstance(event, ExecutionAdded | RunPrepared):
         if event.execution.change is None or event.execution.part is not None:
             return 0
         rows["replay_changes"].append(replay_change_row(head, position, event.execution))

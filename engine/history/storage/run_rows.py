@@ -105,6 +105,16 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
     )
 
 
+def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
+    """Return the row with a finished run's context. Fields without a column are in `data`."""
+    run, context = event.execution, event.execution.full_context
+    names = ("work", "cause", "initiator", "requested_by", "first_run")
+    values = msgspec.to_builtins(context).items()
+    data = {name: value for name, value in values if name not in (*names, "fire_us")}
+    columns = (*(getattr(context, name) for name in names), msgspec.json.encode(data).decode())
+    return make_row(head, position, (run.id, run.job_id, event.job.namespace, *columns))
+
+
 def step_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     """Return the row that links a run to the workflow run in which it was a step."""
     execution, part = event.execution, event.execution.part

@@ -429,10 +429,27 @@ INJECTIONS: Final = Table(
     ),
 )
 
+RUN_CONTEXTS: Final = Table(
+    "run_contexts",
+    "One row per finished run, except inline steps and scheduled runs that use no values",
+    (
+        *_RAFT,
+        Column("execution_id", "VARCHAR", "ID of the run"),
+        Column("job_id", "VARCHAR", "ID of the job"),
+        Column("namespace", "VARCHAR", "Namespace in which the job ran"),
+        Column("work", "VARCHAR", "Key that a run shares with all of its repeats"),
+        Column("cause", "VARCHAR", "What started the first run, as in executions.trigger"),
+        Column("initiator", "VARCHAR", "Who started the first run; empty for a schedule"),
+        Column("requested_by", "VARCHAR", "Who asked for the repeat; empty for a first run"),
+        Column("first_run", "VARCHAR", "ID of the first run; empty for that run itself"),
+        Column("data", "JSON", "The run's inputs, events and previous fire time"),
+    ),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
-    *(WORKFLOW_RECORDS, INJECTIONS),
+    *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS),
 )
 """The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 

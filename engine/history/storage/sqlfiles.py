@@ -8,15 +8,22 @@ from __future__ import annotations
 from functools import cache
 from importlib.resources import files
 
+from engine.model.runs.outcome import OUTCOME_SQL
+
 
 @cache
 def sql(name: str) -> str:
     """Return the text of the query in `sql/<name>.sql`.
 
+    A query can use `{outcome}` for the outcome of a run, and `{work}` to include `work.sql`.
+
     Raises:
         FileNotFoundError: there is no such query, which is a bug in Chronos.
     """
-    return files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8")
+    text = files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8")
+    if "{work}" in text:
+        text = text.replace("{work}", sql("work"))
+    return text.replace("{outcome}", OUTCOME_SQL)
 
 
 def migrations() -> list[tuple[int, str]]:

@@ -19,6 +19,7 @@ from engine.history.storage.schema import (
     INJECTIONS,
     JOB_VERSIONS,
     REPLAY_CHANGES,
+    RUN_CONTEXTS,
     STORED,
     WORKFLOW_RECORDS,
     Table,
@@ -31,7 +32,7 @@ FORMAT: Final = 1
 ROWS_MAX: Final = 50_000
 """Target number of rows in one transfer between nodes. A log entry is never split."""
 
-SCHEMA: Final = 10
+SCHEMA: Final = 11
 """The schema version that this build requests from peers: the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
 """The schema version of a first-release peer, which does not state its version."""
@@ -40,9 +41,8 @@ RELEASED: Final = (
     *(FINDINGS, REPLAY_CHANGES),
 )
 """The history tables as they were in the first release."""
-_SCHEMA_9: Final = tuple(table for table in STORED if table not in (WORKFLOW_RECORDS, INJECTIONS))
-"""The history tables that a peer of the second release knows."""
-
+_ADDED_IN: Final = {WORKFLOW_RECORDS: 10, INJECTIONS: 10, RUN_CONTEXTS: 11}
+"""The schema version of each table that a peer of the second release does not know."""
 _MAGIC: Final = b"CHRH"
 
 
@@ -100,9 +100,9 @@ def pack(
 
 def _tables_of(schema: int) -> tuple[Table, ...]:
     """Return the history tables that a peer with this schema version can store."""
-    if schema >= SCHEMA:
-        return STORED
-    return _SCHEMA_9 if schema > RELEASED_SCHEMA else RELEASED
+    if schema <= RELEASED_SCHEMA:
+        return RELEASED
+    return tuple(table for table in STORED if _ADDED_IN.get(table, 0) <= schema)
 
 
 def _range_end(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:

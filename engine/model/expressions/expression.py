@@ -10,9 +10,10 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import datetime, timedelta
+from difflib import get_close_matches
 from functools import cache, lru_cache, partial
 from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, unquote
@@ -46,6 +47,7 @@ _REFERENCE: Final = re.compile(
 )
 """Matches a variable, its path, and any sign that the last segment may be a method call."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
+_VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w*+)(?!\s*\()""")
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(in container ''\)")
@@ -122,7 +124,41 @@ def interpolate(text: str, known: Mapping[str, Any]) -> str:
     >>> interpolate("${{ inputs.day }}: ${{ inputs.rows }}", values)
     'Mon: [1]'
     """
-    return "".join(pieces_of(text, known))
+    return EXPRESSION.sub(lambda match: as_text(evaluate(match[1], known)), text)
+
+
+def split_request_text(text: str) -> list[str]:
+    """Split a request's text into literal pieces (even indexes) and expressions (odd indexes).
+
+    Another system's expression, such as one of GitHub Actions, is literal text.
+
+    >>> split_request_text("${{ github.sha }}/${{ run.date }}")
+    ['${{ github.sha }}/', ' run.date ', '']
+    """
+    pieces, start = [], 0
+    for match in EXPRESSION.finditer(text):
+        names = variable_names(match[1])
+        if not names or not names.isdisjoint(NAMES):
+            pieces += [text[start : match.start()], match[1]]
+            start = match.end()
+    return [*pieces, text[start:]]
+
+
+@lru_cache(4_096)
+def variable_names(text: str) -> frozenset[str]:
+    """Return the variables that an expression uses. A typo counts as the name that it resembles."""
+    names = {match["name"] for match in _VARIABLE.finditer(text[:LENGTH_MAX])}
+    names -= {None, "true", "false", "null", "in"}
+    return frozenset([*get_close_matches(name, NAMES, 1, 0.8), name][0] for name in names)
+
+
+def used_variables(expressions: Iterable[str], variables: Mapping[str, Any]) -> dict[str, Any]:
+    """Return only those parts of the variables that some expressions refer to."""
+    from engine.model.expressions.value_selection import selected, selection_of
+
+    paths = [path for text in expressions for path in _paths(text, has_loops=_analyze(text)[2])]
+    used: dict[str, Any] = _to_json(selected(variables, selection_of(paths), variables))
+    return used
 
 
 def pieces_of(
@@ -135,7 +171,7 @@ def pieces_of(
         variables: the variables available to the expressions, by name.
         written: the function that escapes each value, given as text or JSON, for use in the string.
     """
-    pieces = EXPRESSION.split(text)
+    pieces = split_request_text(text)
     pieces[1::2] = [
         written(as_text(evaluate(expression, variables))) for expression in pieces[1::2]
     ]
@@ -151,7 +187,7 @@ def json_pieces_of(text: str, variables: Mapping[str, Any]) -> list[str]:
     >>> print(*json_pieces_of('{"a": "${{ item }}", "b": ${{ item }}}', {"item": 'I "a"'}), sep="")
     {"a": "I \"a\"", "b": "I \"a\""}
     """
-    pieces, is_within = EXPRESSION.split(text), False
+    pieces, is_within = split_request_text(text), False
     for index in range(1, len(pieces), 2):
         is_within ^= len(re.findall(r'(?<!\\)(?:\\\\)*"', pieces[index - 1])) % 2 == 1
         value = evaluate(pieces[index], variables)

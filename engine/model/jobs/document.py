@@ -22,6 +22,7 @@ from engine.model.credentials.references import (
     secrets_in_options,
     secrets_in_webhook,
 )
+from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.jobs.job import (
     CALL_TIMEOUT_US_MAX,
@@ -45,8 +46,11 @@ from engine.model.jobs.job import (
 from engine.model.jobs.region_config import read_region_config, region_config_document
 from engine.model.jobs.target_document import read_target, target_document
 from engine.model.runs.change import change_document, job_with_change
+from engine.model.runs.context import Trigger
 from engine.model.runs.execution import Execution, Status
+from engine.model.runs.inputs import evaluates_expressions
 from engine.model.runs.public_request import public_request
+from engine.model.runs.reason import Reason
 from engine.model.validation.reader import NAME, Reader, shown
 from engine.model.validation.texts import texts_in, webhook_texts
 from engine.model.workflows.workflow_document import read_steps
@@ -165,6 +169,12 @@ def parse_job(
     )
     if spec.is_workflow and target is not None:
         spec = _with_steps(spec, target, defaults, problems)
+    if (reader.take("inputs"), reader.take("schedule_inputs")) != (None, None):
+        from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
+
+        spec = with_declared_inputs(reader, spec)
+    if evaluates_expressions(spec, stored.spec if stored else None):
+        spec = structs.replace(spec, has_expressions=True)
     if spec.dependencies and spec.runs_elsewhere:
         reader.add_problem(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
     enabled = reader.flag("enabled", stored.enabled if stored else False)
@@ -395,6 +405,8 @@ def job_document(
             if spec.anomaly_sensitivity is Sensitivity.NORMAL
             else {"anomaly_sensitivity": str(spec.anomaly_sensitivity)}
         ),
+        **({"inputs": [*map(input_document, spec.inputs)]} if spec.inputs else {}),
+        **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),
@@ -449,7 +461,7 @@ def _pending_reason(execution: Execution) -> str:
     if execution.failures:
         due = rfc3339(execution.due_us // 1_000_000 * 1_000_000)
         return f"waits for its next attempt, due at {due}"
-    if execution.planned_us:
+    if execution.wait_reason is Reason.START_TIME and execution.trigger is Trigger.SCHEDULE:
         return f"starts at {rfc3339(execution.planned_us)}, a random time in its job's window"
     return ""
 

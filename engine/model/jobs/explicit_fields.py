@@ -87,6 +87,8 @@ FIELDS: Final = (
     _field("anomaly_sensitivity"),
     _field("dependencies"),
     _field("region_config"),
+    _field("inputs"),
+    _field("schedule_inputs"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)

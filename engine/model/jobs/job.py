@@ -10,6 +10,7 @@ from msgspec import field
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
+from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
 from engine.model.jobs.region_config import RegionConfig
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
@@ -223,6 +224,9 @@ class JobSpec(Value, frozen=True, kw_only=True):
         written: details of what the user wrote that the values alone do not show.
         steps: the requests of a workflow's inline steps, by node.
         has_escapes: set if the request contains escaped literal text such as `${!secret:NAME}`.
+        has_expressions: whether every run evaluates the request's expressions. A version that an
+            earlier release stored sends them as text, unless its run has inputs or events.
+        schedule_inputs: input values by the schedule expression that they apply to.
     """
 
     name: str
@@ -258,6 +262,17 @@ class JobSpec(Value, frozen=True, kw_only=True):
     steps: dict[str, JobSpec] = field(default_factory=dict)
     has_escapes: bool = False
     anomaly_sensitivity: Sensitivity = Sensitivity.NORMAL
+    has_expressions: bool = False
+    inputs: tuple[Input, ...] = ()
+    schedule_inputs: dict[str, dict[str, Any]] = field(default_factory=dict)
+
+    @property
+    def declared_inputs(self) -> tuple[Input, ...]:
+        """The job's inputs, including those for which a workflow lists only a default."""
+        if self.target is None or not self.is_workflow:
+            return self.inputs
+        defaults = self.target.options.get("inputs", {}).items()
+        return *self.inputs, *(Input(name=name, default=value) for name, value in defaults)
 
     def fires(self, key: str, closures: Closures | None) -> Schedule:
         """Return the schedule of a job with this spec, whether or not the job is enabled.

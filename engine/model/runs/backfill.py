@@ -7,7 +7,7 @@ space as one.
 from __future__ import annotations
 
 from bisect import bisect_right
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from engine.core.ids import Instant, JobId
@@ -34,6 +34,7 @@ class Backfill:
         Cancelled and unknown runs count as failed.
         parallel: the maximum number of concurrent runs, within the job's own concurrency limit.
         ended_us: when the backfill finished or was cancelled; None until then.
+        skips_done: whether a fire time that succeeds meanwhile is taken out of the backfill.
     """
 
     id: str
@@ -51,11 +52,17 @@ class Backfill:
     by: str = ""
     started_us: Instant = 0
     ended_us: Instant | None = None
+    skips_done: bool = False
 
     @property
     def open(self) -> int:
         """The number of the backfill's runs that have been started and have not finished."""
         return self.begun - self.succeeded - self.failed
+
+    def ended_if_done(self, at: Instant) -> Backfill:
+        """Return the backfill, marked as done if it has no run left to start or wait for."""
+        is_done = self.state is BackfillState.RUNNING and self.next_us is None and not self.open
+        return replace(self, state=BackfillState.DONE, ended_us=at) if is_done else self
 
     def fires(self, schedule: Schedule) -> Schedule:
         """Return the job's schedule restricted to the backfill's time ranges."""

@@ -71,6 +71,16 @@ def job_with_change(job: Job, change: Change | None) -> Job:
     return structs.replace(job, spec=spec)
 
 
+def merged_change(first: Change | None, second: Change | None) -> Change | None:
+    """Return the change that has the effect of applying one and then the other."""
+    if first is None or second is None:
+        return first or second
+    values = {name: value for name, value in structs.asdict(second).items() if value is not None}
+    if first.options:
+        values["options"] = first.options | (second.options or {})
+    return structs.replace(first, **values)
+
+
 def change_document(change: Change | None) -> Document | None:
     """Return a replay's request overrides for the API: only set fields, with secrets as `***`."""
     if change is None:

@@ -14,11 +14,19 @@ from msgspec import UNSET, UnsetType, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record, Value
+from engine.model.runs.context import RunContext, first_context
+from engine.model.runs.context import Trigger as Trigger
+from engine.model.runs.reason import Reason
 
 EXTERNAL_EPOCH: Final = 1 << 62
 """The epoch of attempts that run outside the nodes, which survive a change of leader."""
 EARLIER_RUN: Final = "an earlier run of the job"
 """The wait reason of a run in its job's queue."""
+_STORED_AS_TEXT: Final = {"": Reason.START_TIME, EARLIER_RUN: Reason.OVERLAP}
+"""The waits that a snapshot records only in `waited`."""
+_TIMED_WAITS: Final = frozenset(
+    {Reason.START_TIME, Reason.RETRY, Reason.RATE_QUOTA, Reason.OVERLAP}
+)
 GATEWAY_ERRORS: Final = frozenset({502, 504, 520, 524})
 """Status codes of a gateway that got no response from the server behind it, which may still be
 working. The last two are Cloudflare's."""
@@ -34,17 +42,6 @@ class Status(StrEnum):
     SKIPPED = "skipped"
     CANCELLED = "cancelled"
     UNKNOWN = "unknown"
-
-
-class Trigger(StrEnum):
-    """The reason why a run was created."""
-
-    SCHEDULE = "schedule"
-    MANUAL = "manual"
-    REPLAY = "replay"
-    EVENT = "event"
-    WORKFLOW = "workflow"
-    BACKFILL = "backfill"
 
 
 class AttemptOutcome(StrEnum):
@@ -152,15 +149,15 @@ class Part(NamedTuple):
 class Execution(Record, frozen=True, kw_only=True):
     """A run that has not finished yet. All instants are microseconds UTC.
 
-    A pending run waits for only one thing at a time: `permits`, `wants`, `awaits`, `after` or
-    `due_us`.
+    A pending run waits for only one thing at a time, which `wait_reason` names. The details are in
+    `hold`, `permits`, `wants`, `awaits`, `after` or `due_us`.
 
     Attributes:
         attempt: the number of the current or next attempt, starting at 1.
         failures: the attempts that count against the retry policy; lost attempts do not.
         due_us: the earliest time at which a pending run may start.
-        planned_us: the random start time within the job's window, or the time at which its
-            dependencies were met; 0 if neither applies.
+        planned_us: the random start time within the job's window, the time at which its
+            dependencies were met, or when a repeat was requested; 0 if none applies.
         epoch: the leadership epoch in which the running attempt started, or `EXTERNAL_EPOCH` if no
             node is running it. Such an attempt either has a `lease` or was not dispatched by
             Chronos.
@@ -213,6 +210,41 @@ class Execution(Record, frozen=True, kw_only=True):
     has_yielded: bool = False
     """Whether the run released its permits to wait for its target, and needs them to retry."""
     exposure: Exposure | UnsetType = UNSET
+    context: RunContext | UnsetType = UNSET
+    """Unset if it follows from the other fields. Read it through `full_context`."""
+    overrides: Change | UnsetType = UNSET
+    """What a user changed for this rerun. `change` also has the values of expressions."""
+    prepared_for: int | UnsetType = UNSET
+    """The job version for which the run's inputs and `change` were evaluated."""
+    hold: Reason | UnsetType = UNSET
+    """Set while the run waits for a pause, a policy, a review or its preparation."""
+
+    @property
+    def full_context(self) -> RunContext:
+        """The run's context, whether or not it is stored."""
+        return self.context or first_context(self.trigger, self.job_id, self.id, self.scheduled_us)
+
+    @property
+    def is_repeat(self) -> bool:
+        """Whether the run does earlier work: it is a rerun, redrive, resume or backfill."""
+        return self.trigger in (Trigger.REPLAY, Trigger.BACKFILL)
+
+    @property
+    def wait_reason(self) -> Reason | None:
+        """What the run waits for; None unless it is pending."""
+        if self.status is not Status.PENDING:
+            return None
+        if self.hold:
+            return self.hold
+        if self.after:
+            return Reason.DEPENDENCY
+        if self.wants or self.awaits:
+            return Reason.WORKER if self.wants else Reason.TARGET
+        if self.is_waiting_for_permits:
+            return Reason.CAPACITY
+        if self.started_us:
+            return Reason.RETRY
+        return _STORED_AS_TEXT.get(self.waited, Reason.RATE_QUOTA)
 
     @property
     def injection(self) -> Injection | None:
@@ -252,21 +284,18 @@ class Execution(Record, frozen=True, kw_only=True):
 
     @property
     def is_queued(self) -> bool:
-        """Whether the run waits for earlier runs of its job, because of `concurrency: queue`."""
-        return self.waited == EARLIER_RUN and not self.started_us
+        """Whether the run waits for earlier runs of its job."""
+        return self.wait_reason is Reason.OVERLAP
 
     @property
     def starts_at_due_time(self) -> bool:
         """Whether the run is pending and waits only for `due_us`."""
-        return self.status is Status.PENDING and not (
-            self.is_waiting_for_permits or self.wants or self.awaits or self.after
-        )
+        return self.wait_reason in _TIMED_WAITS
 
     @property
     def waits_for(self) -> str:
         """A description of what blocks the next attempt; empty if it is only waiting to be due."""
-        is_kept = self.wants or self.awaits or not self.is_admitted
-        return self.waited if self.status is Status.PENDING and is_kept else ""
+        return "" if self.wait_reason in (None, Reason.RETRY, Reason.PREPARATION) else self.waited
 
     @property
     def stop_reason(self) -> str:

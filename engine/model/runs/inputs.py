@@ -1,9 +1,9 @@
 """Run inputs: validates the expressions in a job's request and substitutes their values.
 
-Only workflow steps and runs started by events have input values; other runs send the text
-literally. A value must never become code or choose the server, so expressions are not allowed in
-shell commands, SQL statements or the host of a URL. Values are escaped for their destination, and
-`join_values` keeps them from being read as secret references later.
+A value must never become code or choose the server. Expressions are therefore not allowed in the
+host of a URL, and commands and SQL statements can only contain a run's ID, times and dates. Values
+are escaped for their destination, and `join_values` keeps them from being read as secret
+references later.
 """
 
 from __future__ import annotations
@@ -27,10 +27,12 @@ from engine.model.expressions.expression import (
     interpolate,
     json_pieces_of,
     pieces_of,
+    split_request_text,
     url_pieces_of,
+    variable_names,
 )
 from engine.model.jobs.job import JobSpec, Target
-from engine.model.runs.execution import Change, Trigger
+from engine.model.runs.execution import Change
 from engine.model.runs.public_request import SERVER_OPTIONS
 from engine.model.targets import PROTOCOLS, Options
 from engine.model.validation.checked import problem_of
@@ -42,26 +44,64 @@ _PLACEHOLDER: Final = re.compile(f"{EXPRESSION.pattern}|{REFERENCE.pattern}", re
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
 CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"}
 """The options that contain code, each mapped to the option in which to pass values instead."""
+_RUN_FACT: Final = re.compile(
+    r"\$\{\{\s*run\.(id|date|scheduled_time|previous_(?:date|time))\s*\}\}"
+)
+"""The expressions whose values are safe in code: no user chooses them, and they need no quotes."""
+_RUN_VARIABLES: Final = frozenset({"run", "inputs", "event", "events"})
+
+
+def request_expressions(spec: JobSpec) -> list[str]:
+    """Return the expressions in a job's request."""
+    texts = (text for _, text in _texts(spec) if MARK in text)
+    return [expression for text in texts for expression in split_request_text(text)[1::2]]
 
 
 def takes_values(spec: JobSpec) -> bool:
     """Return whether a job's request contains expressions."""
-    return any(MARK in text for _, text in _texts(spec))
+    return bool(request_expressions(spec))
 
 
-def lacks_values(spec: JobSpec, trigger: str) -> bool:
-    """Return whether repeating a run started in this way would send unevaluated expressions.
-
-    A scheduled run never had input values, so repeating it sends the same text.
-    """
-    had_none = trigger in (Trigger.SCHEDULE, Trigger.BACKFILL)
-    return not had_none and not spec.is_workflow and takes_values(spec)
-
-
-def expression_problems(spec: JobSpec) -> Iterator[Problem]:
-    """Yield a problem for each invalid or disallowed expression in a job's request."""
+def variables_read(spec: JobSpec) -> set[str]:
+    """Return the variables that a job's request, steps or input defaults refer to."""
+    defaults = texts_in([declared.default for declared in spec.inputs])
+    expressions = [found for _, text in defaults for found in expressions_in(text)]
     for field, text in _texts(spec):
-        if MARK not in text:
+        if spec.is_workflow and field.endswith((".each", ".expression")):
+            expressions.append(text)
+        elif MARK in text:
+            expressions += expressions_in(text)
+    return {name for expression in expressions for name in variable_names(expression)}
+
+
+def evaluates_expressions(spec: JobSpec, stored: JobSpec | None) -> bool:
+    """Return `has_expressions` for a new version. An unchanged request keeps its meaning."""
+    if spec.is_workflow:  # its steps always evaluate theirs, but older nodes lack these values
+        uses_dates = any(re.search(r"\brun\.(date|previous_)", text) for _, text in _texts(spec))
+        return uses_dates or any(step.has_expressions for step in spec.parts)
+    if stored and stored.has_same_request(spec) and not spec.inputs:
+        return stored.has_expressions
+    return not _RUN_VARIABLES.isdisjoint(variables_read(spec))
+
+
+def has_run_facts(spec: JobSpec) -> bool:
+    """Return whether a job's command or statement contains a run's ID, time or date."""
+    return any(_is_code(field) and _RUN_FACT.search(text) for field, text in _texts(spec))
+
+
+def _is_code(field: str) -> bool:
+    return field.partition(".")[0] in CODE
+
+
+def expression_problems(spec: JobSpec, *, is_step: bool = False) -> Iterator[Problem]:
+    """Yield a problem for each invalid or disallowed expression in a job's request.
+
+    In a workflow's inline step, another system's expression is a problem too.
+    """
+    for field, written in _texts(spec):
+        text = _RUN_FACT.sub("", written) if _is_code(field) else written
+        expressions = expressions_in(text) if is_step else split_request_text(text)[1::2]
+        if not expressions:
             continue
         name = field.partition(".")[0]
         host = text.partition("://")[2].partition("/")[0]
@@ -77,7 +117,7 @@ def expression_problems(spec: JobSpec) -> Iterator[Problem]:
                 "an expression is not allowed in the server's address",
                 "write the address literally",
             )
-        for expression in expressions_in(text):
+        for expression in expressions:
             try:
                 check(expression)
             except ExpressionError as error:
@@ -107,7 +147,7 @@ def unsafe_expressions(spec: JobSpec) -> Iterator[Problem]:
         )
         return
     for field, script in shell_scripts(options):
-        if MARK in script:
+        if MARK in _RUN_FACT.sub("", script):
             reason = "has an expression in a shell script, which would run its value"
             yield Problem(field, reason, f"pass the value in {CODE['run']}")
 
@@ -139,6 +179,8 @@ def evaluate_request(spec: JobSpec, variables: Mapping[str, Any]) -> Change | No
         for name, value in _with_split_lines(spec.target).items()
         if name not in (*SERVER_OPTIONS, *CODE) and any(MARK in text for _, text in texts_in(value))
     }
+    for name in CODE.keys() & written.keys() if spec.has_expressions else ():
+        options[name] = map_texts(written[name], partial(_interpolate_code, variables), name)
     try:
         checked = kind.model_validate(options)
     except ValidationError as error:
@@ -167,6 +209,10 @@ def resolve_expressions(written: Any, variables: Mapping[str, Any]) -> Any:
     if isinstance(written, list | tuple):
         return [resolve_expressions(child, variables) for child in written]
     return written
+
+
+def _interpolate_code(variables: Mapping[str, Any], _field: str, text: str) -> str:
+    return _RUN_FACT.sub(lambda fact: interpolate(fact[0], variables), text)
 
 
 def _interpolate_webhook(spec: JobSpec, known: Mapping[str, Any]) -> Change:
@@ -205,7 +251,7 @@ def _interpolate_option(
     kind: type[Options], variables: Mapping[str, Any], field: str, text: str
 ) -> Any:
     """Substitute expression values into one string of a protocol's options."""
-    if MARK not in text:
+    if len(split_request_text(text)) == 1:
         return text
     if (
         field.partition(".")[0] in kind.TYPED

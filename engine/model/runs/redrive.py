@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.model.runs.context import RunContext
 
 RUNS_MAX: Final = 10_000
 
@@ -33,6 +34,8 @@ class Redrive:
         next_us: the earliest start of the next run.
         begun: the number of runs sent so far.
         ended_us: when the redrive finished or was cancelled; None until then.
+        contexts: the context of each run, from log format level 5 on.
+        failed_us: when each run failed. One whose work has succeeded since then is left out.
     """
 
     id: str
@@ -47,3 +50,5 @@ class Redrive:
     by: str = ""
     started_us: Instant = 0
     ended_us: Instant | None = None
+    contexts: dict[ExecutionId, RunContext] = field(default_factory=dict)
+    failed_us: dict[ExecutionId, Instant] = field(default_factory=dict)

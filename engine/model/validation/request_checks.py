@@ -13,7 +13,7 @@ from typing import Final
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.references import malformed_in
 from engine.model.jobs.job import JobSpec
-from engine.model.runs.inputs import unsafe_expressions
+from engine.model.runs.inputs import expression_problems, unsafe_expressions
 from engine.model.validation.texts import request_texts
 
 _SCRIPT_FIELDS: Final = ("run", "input", "statement", "manifest", "entrypoint", "command", "args")
@@ -50,7 +50,11 @@ def _problems(spec: JobSpec) -> list[Problem]:
     return [
         replace(problem, field=f"{path}.{problem.field}")
         for path, request in requests.items()
-        for problem in (*malformed_references(request), *unsafe_expressions(request))
+        for problem in (
+            *malformed_references(request),
+            *unsafe_expressions(request),
+            *(expression_problems(request) if request.has_expressions else ()),
+        )
     ]
 
 

@@ -26,7 +26,7 @@ from engine.model.jobs.job import (
     Target,
 )
 from engine.model.jobs.target_document import TYPES, webhook_document
-from engine.model.runs.inputs import expression_problems
+from engine.model.runs.inputs import expression_problems, has_run_facts
 from engine.model.runs.public_request import redacted_options
 from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
 from engine.model.validation.checked import problems_of
@@ -56,6 +56,8 @@ def as_job(document: Mapping[str, Any]) -> Document:
     """
     workflow_fields = {name: document[name] for name in FIELDS if name in document}
     job_fields = {name: value for name, value in document.items() if name not in (*FIELDS, "kind")}
+    if isinstance(workflow_fields.get("inputs"), list):  # declarations, as for any job
+        job_fields["inputs"] = workflow_fields.pop("inputs")
     if not workflow_fields and "dispatch" in job_fields:
         return job_fields
     return {
@@ -68,7 +70,8 @@ def as_job(document: Mapping[str, Any]) -> Document:
 def as_workflow(document: Mapping[str, Any]) -> Document:
     """Convert a workflow's job document to a workflow document."""
     job_fields = {name: value for name, value in document.items() if name != "dispatch"}
-    return {"kind": KIND, **job_fields, **document["dispatch"][WORKFLOW]}
+    declared = {"inputs": document["inputs"]} if "inputs" in document else {}
+    return {"kind": KIND, **job_fields, **document["dispatch"][WORKFLOW], **declared}
 
 
 @contextmanager
@@ -172,7 +175,8 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
             for problem in error.problems
         ) from None
     problems = [
-        replace(problem, field=f"config.{problem.field}") for problem in expression_problems(spec)
+        replace(problem, field=f"config.{problem.field}")
+        for problem in expression_problems(spec, is_step=True)
     ]
     problems += [
         Problem(
@@ -184,7 +188,7 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
     ]
     if problems:
         raise InvalidDocument(problems)
-    return structs.replace(spec, concurrency=Concurrency.ALLOW)
+    return structs.replace(spec, concurrency=Concurrency.ALLOW, has_expressions=has_run_facts(spec))
 
 
 def _without_key(options: Mapping[str, Any]) -> Document:

@@ -74,10 +74,11 @@ class BackfillStarted(Event, frozen=True, kw_only=True):
 
 
 class BackfillAdvanced(Event, frozen=True, kw_only=True):
-    """A backfill started one more fire time. The run's `ExecutionAdded` event follows."""
+    """A backfill passed one more fire time. Unless that was already done, its run follows."""
 
     id: str
     next_us: Instant | None
+    begun: bool = True
 
 
 class BackfillEnded(Event, frozen=True, kw_only=True):

@@ -5,15 +5,18 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from msgspec import field
+from msgspec import field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.guard.delegation import workflow_input_needs
+from engine.core.value import Value
+from engine.guard.delegation import input_needs
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.change import job_with_change
+from engine.model.runs.context import RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
+from engine.model.runs.reason import Obstacle
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import (
     EventContext,
@@ -32,7 +35,9 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         known_upto: the log index up to which the proposer's history has no such run, or 0 if it was
             not checked. The command is refused if the result of the same request may have been
             forgotten since then.
-        inputs: the inputs of a workflow.
+        inputs: the input values that the caller gives.
+        repeats: the context of the run `replay_of`. If it is set, `change` has only the caller's
+            overrides. Otherwise, `change` is the evaluated request.
         checkpoint: the point from which a workflow resumes another run.
         kept: the step outputs to resume from, used instead of `checkpoint` below log format level
             4.
@@ -54,8 +59,11 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     traceparent: str = ""
     checkpoint: Checkpoint | None = None
     force: bool = False
+    repeats: RunContext | None = None
 
     def required_level(self) -> tuple[int, str]:
+        if self.repeats:
+            return 5, "run contexts"
         if self.checkpoint:
             return 4, "resuming a fan-out or a sub-workflow"
         if self.traceparent:
@@ -72,11 +80,26 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         yield from needs_on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
             yield from target_needs(job_with_change(job, self.change).spec)
-        # A resumed run repeats inputs that were checked when they were given.
-        if self.inputs and not self.replay_of and job is not None and job.spec.is_workflow:
-            yield from workflow_input_needs(
-                known.requested_version(job, self.version), self.inputs, known
-            )
+        # Below level 5, a repeat lists inputs that were checked when they were first given.
+        if self.inputs and (self.repeats or not self.replay_of) and job is not None:
+            yield from input_needs(known.requested_version(job, self.version), self.inputs, known)
+
+
+class MarkRunDone(Command, frozen=True, kw_only=True):
+    """Declare the work of the unsuccessful `run`, which ended at `ended_us`, to be done."""
+
+    ABOUT = "run"
+    LEVEL = 5
+    FEATURE = "marking a run as done"
+    NEEDS = "execution:replay"
+    JOB = "job_id"
+
+    job_id: JobId
+    run: ExecutionId
+    ended_us: Instant
+    repeats: RunContext
+    execution_id: ExecutionId
+    note: str
 
 
 class CancelExecution(Command, frozen=True, kw_only=True):
@@ -133,7 +156,7 @@ class StartExecutions(Command, frozen=True, kw_only=True):
     """Start everything that the leader of `epoch` found due in one scheduler tick.
 
     `skips` are applied first, then `fires`, then `begins`. `in_line` are fire times that wait while
-    their job has an open run, instead of being skipped.
+    their job has an open run, instead of being skipped. `restrictions` apply to `begins`.
     """
 
     IS_AUTOMATIC = True
@@ -144,6 +167,44 @@ class StartExecutions(Command, frozen=True, kw_only=True):
     fires: tuple[Fire, ...] = ()
     begins: tuple[Begin, ...] = ()
     in_line: tuple[Fire, ...] = ()
+    restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
+
+
+class PreparedRun(Value, frozen=True, kw_only=True):
+    """The values and request of a run for a job version, or the error that makes it fail."""
+
+    id: ExecutionId
+    version: int
+    previous_us: Instant = 0
+    inputs: dict[str, Any] = field(default_factory=dict)
+    scope: dict[str, Any] = field(default_factory=dict)
+    change: Change | None = None
+    error: str = ""
+
+    def applied_to(self, run: Execution) -> Execution:
+        """Return the run with these values."""
+        context = run.full_context.with_inputs(self.inputs)
+        previous_us, scope = self.previous_us or context.previous_us, self.scope or context.scope
+        context = structs.replace(context, previous_us=previous_us, scope=scope)
+        return structs.replace(run, context=context, change=self.change, prepared_for=self.version)
+
+
+class PrepareRuns(Command, frozen=True, kw_only=True):
+    """Store what the leader of `epoch` has evaluated for runs, and begin them."""
+
+    LEVEL = 5
+    FEATURE = "run contexts"
+    IS_AUTOMATIC = True
+
+    epoch: int
+    runs: tuple[PreparedRun, ...]
+    restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
+
+
+class RunPrepared(Event, frozen=True, kw_only=True):
+    """A run's inputs and request were evaluated."""
+
+    execution: Execution
 
 
 class RecordExecutions(Command, frozen=True, kw_only=True):
@@ -199,7 +260,7 @@ class ExecutionAdded(Event, frozen=True, kw_only=True):
         description = f"{self.execution.trigger.value} by {reading.actor}"
         if self.execution.waited:
             description = f"waits for {self.execution.waited}"
-        elif self.claimed:
+        elif self.claimed and not self.execution.hold:
             description = (
                 f"starts in {approximate_duration(self.execution.due_us - reading.at)}, "
                 "within its window"

@@ -19,6 +19,9 @@ class StartRedrive(Command, frozen=True, kw_only=True):
 
     redrive: Redrive
 
+    def required_level(self) -> tuple[int, str]:
+        return (5, "run contexts") if self.redrive.contexts else (self.LEVEL, self.FEATURE)
+
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require the permission to replay each of the redrive's runs."""
         return _replay_permissions(self.redrive, known)
@@ -61,7 +64,7 @@ class RedriveStarted(Event, frozen=True, kw_only=True):
 class RedriveAdvanced(Event, frozen=True, kw_only=True):
     """A redrive processed one run. The next one may start at `next_us`.
 
-    The run was only started if its job still exists.
+    The run was only started if its job still exists and its work has not succeeded meanwhile.
     """
 
     id: str

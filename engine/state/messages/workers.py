@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from engine.core.ids import ExecutionId, Instant
+from msgspec import field
+
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import AttemptResult, Execution
+from engine.model.runs.reason import Obstacle
 from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import LostAttempt
@@ -56,6 +59,7 @@ class ClaimAttempts(Command, frozen=True, kw_only=True):
     most: int
     namespaces: tuple[str, ...] = ()
     others: bool = True
+    restrictions: dict[JobId, Obstacle] = field(default_factory=dict)
 
 
 class AttemptOutput(NamedTuple):

@@ -8,7 +8,9 @@ from typing import Final
 from engine.core.ids import backfill_execution_id
 from engine.model.jobs.job import Concurrency
 from engine.model.runs.backfill import BackfillState
-from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.context import first_context
+from engine.model.runs.execution import Trigger
+from engine.model.runs.outcome import Outcome
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backfills import (
     BackfillAdvanced,
@@ -18,12 +20,12 @@ from engine.state.messages.backfills import (
     CancelBackfill,
     StartBackfill,
 )
-from engine.state.messages.executions import ExecutionAdded
+from engine.state.outcomes import recent_outcome
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import backfill_cancellation, stop
 from engine.state.rules.jobs import job_not_found, reject_stale_generation
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.slots import apply_rate_quota
+from engine.state.rules.runs import add_run, new_run
 from engine.state.state import State
 
 RUNNING_MAX: Final = 100
@@ -54,7 +56,8 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
             field="from",
             hint="wait for a backfill to finish, or cancel one",
         )
-    yield BackfillStarted(backfill=replace(backfill, started_us=context.at))
+    skips_done = backfill.skips_done and context.level >= 5
+    yield BackfillStarted(backfill=replace(backfill, started_us=context.at, skips_done=skips_done))
     return Accepted(value=backfill.id)
 
 
@@ -91,20 +94,21 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
             break
         if is_open and job.spec.concurrency is not Concurrency.ALLOW:
             break
-        execution = Execution(
-            id=backfill_execution_id(backfill.id, fire_us),
-            job_id=job.id,
-            job_version=state.stable_version(job).version,
-            trigger=Trigger.BACKFILL,
-            scheduled_us=fire_us,
-            status=Status.PENDING,
-            due_us=context.at,
-            backfill=backfill.id,
+        identity = backfill_execution_id(backfill.id, fire_us)
+        run_context = first_context(
+            Trigger.BACKFILL, job.id, identity, fire_us, initiator=backfill.by
         )
-        yield BackfillAdvanced(id=backfill.id, next_us=next_us)
-        yield ExecutionAdded(execution=apply_rate_quota(state, execution, context.at))
+        outcome = recent_outcome(state, job.id, run_context.work) if backfill.skips_done else None
+        if outcome is Outcome.OPEN:
+            break
+        yield BackfillAdvanced(id=backfill.id, next_us=next_us, begun=outcome is None)
+        if outcome is None:
+            version = state.stable_version(job)
+            yield add_run(
+                state, new_run(state, version, identity, run_context, backfill=backfill.id)
+            )
+            begun += 1
         backfill = state.backfills[backfill.id]
-        begun += 1
     return Accepted(value=begun)
 
 
@@ -112,7 +116,9 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
 def advanced(state: State, event: BackfillAdvanced) -> None:
     """Advance a backfill's cursor by one fire time."""
     backfill = state.backfills[event.id]
-    state.backfills[event.id] = replace(backfill, next_us=event.next_us, begun=backfill.begun + 1)
+    begun, total = backfill.begun + event.begun, backfill.total - (not event.begun)
+    backfill = replace(backfill, next_us=event.next_us, begun=begun, total=total)
+    state.backfills[event.id] = backfill.ended_if_done(state.now)
 
 
 @decides(CancelBackfill)

@@ -1,34 +1,19 @@
-"""State machine rules that validate job dependencies and start or skip dependent runs."""
+"""State machine rules that validate job dependencies."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from msgspec import structs
-
-from engine.core.durations import format_duration
-from engine.core.ids import Instant, JobId
+from engine.core.ids import JobId
 from engine.model.jobs.dependencies import FIELD, cycle_message, find_dependency_cycle
 from engine.model.jobs.dependencies import sort_by_dependencies as in_order
-from engine.model.jobs.job import Job, JobSpec, WhenFull
-from engine.model.runs.execution import Execution, Status
-from engine.state.dependencies import DependencyCheck, check_dependencies, job_id_by_name
+from engine.model.jobs.job import Job, JobSpec
+from engine.state.dependencies import job_id_by_name
 from engine.state.messages import Rejected
-from engine.state.messages.executions import (
-    AttemptBegun,
-    ExecutionAdded,
-    ExecutionEnded,
-    ExecutionQueued,
-)
 from engine.state.messages.jobs import NewJob
 from engine.state.referrers import starters_of
-from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context
-from engine.state.rules.slots import apply_rate_quota
-from engine.state.slots import capacity_for
 from engine.state.state import State, full_name
-
-# ---- jobs ---------------------------------------------------------------------------------------
 
 
 def sort_by_dependencies(state: State, jobs: Sequence[NewJob]) -> Sequence[NewJob] | Rejected:
@@ -116,64 +101,3 @@ def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejecte
 def _reject_cycle(circle: Sequence[str]) -> Rejected:
     message, hint = cycle_message(circle), "remove one of the dependencies"
     return Rejected(code="CONFLICT", message=message, field=FIELD, hint=hint)
-
-
-# ---- runs ---------------------------------------------------------------------------------------
-
-
-def claim_with_dependency_wait(
-    claim: AttemptBegun | ExecutionAdded, job: Job, check: DependencyCheck, at: Instant
-) -> ExecutionAdded:
-    """Turn the claim of a fire time into a run that waits for its dependencies.
-
-    The run only requests slots and workers after its dependencies have ended.
-    """
-    assert job.spec.dependencies is not None
-    execution = structs.replace(
-        claim.execution,
-        status=Status.PENDING,
-        due_us=at + job.spec.dependencies.timeout_us,
-        started_us=0,
-        attempt_started_us=0,
-        epoch=0,
-        node="",
-        after=check.after,
-        waited=check.summary,
-    )
-    return ExecutionAdded(execution=execution, claimed=True, next_us=claim.next_us)
-
-
-def resolve_dependency_wait(
-    state: State, execution: Execution, context: Context
-) -> Execution | ExecutionQueued | ExecutionEnded | None:
-    """Recheck a run that waits for dependencies, and return what happens to it next.
-
-    Return the run if it can start, an event if it must keep waiting or be skipped, and None if
-    nothing changed.
-    """
-    job, at = state.jobs[execution.job_id], context.at
-    check = check_dependencies(state, job.spec, execution.scheduled_us)
-    reason = check.reason
-    if check.after:
-        if execution.due_us > at:
-            still = structs.replace(execution, after=check.after, waited=check.summary)
-            return None if still == execution else ExecutionQueued(execution=still)
-        assert job.spec.dependencies is not None
-        length = format_duration(job.spec.dependencies.timeout_us)
-        reason = f"dependencies: not over within {length}: {check.summary}"
-    elif not reason and execution.planned_us > at:
-        drawn = structs.replace(execution, after=(), due_us=execution.planned_us, waited="")
-        return ExecutionQueued(execution=drawn)
-    elif not reason and job.spec.on_full is WhenFull.SKIP:
-        lacks = capacity_for(state, job, at).shortage
-        reason = f"no room: it would have waited for {lacks}" if lacks else ""
-    if reason:
-        skipped = structs.replace(execution, waited="")
-        if check.experiment:
-            skipped = skipped.with_exposure(check.experiment, fails_attempt=False)
-        return end_execution(state.dispatched_version(skipped), skipped, Status.SKIPPED, reason, at)
-    # The run's lateness is measured from now.
-    free = apply_rate_quota(
-        state, structs.replace(execution, after=(), due_us=at, planned_us=at), at
-    )
-    return ExecutionQueued(execution=free) if free.due_us > at else free

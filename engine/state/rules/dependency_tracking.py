@@ -8,6 +8,7 @@ from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.state.dependencies import check_dependencies, job_id_by_name, outcome_index
 from engine.state.dependency_state import FireOutcome
@@ -94,9 +95,10 @@ def note_run(state: State, execution: Execution, *, claimed: bool) -> None:
     if claimed:
         _add_outcome(state, execution.job_id, _pending_outcome(execution))
         return
+    work = execution.full_context.work
     for index, fate in enumerate(fates):
         is_again = execution.replay_of in fate.runs or (
-            bool(execution.backfill) and execution.scheduled_us == fate.last_us
+            execution.is_repeat and work == fire_time_key(execution.job_id, fate.last_us)
         )
         if is_again and fate.status is not Status.SUCCESS:
             _reopen(state, execution, index)
@@ -137,8 +139,15 @@ def note_end(state: State, event: ExecutionEnded) -> None:
     """Record the final status of a run of a job that other jobs depend on."""
     run = event.execution
     fates = state.awaited.fates.get(run.job_id, [])
+    done = (
+        run.full_context.work
+        if fates and event.status is Status.SUCCESS and state.level >= 5
+        else ""
+    )
     for index, fate in enumerate(fates):
-        if fate.status is Status.PENDING and fate.runs[-1] == run.id:
+        # Of several runs for one fire time, any success counts.
+        is_done = done == fire_time_key(run.job_id, fate.last_us)
+        if is_done or (fate.status is Status.PENDING and fate.runs[-1] == run.id):
             reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
             fates[index] = structs.replace(
                 fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET

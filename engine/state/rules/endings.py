@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Generator
 from dataclasses import replace
-from typing import Final
 
 from msgspec import UNSET, structs
 
@@ -19,15 +18,13 @@ from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
+from engine.state.outcomes import record_end
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage
 from engine.state.rules.steps import failed_by_injection, finish_step
 from engine.state.rules.worker_queue import dequeue_from_workers
-from engine.state.state import LastRun, State
-
-_SUCCESS: Final = Status.SUCCESS
-_FAILURES: Final = (Status.FAILED, Status.UNKNOWN)
+from engine.state.state import State
 
 
 def claimable(state: State, job_id: JobId, generation: int, fire_us: Instant) -> Job | None:
@@ -236,26 +233,11 @@ def ended(state: State, event: ExecutionEnded) -> None:
         prune_former_versions(state, execution.job_id)
     if execution.backfill:
         _count_backfill_run(state, execution.backfill, event)
-        return
-    last = state.last_runs.get(execution.job_id)
     # A workflow that handled an injected failure does not show that the step works.
-    if execution.exposure is not UNSET and (execution.failed_by or (flow and flow.injected)):
-        state.last_runs[execution.job_id] = injected_run(last, execution.scheduled_us, event.status)
-        return
-    failures = last.failures if last else 0
-    if event.status is _SUCCESS:
-        failures = 0
-    elif event.status in _FAILURES:
-        failures += 1
-    state.last_runs[execution.job_id] = LastRun(execution.scheduled_us, event.status, failures)
-
-
-def injected_run(last: LastRun | None, scheduled_us: Instant, status: Status) -> LastRun:
-    """Return the last-run record for a run whose outcome a chaos experiment caused.
-
-    The record preserves the last real outcome.
-    """
-    return LastRun(scheduled_us, status, last.failures if last else 0, last.real if last else None)
+    is_injected = execution.exposure is not UNSET and bool(
+        execution.failed_by or (flow and flow.injected)
+    )
+    record_end(state, event, is_injected=is_injected)
 
 
 def _count_backfill_run(state: State, identity: str, event: ExecutionEnded) -> None:
@@ -269,9 +251,7 @@ def _count_backfill_run(state: State, identity: str, event: ExecutionEnded) -> N
         succeeded=backfill.succeeded + success,
         failed=backfill.failed + (not success),
     )
-    if backfill.state is BackfillState.RUNNING and backfill.next_us is None and not backfill.open:
-        backfill = replace(backfill, state=BackfillState.DONE, ended_us=event.completed_us)
-    state.backfills[identity] = backfill
+    state.backfills[identity] = backfill.ended_if_done(event.completed_us)
 
 
 def backfill_cancellation(backfill: Backfill, reason: str, at: Instant) -> BackfillEnded:

@@ -14,6 +14,7 @@ from typing import Final
 from engine.core.ids import ExecutionId, Instant
 from engine.model.events.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, batch_due_us
 from engine.model.jobs.job import Concurrency, Job
+from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.trace_context import traceparent_of_events
 from engine.state.event_batches import (
@@ -38,11 +39,11 @@ from engine.state.messages.events import (
 )
 from engine.state.messages.executions import ExecutionAdded
 from engine.state.rules.cluster import reject_stale_epoch
-from engine.state.rules.endings import end_execution, stop
+from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import flow_prepared_event
+from engine.state.rules.runs import add_run, new_run, replace_runs
 from engine.state.rules.sequences import follow, open_batch
-from engine.state.rules.slots import apply_rate_quota
 from engine.state.state import State
 
 OWN_RUN_MARKER: Final = "+"
@@ -256,38 +257,31 @@ def start(state: State, command: StartBatches, context: Context) -> Decision:
         open_ids = state.open_by_job.get(job.id, ())
         if open_ids and job.spec.concurrency is Concurrency.FORBID:
             continue
-        if job.spec.concurrency is Concurrency.REPLACE:
-            for old in tuple(open_ids):
-                yield from stop(state, state.executions[old], f"replaced by {batch.id}", context)
+        run = _batch_run(state, job, batch, ready)
+        yield from replace_runs(state, job, run, context)
         yield BatchLeft(id=batch.id)
-        if batch.id not in state.executions:
-            yield from _begin(state, job, batch, ready, context)
-            begun += 1
+        if batch.id in state.executions:
+            continue
+        begun += 1
+        if ready.error:
+            yield ExecutionAdded(execution=run)
+            yield end_execution(job, run, Status.FAILED, ready.error, context.at)
+            continue
+        if ready.inputs:
+            yield flow_prepared_event(state, job, run.id, ready.inputs)
+        yield add_run(state, run)
     return Accepted(value=begun)
 
 
-def _begin(
-    state: State, job: Job, batch: EventBatch, ready: ReadyBatch, context: Context
-) -> Generator[Event, None, None]:
-    at = context.at
-    run = Execution(
-        id=batch.id,
-        job_id=job.id,
-        job_version=state.requested_version(job, ready.version).version,
-        trigger=Trigger.EVENT,
-        scheduled_us=batch.due_us,
-        status=Status.PENDING,
-        due_us=at,
+def _batch_run(state: State, job: Job, batch: EventBatch, ready: ReadyBatch) -> Execution:
+    return new_run(
+        state,
+        state.requested_version(job, ready.version),
+        batch.id,
+        first_context(Trigger.EVENT, job.id, batch.id, batch.due_us, events=batch.events),
         change=ready.change,
-        traceparent=traceparent_of_events(batch.events) if context.level >= 4 else "",
+        traceparent=traceparent_of_events(batch.events) if state.level >= 4 else "",
     )
-    if ready.error:
-        yield ExecutionAdded(execution=run)
-        yield end_execution(job, run, Status.FAILED, ready.error, at)
-        return
-    if ready.inputs:
-        yield flow_prepared_event(state, job, run.id, ready.inputs)
-    yield ExecutionAdded(execution=apply_rate_quota(state, run, at))
 
 
 @evolves(BatchLeft)

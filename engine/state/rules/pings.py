@@ -17,6 +17,7 @@ from engine.core.durations import format_duration
 from engine.core.ids import Instant, execution_id
 from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import attempt_trace_json
+from engine.model.runs.context import first_context
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     AttemptOutcome,
@@ -31,6 +32,7 @@ from engine.state.messages.executions import AttemptBegun, AttemptEnded
 from engine.state.messages.pings import Ping, RecordPings, RunReported, Signal
 from engine.state.rules.endings import claimable, end_execution, supersede
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.runs import new_run
 from engine.state.state import State
 
 RUN_OUTPUT_MAX: Final = 10_000
@@ -116,12 +118,13 @@ def _begin(
     if fire is not None and claims:
         due, following = ping.due_us or fire.fire_us, fire.next_us
         identity = execution_id(job.id, fire.generation, due)
-    run = Execution(
-        id=identity,
-        job_id=job.id,
-        job_version=job.version,
-        trigger=Trigger.SCHEDULE if claims else Trigger.EVENT,
-        scheduled_us=due,
+    run = new_run(
+        state,
+        job,
+        identity,
+        first_context(Trigger.SCHEDULE if claims else Trigger.EVENT, job.id, identity, due),
+        stores_context=False,
+        due_us=0,
         status=Status.RUNNING,
         started_us=at if started else 0,
         attempt_started_us=at,

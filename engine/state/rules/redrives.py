@@ -8,10 +8,11 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, redriven_execution_id
 from engine.model.jobs.job import Concurrency
-from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.context import first_context
+from engine.model.runs.execution import Trigger
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive, RedriveState
 from engine.state.messages import Accepted, Rejected
-from engine.state.messages.executions import ExecutionAdded
 from engine.state.messages.redrives import (
     BeginRedrive,
     CancelRedrive,
@@ -20,9 +21,10 @@ from engine.state.messages.redrives import (
     RedriveStarted,
     StartRedrive,
 )
+from engine.state.outcomes import recent_outcome
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.slots import apply_rate_quota
+from engine.state.rules.runs import add_run, new_run
 from engine.state.state import State
 
 RUNNING_MAX: Final = 20
@@ -79,25 +81,33 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
         if run not in jobs or redrive.next_us > context.at:
             continue
         job = state.jobs.get(jobs.pop(run))
-        if job is None:
+        earlier, outcome = redrive.contexts.get(run), None
+        if job is not None and earlier is not None:
+            outcome = recent_outcome(state, job.id, earlier.work, redrive.failed_us[run])
+        if job is None or outcome is Outcome.SUCCEEDED:
             yield RedriveAdvanced(id=redrive.id, run=run, begun=False, next_us=redrive.next_us)
             continue
-        if state.open_by_job.get(job.id) and job.spec.concurrency is not Concurrency.ALLOW:
+        if outcome or (
+            job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
+        ):
             continue
-        execution = Execution(
-            id=redriven_execution_id(redrive.id, run),
-            job_id=job.id,
-            job_version=state.stable_version(job).version,
-            trigger=Trigger.REPLAY,
-            scheduled_us=context.at,
-            status=Status.PENDING,
-            due_us=context.at,
+        identity = redriven_execution_id(redrive.id, run)
+        if earlier:
+            repeat = earlier.for_repeat(run, redrive.by)
+        else:
+            repeat = first_context(Trigger.REPLAY, job.id, identity, context.at)
+        execution = new_run(
+            state,
+            state.stable_version(job),
+            identity,
+            repeat,
+            stores_context=bool(earlier),
             replay_of=run,
         )
         yield RedriveAdvanced(
             id=redrive.id, run=run, begun=True, next_us=_next_start(redrive, context.at)
         )
-        yield ExecutionAdded(execution=apply_rate_quota(state, execution, context.at))
+        yield add_run(state, execution)
         begun += 1
     redrive = state.redrives[command.id]
     if not redrive.runs:
@@ -142,4 +152,4 @@ def cancel(state: State, command: CancelRedrive, context: Context) -> Decision:
 @evolves(RedriveEnded)
 def ended(state: State, event: RedriveEnded) -> None:
     """Store an ended redrive without its remaining runs, which are dead letters again."""
-    state.redrives[event.redrive.id] = replace(event.redrive, runs=())
+    state.redrives[event.redrive.id] = replace(event.redrive, runs=(), contexts={}, failed_us={})

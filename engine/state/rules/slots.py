@@ -7,31 +7,23 @@ from collections.abc import Sequence
 from msgspec import structs
 
 from engine.core.clock import MINUTE_US
-from engine.core.ids import Instant, JobId
-from engine.model.jobs.job import Job, JobSpec
+from engine.core.ids import JobId
+from engine.model.jobs.job import JobSpec
 from engine.model.kinds.namespace import JOBS, PER_MINUTE, RUNNING
 from engine.model.resource import Resource
-from engine.model.runs.execution import Execution, Status
+from engine.model.runs.execution import Execution
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import (
-    AttemptBegun,
     CountTestRequest,
-    ExecutionAdded,
     TestRequestCounted,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.slots import (
-    Capacity,
-    capacity_for,
-    describe_slot,
     earliest_quota_start,
-    first_unavailable_slot,
     is_slot,
     queue_keys,
-    required_slots,
     takes_slot,
-    with_loans,
 )
 from engine.state.state import State
 
@@ -55,69 +47,6 @@ def reject_over_job_quota(state: State, specs: Sequence[JobSpec]) -> Rejected | 
             hint = "delete some jobs, or ask for the namespace's max_jobs to be raised"
             return Rejected(code="QUOTA_EXCEEDED", message=message, field="namespace", hint=hint)
     return None
-
-
-def claim_with_slots(
-    room: Capacity, claim: AttemptBegun | ExecutionAdded
-) -> AttemptBegun | ExecutionAdded:
-    """Start a scheduled run with its concurrency slots, or make it wait for capacity."""
-    execution = claim.execution
-    if isinstance(claim, ExecutionAdded):  # it requests its slots at its random start time
-        return structs.replace(claim, execution=_delay_for_quota(execution, room))
-    if not room.shortage:
-        return structs.replace(claim, execution=structs.replace(execution, permits=room.slots))
-    waiting = structs.replace(
-        execution,
-        status=Status.PENDING,
-        due_us=execution.due_us or execution.scheduled_us,
-        started_us=0,
-        attempt_started_us=0,
-        epoch=0,
-        node="",
-        lease=None,
-    )
-    if room.from_us:
-        waiting = _delay_for_quota(waiting, room)
-    else:
-        waiting = structs.replace(waiting, permits=room.slots, waited=room.shortage)
-    return ExecutionAdded(execution=waiting, claimed=True, next_us=claim.next_us)
-
-
-def apply_rate_quota(state: State, execution: Execution, at: Instant) -> Execution:
-    """Return a requested run, delayed if its namespace has used up this minute's quota."""
-    if not state.shares.quotas:
-        return execution
-    return _delay_for_quota(execution, capacity_for(state, state.job_of(execution), at))
-
-
-def _delay_for_quota(execution: Execution, room: Capacity) -> Execution:
-    if not room.from_us:
-        return execution
-    due_us = max(execution.due_us, room.from_us)
-    return structs.replace(execution, due_us=due_us, waited=room.shortage, wants=())
-
-
-def acquire_slots(state: State, job: Job, waiting: Execution, running: Execution) -> Execution:
-    """Return the run started with its concurrency slots, or queued if they are not free.
-
-    If the run is already queued for them, return `waiting` itself.
-    """
-    own_slots = required_slots(state, job)
-    slots = with_loans(state, waiting, own_slots)
-    in_line = waiting.is_waiting_for_permits and queue_keys(slots) == queue_keys(waiting.permits)
-    key = first_unavailable_slot(state, slots, in_line=in_line)
-    if not key:
-        return structs.replace(running, permits=slots)
-    if in_line:
-        return waiting
-    if slots != own_slots and not first_unavailable_slot(
-        state, own_slots
-    ):  # the loan is in use, but another permit is free
-        return structs.replace(running, permits=own_slots)
-    waited = describe_slot(state, key)
-    if waiting.has_yielded:  # `due_us` was the end of its wait for the target
-        waiting = structs.replace(waiting, due_us=min(waiting.due_us, state.now))
-    return structs.replace(waiting, permits=slots, waited=waited, wants=(), awaits="")
 
 
 # ---- state updates -------------------------------------------------------------------------------

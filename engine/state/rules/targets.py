@@ -150,6 +150,8 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
         reason = f"not {attempt}: it could wait until {until}"
         circuit = state.circuits.get(run.awaits)
         is_ordered = circuit is not None and circuit.is_open and bool(circuit.by)
+        if is_ordered and context.level >= 5 and run.attempt == 1:
+            reason = f"not sent, because a user opened the circuit: it could wait until {until}"
         is_replaced = context.level >= 4 and run.trigger is Trigger.SCHEDULE and run.lease is None
         is_skipped = run.attempt == 1 and (is_ordered or is_replaced)
         status = Status.SKIPPED if is_skipped else Status.FAILED

@@ -103,10 +103,14 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
 def _shift_execution(execution: Execution, to_us: Instant, ahead_us: int) -> Execution:
     """Return a run with its future timestamps shifted back. Its fire time does not change."""
     names = ["due_us", "planned_us", "started_us", "attempt_started_us"]
-    if execution.trigger is not Trigger.SCHEDULE:
+    if execution.trigger is not Trigger.SCHEDULE and not (
+        execution.context and execution.is_repeat
+    ):
         names.append("scheduled_us")
     moments = {name: getattr(execution, name) for name in names}
     moved: dict[str, Any] = {name: at - ahead_us for name, at in moments.items() if at > to_us}
+    if execution.context and "scheduled_us" in moved:
+        moved["context"] = structs.replace(execution.context, fire_us=moved["scheduled_us"])
     if execution.lease is not None:
         times = {name: getattr(execution.lease, name) for name in _LEASE_TIME_FIELDS}
         earlier = {name: at - ahead_us for name, at in times.items() if at > to_us}

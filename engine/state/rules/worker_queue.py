@@ -2,32 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from msgspec import structs
 
-from engine.core.ids import Instant
 from engine.model.jobs.job import Job
-from engine.model.runs.execution import Execution, Status
+from engine.model.runs.execution import Execution
 from engine.state.rules.slots import update_slot_usage
 from engine.state.slots import weight_of
 from engine.state.state import State
-from engine.state.worker_registry import describe_worker
-
-
-def waiting_for_worker(execution: Execution, labels: Sequence[str], at: Instant) -> Execution:
-    """Return the run marked as waiting for a worker with these labels."""
-    return structs.replace(
-        execution,
-        status=Status.PENDING,
-        due_us=at,
-        attempt_started_us=0,
-        epoch=0,
-        node="",
-        wants=tuple(labels),
-        awaits="",
-        waited=describe_worker(labels),
-    )
 
 
 def enqueue_for_worker(state: State, execution: Execution) -> None:

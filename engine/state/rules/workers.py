@@ -22,7 +22,7 @@ from engine.model.runs.execution import (
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
-from engine.state.messages.executions import AttemptBegun, ExecutionQueued
+from engine.state.messages.executions import AttemptBegun
 from engine.state.messages.pings import RunReported
 from engine.state.messages.workers import (
     AttemptsGiven,
@@ -41,8 +41,7 @@ from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
 from engine.state.rules.pings import RUN_OUTPUT_MAX, append_output
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.slots import acquire_slots
-from engine.state.slots import is_bounded
+from engine.state.rules.runs import begin_attempt
 from engine.state.state import State
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
@@ -119,17 +118,14 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
         execution = next_run_for_worker(state, lines, scope)
         if execution is None:
             break
-        job = state.job_of(execution)
-        running = _started_on_worker(
-            worker, execution, job.version, job.spec.timeout_us, context.at
-        )
-        if not execution.is_admitted and not execution.permits and is_bounded(state, job):
-            running = acquire_slots(state, job, execution, running)
-            if running.status is Status.PENDING:
-                yield ExecutionQueued(execution=running)
-                continue
-        yield AttemptBegun(execution=running, claimed=False, next_us=None)
-        assigned.append(execution.id)
+        event = begin_attempt(state, execution, command.restrictions, context, has_worker=True)
+        assert event is not None  # the run leaves the queue in any case
+        if isinstance(event, AttemptBegun):
+            timeout_us = state.job_of(execution).spec.timeout_us
+            running = _on_worker(worker, event.execution, timeout_us, context.at)
+            event = structs.replace(event, execution=running)
+            assigned.append(execution.id)
+        yield event
     if assigned:
         yield AttemptsGiven(
             worker=worker.name, turn=command.turn, given=tuple(assigned), at=context.at
@@ -137,19 +133,11 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     return Accepted(value=assigned)
 
 
-def _started_on_worker(
-    worker: Worker, execution: Execution, version: int, timeout_us: int, at: Instant
-) -> Execution:
+def _on_worker(worker: Worker, execution: Execution, timeout_us: int, at: Instant) -> Execution:
     return structs.replace(
         execution,
-        job_version=version,
-        status=Status.RUNNING,
-        started_us=execution.started_us or at,
-        attempt_started_us=at,
         epoch=EXTERNAL_EPOCH,
         node=worker.name,
-        wants=(),
-        has_yielded=False,
         waited=execution.waited if at - execution.due_us >= _MIN_REPORTED_WAIT_US else "",
         lease=Lease(worker=worker.name, until_us=at + timeout_us + OVERRUN_US, heard_us=at),
     )

@@ -8,7 +8,8 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import step_execution_id
-from engine.model.jobs.job import Concurrency, WhenFull
+from engine.model.jobs.job import WhenFull
+from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import (
     AttemptOutcome,
     AttemptResult,
@@ -17,6 +18,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.workflows.checkpoint import entry_keys
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
 from engine.state.messages import Accepted, Event, Rejected
@@ -35,10 +37,10 @@ from engine.state.messages.workflows import (
 from engine.state.rules.attempts import finish_attempt
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.deadlocks import resolve_deadlocks
-from engine.state.rules.endings import end_execution, ends_when_disabled, stop
-from engine.state.rules.executions import begin_attempt
+from engine.state.rules.endings import end_execution, ends_when_disabled
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resumes import flow_prepared_event, reuse_entries, sub_run_checkpoint
+from engine.state.rules.runs import begin_attempt, new_run, replace_runs
 from engine.state.rules.steps import (
     abandon_step,
     next_step_to_undo,
@@ -125,23 +127,17 @@ def _start_step(
         lost = InternalStepResult(going.run, going.node, StepStatus.FAILED, error=error)
         yield from _apply_step_result(state, lost, context)
         return []
-    open_ids = state.open_by_job.get(job.id, ())
     if blockers(state, job, run):
         return []
     identity = step_execution_id(run.id, run.attempt, going.node, going.item)
-    if open_ids and job.spec.concurrency is Concurrency.REPLACE:
-        for old in tuple(open_ids):
-            yield from stop(state, state.executions[old], f"replaced by {identity}", context)
     part, graph = Part(run.id, going.node, going.item), graph_of(state.dispatched_version(run))
     checkpoint = sub_run_checkpoint(flow, part, job)
-    execution = Execution(
-        id=identity,
-        job_id=job.id,
-        job_version=state.stable_version(job).version,
-        trigger=Trigger.WORKFLOW,
-        scheduled_us=flow.scheduled_us or run.scheduled_us,
-        status=Status.PENDING,
-        due_us=context.at,
+    execution = new_run(
+        state,
+        state.stable_version(job),
+        identity,
+        _step_context(flow, run, going, identity),
+        stores_context=not is_own and going.change is None,
         planned_us=context.at,
         change=going.change,
         replay_of=checkpoint.run if checkpoint else "",
@@ -149,11 +145,12 @@ def _start_step(
         root=(run.root or run.id) if context.level >= 4 else "",
         captures_output=context.level >= 4 and flow.keeps_output(graph, going.node),
     )
+    yield from replace_runs(state, job, execution, context)
     yield StepBegun(part=part, execution=identity, at=context.at)
     yield ExecutionAdded(execution=execution)
-    if going.inputs or checkpoint:
+    if (going.inputs or checkpoint) and (job.spec.is_workflow or not execution.context):
         yield flow_prepared_event(state, job, identity, going.inputs or {}, checkpoint=checkpoint)
-    event = begin_attempt(state, execution, context)
+    event = begin_attempt(state, execution, {}, context)
     if event is not None:
         yield event
     may_skip = is_own and job.spec.semaphores and job.spec.on_full is WhenFull.SKIP
@@ -161,6 +158,24 @@ def _start_step(
         reason = f"no room: it would have waited for {queued.waited}"
         yield end_execution(job, execution, Status.SKIPPED, reason, context.at)
     return [identity]
+
+
+def _step_context(flow: Flow, run: Execution, going: StepStart, identity: str) -> RunContext:
+    """Return a step's context. The same step of a repeated workflow run does the same work."""
+    parent = run.full_context
+    work = f"{parent.work}/{going.node}"
+    if going.item >= 0 and not is_step(going.job_id):
+        work += f"/{entry_keys([flow.items[going.node].values[going.item]])[0]}/{going.item}"
+    return first_context(
+        Trigger.WORKFLOW,
+        going.job_id,
+        identity,
+        flow.scheduled_us or run.scheduled_us,
+        work=work,
+        initiator=parent.initiator,
+        requested_by=parent.requested_by,
+        inputs=going.inputs or {},
+    )
 
 
 def _is_too_deep(state: State, run: Execution) -> bool:

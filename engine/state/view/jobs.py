@@ -8,12 +8,12 @@ from typing import Any
 
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.canary import Canary
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.dependencies import check_dependencies
 from engine.state.referrers import is_referenced
 from engine.state.spent import is_spent
-from engine.state.state import LastRun
 from engine.state.view.position import BaseView
 from engine.timing.parse import is_reboot
 

@@ -5,21 +5,24 @@ from __future__ import annotations
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.model.circuit import Circuit
+from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import Job
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive
+from engine.model.workflows.workflow import graph_of
 from engine.state.deadlocks import Deadlock, find_deadlock
 from engine.state.dependencies import fire_outcome_at, runs_to_recheck
 from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress, progress_of
 from engine.state.long_waits import long_waits
+from engine.state.outcomes import recent_outcome
 from engine.state.slots import (
     SemaphoreUsage,
     semaphore_usage,
     startable_queued_runs,
 )
-from engine.state.state import LastRun
 from engine.state.step_overlap import blockers
 from engine.state.view.position import BaseView
 
@@ -72,6 +75,26 @@ class RunView(BaseView):
                 part is not None and part.run in self._state.executions
             )
             return self._state.dispatched_version(execution) if is_known else None
+
+    def job_of(self, execution: Execution) -> Job | None:
+        """Return the job version for a run's next attempt, or None if the run has ended."""
+        with self._lock:
+            return self._state.job_of(execution) if execution.id in self._state.executions else None
+
+    def recent_outcome(self, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
+        """Return whether some work is open, or was repaired since a time; otherwise None."""
+        with self._lock:
+            return recent_outcome(self._state, job_id, work, since_us)
+
+    def awaits_approval(self, job: Job) -> bool:
+        """Return whether an open run of a workflow waits for a user to approve one of its steps."""
+        runs = self.open_executions(job.id) if job.spec.is_workflow else ()
+        return any(
+            graph_of(progress.workflow).nodes[step].type == "approval"
+            for run in runs
+            if (progress := self.flow(run.id))
+            for step in progress.waits
+        )
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
         """Return the open runs of one job or of all jobs, oldest first."""

@@ -2,17 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from heapq import nsmallest
 from itertools import islice
 from operator import itemgetter
 from typing import Final
 
+from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.calendar import Calendar
+from engine.model.jobs.health import Health, health_of
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import Pause, pause_of
+from engine.model.runs.execution import Execution
+from engine.model.runs.reason import Obstacle, Reason
+from engine.state.admission import find_obstacle
+from engine.state.messages.executions import Begin, StartExecutions
 from engine.state.view.regions import RegionView
 from engine.state.view.runs import RunView
 from engine.timing.closures import Closures
@@ -134,6 +140,53 @@ class ScheduleView(RegionView, RunView):
     def held_at(self, job: Job, instant: Instant) -> Pause | None:
         """Return the pause or policy denial that blocks a job at a fire time, if any."""
         return self.pause_at(job, instant) or self.denial_at(job, instant)
+
+    def restrictions(self, runs: Iterable[Execution], at: Instant) -> dict[JobId, Obstacle]:
+        """Return what data residency and policies forbid for the jobs of some runs.
+
+        Every command that begins attempts passes this on to the admission check.
+        """
+        found = {}
+        jobs = map(self.job_of, {run.job_id: run for run in runs}.values())
+        for job in filter(None, jobs):
+            with contained("job", job.id):
+                if violation := self.residency_violation(job):
+                    found[job.id] = Obstacle(Reason.RESIDENCY, f"data residency: {violation}")
+                elif denial := self.denial_at(job, at):
+                    found[job.id] = Obstacle(Reason.POLICY, f"permission to run ({denial.reason})")
+        return found
+
+    def worker_restrictions(self, at: Instant) -> dict[JobId, Obstacle]:
+        """Return the `restrictions` of the runs that wait for a worker."""
+        with self._lock:
+            runs = [
+                self._state.executions[next(iter(queue))]
+                for namespaces in self._state.workers.waiting.values()
+                for jobs in namespaces.values()
+                for queue in jobs.values()
+            ]
+        return self.restrictions(runs, at)
+
+    def obstacle(self, run: Execution, at: Instant) -> Obstacle | None:
+        """Return what the admission check would hold or refuse a pending run for at a time."""
+        restrictions = self.restrictions([run], at)
+        with self._lock:
+            is_open = run.id in self._state.executions
+            return find_obstacle(self._state, run, restrictions, at) if is_open else None
+
+    def begin_command(self, runs: Sequence[Execution], epoch: int, at: Instant) -> StartExecutions:
+        """Return the command that submits pending runs to the admission check."""
+        begins = tuple(Begin(run.id, run.attempt) for run in runs)
+        return StartExecutions(epoch=epoch, begins=begins, restrictions=self.restrictions(runs, at))
+
+    def health(self, job: Job, at: Instant) -> Health:
+        """Return a job's health at the present time `at`."""
+        return health_of(
+            job,
+            self.last_run(job.id),
+            is_paused=self.pause_at(job, at) is not None,
+            awaits_approval=self.awaits_approval(job),
+        )
 
     def holds_between(self, job: Job, first: Instant, last: Instant) -> list[Pause]:
         """Return the pauses and policy denials that block a job at some time in a period."""

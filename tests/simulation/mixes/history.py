@@ -51,13 +51,21 @@ class MemoryHistory:
         return nullcontext(self)
 
     def execute(self, query: str, parameters: dict[str, str]) -> SimpleNamespace:
-        if "workflow_records" in query:
+        if "run_contexts" in query:
+            runs = (self._select("executions", "id", run) for run in parameters["ids"])
+            rows = [self._context(found[0]) for found in runs if found]
+        elif "workflow_records" in query:
             records = self._select("workflow_records", "run_id", parameters["run"])
             rows = [(record["step"], record["data"]) for record in records]
         else:
             assert "FROM workflow_steps" in query, query
             rows = [*map(self._step, self._select("workflow_steps", "run_id", parameters["run"]))]
         return SimpleNamespace(fetchall=lambda: rows)
+
+    def _context(self, run: dict[str, Any]) -> tuple[Any, ...]:
+        (context,) = self._select("run_contexts", "execution_id", run["id"]) or [{}]
+        names = ("id", "job_id", "trigger", "scheduled_time", "replay_of")
+        return *map(run.get, names), context, context.get("data", "{}"), None, False
 
     def _step(self, step: dict[str, Any]) -> tuple[Any, ...]:
         run = self.execution(step["execution_id"]) or {"response": "", "attempts": 0}

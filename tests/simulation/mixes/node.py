@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +17,7 @@ from engine.core.supervisor import Work
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.guards.coordinator import TargetCoordinator
 from engine.history.queries.recent_failures import PastFailure
+from engine.history.queries.run_contexts import contexts_of
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
 from tests.simulation.mixes.dispatch import Response, VirtualWorker
@@ -70,7 +72,9 @@ class MixNode(SimNode):
         return response
 
     def _make_gate(self, *_defaults: Any) -> Gate:
-        return super()._make_gate(self._world.history.execution, PlainKeyring(Path("none")))
+        gate = super()._make_gate(self._world.history.execution, PlainKeyring(Path("none")))
+        gate.executions._find_contexts = partial(contexts_of, self._world.history)
+        return gate
 
     def _past_failures(self, since_us: int, through: int) -> list[PastFailure] | None:
         has_entry = self.rows.watermark >= through

@@ -137,6 +137,6 @@ class User(Person):
         if not plan.risks:
             await self.ask(
                 lambda gate, key: gate.executions.restart(
-                    plan.checkpoint, plan.inputs, force=False, actor=self._name, request_id=key
+                    plan.checkpoint, force=False, actor=self._name, request_id=key
                 )
             )

@@ -1,0 +1,15 @@
+-- The contexts of finished runs. A repeat of a run copies its context from here.
+CREATE TABLE run_contexts (
+    raft_index BIGINT,
+    raft_pos INTEGER,
+    recorded_at TIMESTAMP,
+    execution_id VARCHAR,
+    job_id VARCHAR,
+    namespace VARCHAR,
+    work VARCHAR,
+    cause VARCHAR,
+    initiator VARCHAR,
+    requested_by VARCHAR,
+    first_run VARCHAR,
+    data JSON
+);

@@ -1,0 +1,80 @@
+"""The health of a job, which follows from the outcomes of its runs."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+
+from msgspec import UNSET, Struct, UnsetType
+
+from engine.core.ids import ExecutionId, Instant
+from engine.core.value import Value
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
+
+
+class Health(StrEnum):
+    """The one state that the API, the console and everything else show for a job."""
+
+    HEALTHY = "healthy"
+    FAILING = "failing"
+    MISSED = "missed"
+    WAITING_FOR_APPROVAL = "waiting_for_approval"
+    PAUSED = "paused"
+    DISABLED = "disabled"
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether the job belongs in lists and counts of failing jobs."""
+        return self in (Health.FAILING, Health.MISSED)
+
+
+class Loss(Value, frozen=True, kw_only=True):
+    """A job's latest failed or missed fire time, until it is repaired or a later one succeeds.
+
+    Attributes:
+        count: the number of consecutive fire times and other runs that were lost.
+        while_disabled: the job was disabled, and an event or a workflow started it.
+    """
+
+    outcome: Outcome
+    fire_us: Instant
+    run: ExecutionId
+    count: int = 1
+    while_disabled: bool = False
+
+
+class LastRun(Struct, frozen=True, gc=False):
+    """The result of a job's latest run.
+
+    Attributes:
+        failures: the number of consecutive failures, not counting injected ones.
+        before_experiment: set if a chaos experiment caused this result; see `real`.
+        loss: recorded from log format level 5 on.
+    """
+
+    scheduled_us: Instant
+    status: Status
+    failures: int = 0
+    before_experiment: LastRun | UnsetType | None = UNSET
+    loss: Loss | UnsetType = UNSET
+
+    @property
+    def real(self) -> LastRun | None:
+        """The job's latest run whose result was not caused by a chaos experiment."""
+        return self if self.before_experiment is UNSET else self.before_experiment
+
+
+def health_of(job: Job, last: LastRun | None, *, is_paused: bool, awaits_approval: bool) -> Health:
+    """Return a job's health. A pause does not hide a failure, which still has to be repaired."""
+    loss = last.loss if last else UNSET
+    if last is not None and (job.enabled or (loss and loss.while_disabled)):
+        if last.failures:
+            return Health.FAILING
+        if loss and not is_paused:
+            return Health.MISSED
+    if awaits_approval or job.needs_review:
+        return Health.WAITING_FOR_APPROVAL
+    if not job.enabled:
+        return Health.DISABLED
+    return Health.PAUSED if is_paused else Health.HEALTHY

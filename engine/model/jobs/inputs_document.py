@@ -1,0 +1,180 @@
+"""Reads a job's declared inputs, and checks values against them."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from datetime import date
+from itertools import combinations
+from typing import Any, Final
+
+import msgspec
+from msgspec import UNSET, structs
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.version import BUILT_US
+from engine.model.expressions.expression import ExpressionError, check, expressions_in
+from engine.model.jobs.declared_inputs import Input, InputType
+from engine.model.jobs.job import JobSpec
+from engine.model.validation.reader import Reader, one_of, shown
+from engine.model.validation.texts import texts_in
+from engine.timing.parse import MANUALLY, schedule_of
+from engine.timing.union import expressions_of
+
+INPUTS_MAX: Final = 200
+COMPARED_FIRES_MAX: Final = 400
+"""How many fire times of each schedule are checked for coinciding with another schedule."""
+
+_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
+_EXAMPLE: Final = "write a list, such as [{name: day, type: date}]"
+_TYPES: Final[dict[InputType, tuple[Any, str]]] = {
+    InputType.STRING: (str, "put it in quotes"),
+    InputType.INTEGER: (int, "such as 42"),
+    InputType.NUMBER: (int | float, "such as 1.5"),
+    InputType.BOOLEAN: (bool, "true or false"),
+    InputType.DATE: (date, "such as 2027-01-31"),
+    InputType.LIST: (list, 'such as ["a", "b"]'),
+    InputType.OBJECT: (dict, 'such as {"a": 1}'),
+    InputType.ANY: (Any, ""),
+}
+
+
+def typed_value(declared: Input, value: Any, field: str) -> Any:
+    """Return a value in its input's type. Text, as from a command line, is parsed as that type.
+
+    >>> typed_value(Input(name="n", type=InputType.INTEGER), "3", "n")
+    3
+
+    Raises:
+        InvalidDocument: the value has another type, or is not one of the input's choices.
+    """
+    if value is None and declared.default is None:
+        return None
+    kind, hint = _TYPES[declared.type]
+    try:
+        if isinstance(value, str) and kind not in (str, date, Any):
+            value = msgspec.json.decode(value, type=kind)
+        value = msgspec.to_builtins(msgspec.convert(value, kind))
+    except msgspec.DecodeError:
+        reason = f"{shown(value)} is not of the type {declared.type}"
+        raise InvalidDocument([Problem(field, reason, hint)]) from None
+    if declared.choices and value not in declared.choices:
+        hint = one_of(value, map(str, declared.choices))
+        raise InvalidDocument([Problem(field, f"{shown(value)} is not allowed", hint)])
+    return value
+
+
+def with_declared_inputs(reader: Reader, spec: JobSpec) -> JobSpec:
+    """Return a spec with the `inputs` and `schedule_inputs` of its document."""
+    spec = structs.replace(spec, inputs=_read_inputs(reader))
+    if spec.inputs and (spec.runs_elsewhere or spec.report):
+        reader.add_problem("inputs", "a heartbeat or a report cannot use inputs", "remove them")
+    if spec.inputs and spec.inputs != spec.declared_inputs:
+        reader.add_problem("inputs", "are also declared in dispatch.workflow", "use only one place")
+    names = [declared.name for declared in spec.declared_inputs]
+    for name in sorted({name for name in names if names.count(name) > 1}):
+        reader.add_problem("inputs", f"{name} is declared twice", "remove one declaration")
+    spec = structs.replace(spec, schedule_inputs=_read_schedule_inputs(reader, spec))
+    if not reader.problems:
+        _check_schedules(reader, spec)
+    return spec
+
+
+def _read_inputs(reader: Reader) -> tuple[Input, ...]:
+    written = reader.take("inputs") or []
+    if isinstance(written, Mapping):  # the short form, which has only defaults
+        if any(isinstance(value, Mapping) and "type" in value for value in written.values()):
+            reader.add_problem("inputs", "types can only be declared in a list", _EXAMPLE)
+        written = [{"name": name, "default": default} for name, default in written.items()]
+    if not isinstance(written, list) or len(written) > INPUTS_MAX:
+        reader.add_problem("inputs", f"is not a list of at most {INPUTS_MAX} inputs", _EXAMPLE)
+        return ()
+    return tuple(
+        _read_input(Reader(entry, f"inputs[{index}]", reader.problems))
+        for index, entry in enumerate(written)
+    )
+
+
+def _read_input(reader: Reader) -> Input:
+    default, choices = reader.take("default"), reader.take("choices") or []
+    declared = Input(
+        name=reader.text("name"),
+        type=reader.choice("type", InputType, InputType.ANY),
+        default=default if "default" in reader.document else UNSET,
+        description=reader.text("description"),
+    )
+    reader.close()
+    if not _NAME.fullmatch(declared.name):
+        reader.add_problem("name", f"{shown(declared.name)} is not a name", "letters, digits and _")
+    if not isinstance(choices, list):
+        reader.add_problem("choices", f"{shown(choices)} is not a list", "such as [staging, prod]")
+        return declared
+    choices = tuple(_read_value(reader, "choices", declared, choice) for choice in choices)
+    declared = structs.replace(declared, choices=choices)
+    if default is None:
+        return declared
+    return structs.replace(declared, default=_read_value(reader, "default", declared, default))
+
+
+def _read_value(reader: Reader, key: str, declared: Input, value: Any) -> Any:
+    """Check a value in a job's document. The type of an expression is checked in each run."""
+    expressions = [found for _, text in texts_in(value) for found in expressions_in(text)]
+    try:
+        for expression in expressions:
+            check(expression)
+        return value if expressions else typed_value(declared, value, reader.path_of(key))
+    except ExpressionError as error:
+        reader.add_problem(key, str(error))
+    except InvalidDocument as error:
+        reader.problems += error.problems
+    return value
+
+
+def _read_schedule_inputs(parent: Reader, spec: JobSpec) -> dict[str, dict[str, Any]]:
+    schedules = Reader(parent.take("schedule_inputs") or {}, "schedule_inputs", parent.problems)
+    known, values = expressions_of(spec.schedule), {}
+    for schedule, written in schedules.document.items():
+        if schedule not in known:
+            reason = "is not one of the job's schedules"
+            schedules.add_problem(schedule, reason, one_of(schedule, known))
+        reader = Reader(written, schedules.path_of(schedule), parent.problems)
+        values[schedule] = _read_values(reader, spec.declared_inputs)
+    return values
+
+
+def _read_values(reader: Reader, inputs: Sequence[Input]) -> dict[str, Any]:
+    written = [(declared, reader.take(declared.name)) for declared in inputs]
+    reader.close()
+    return {
+        declared.name: _read_value(reader, declared.name, declared, value)
+        for declared, value in written
+        if declared.name in reader.document
+    }
+
+
+def _check_schedules(reader: Reader, spec: JobSpec) -> None:
+    """Check that each fire time has exactly one value for each input."""
+    required = {declared.name for declared in spec.inputs if declared.default is UNSET}
+    for schedule in expressions_of(spec.schedule):
+        missing = sorted(required.difference(spec.schedule_inputs.get(schedule, ())))
+        if missing and schedule.lower() != MANUALLY:
+            reason = f"the schedule {schedule} has no value for {', '.join(missing)}"
+            reader.add_problem("inputs", reason, "add a default, or a value in schedule_inputs")
+    for first, second in combinations(spec.schedule_inputs, 2):
+        differ = spec.schedule_inputs[first] != spec.schedule_inputs[second]
+        if differ and _coincide(spec, first, second):
+            reason = f"{first} and {second} have a fire time in common, which is a single run"
+            hint = "give them different times, or make one set of values the defaults"
+            reader.add_problem("schedule_inputs", reason, hint)
+
+
+def _coincide(spec: JobSpec, *texts: str) -> bool:
+    one, other = (schedule_of(spec.timing._replace(text=text), "") for text in texts)
+    fire_us = one.next_after(BUILT_US)
+    for _ in range(COMPARED_FIRES_MAX):
+        if fire_us is None:
+            break
+        if (following := other.next_after(fire_us - 1)) == fire_us:
+            return True
+        one, other, fire_us = other, one, following
+    return False

@@ -1,0 +1,83 @@
+"""The context of a run: which work it does, with which values, and for whom.
+
+A rerun, redrive or resume copies the context. A plain scheduled run stores none, because all of it
+follows from the run's fire time.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from enum import StrEnum
+from typing import Any
+
+from msgspec import field, structs
+
+from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.value import Value
+
+
+class Trigger(StrEnum):
+    """The reason why a run was created."""
+
+    SCHEDULE = "schedule"
+    MANUAL = "manual"
+    REPLAY = "replay"
+    EVENT = "event"
+    WORKFLOW = "workflow"
+    BACKFILL = "backfill"
+
+    @property
+    def has_fire_time(self) -> bool:
+        """Whether such a run stands for a fire time of its job's schedule."""
+        return self in (Trigger.SCHEDULE, Trigger.BACKFILL)
+
+
+class RunContext(Value, frozen=True, kw_only=True):
+    """What a run has in common with all of its repeats, and who asked for this repeat.
+
+    Attributes:
+        cause: what started the first run.
+        fire_us: the fire time that the run stands for, or when its first run was requested.
+        previous_us: the job's fire time before that one; 0 if it has none or does not use it.
+        work: identifies the work. Runs with the same key have one outcome.
+        initiator: the user or API key that started the first run; empty for a schedule.
+        inputs: the input values. Defaults are added before the first attempt.
+        events: the events that started the first run, each as JSON.
+        scope: for a job that a step runs, the workflow's values that the job's expressions use.
+        first_run: the run that this one repeats, directly or through other repeats.
+        requested_by: the user or API key that asked for this repeat.
+        is_partial: set if the first run had values that an earlier release did not record.
+    """
+
+    cause: Trigger = Trigger.MANUAL
+    fire_us: Instant = 0
+    previous_us: Instant = 0
+    work: str = ""
+    initiator: str = ""
+    inputs: dict[str, Any] = field(default_factory=dict)
+    events: tuple[str, ...] = ()
+    scope: dict[str, Any] = field(default_factory=dict)
+    first_run: ExecutionId = ""
+    requested_by: str = ""
+    is_partial: bool = False
+
+    def for_repeat(self, run: ExecutionId, requested_by: str) -> RunContext:
+        """Return the context of a run that repeats `run`, which had this context."""
+        return structs.replace(self, first_run=self.first_run or run, requested_by=requested_by)
+
+    def with_inputs(self, inputs: Mapping[str, Any]) -> RunContext:
+        """Return the context with more or other input values."""
+        return structs.replace(self, inputs={**self.inputs, **inputs})
+
+
+def fire_time_key(job_id: JobId, fire_us: Instant) -> str:
+    """Return the key that identifies the work of a job's fire time."""
+    return f"{job_id}@{fire_us}"
+
+
+def first_context(
+    cause: Trigger, job_id: JobId, run: ExecutionId, fire_us: Instant, **values: Any
+) -> RunContext:
+    """Return the context of a run that repeats no other. `values` are its other fields."""
+    work = fire_time_key(job_id, fire_us) if cause.has_fire_time else run
+    return RunContext(cause=cause, fire_us=fire_us, **{"work": work} | values)

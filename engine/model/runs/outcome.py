@@ -1,0 +1,102 @@
+"""The outcome of a fire time, which backfills, dead letters, dependencies and alerts all use.
+
+The log and the history store why a run ended as text. This module is the only one that interprets
+that text, in Python and in SQL.
+"""
+
+from __future__ import annotations
+
+import re
+from enum import StrEnum
+from typing import Final
+
+from engine.model.runs.execution import Status, Trigger
+from engine.model.runs.reason import Reason
+
+OVERRUN_SUFFIX: Final = "; the job is not due again for at least 12 hours"
+STOPPED_SUFFIX: Final = "; not retried, because a user stopped it"
+
+
+class Outcome(StrEnum):
+    """What became of a fire time, or of other work that was requested.
+
+    `skipped` is the result of a user's decision, such as a pause, a cancellation or a concurrency
+    policy. `missed` work did not run although no user decided that.
+    """
+
+    OPEN = "open"
+    SUCCEEDED = "succeeded"
+    FAILED = "failed"
+    MISSED = "missed"
+    SKIPPED = "skipped"
+
+    @property
+    def is_loss(self) -> bool:
+        """Whether the outcome needs a user's attention."""
+        return self in (Outcome.FAILED, Outcome.MISSED)
+
+
+_MISSED: Final = {
+    Reason.TOO_LATE: "missed|no ping came|the scheduler could not",
+    Reason.DEPENDENCY: "dependencies:",
+    Reason.CAPACITY: "no room:",
+    Reason.QUEUE_FULL: "concurrency: the queue",
+    Reason.OVERRUN: f"concurrency:.*{OVERRUN_SUFFIX}",
+    Reason.REPLACED: "replaced by ",
+    Reason.TARGET: "not sent:",
+    Reason.SUSPENDED: "suspended",
+    Reason.RESIDENCY: "data residency:",
+}
+_DELIBERATE: Final = {
+    Reason.OVERLAP: "concurrency:",
+    Reason.PAUSE: "paused by ",
+    Reason.POLICY: "policy ",
+    Reason.OTHER_REGION: "assigned to",
+    Reason.NOT_MONITORED: "not monitored:",
+}
+"""How the text of each reason begins. Any other text describes a user's edit or cancellation."""
+
+_PATTERN: Final = "|".join(
+    f"(?P<{reason}>{start})" for reason, start in (_MISSED | _DELIBERATE).items()
+)
+
+OUTCOME_SQL: Final = f"""CASE
+    WHEN status = 'success' THEN 'succeeded'
+    WHEN status IN ('failed', 'unknown')
+        THEN if(contains(reason, '{STOPPED_SUFFIX}'), 'skipped', 'failed')
+    WHEN regexp_matches(reason, '^({"|".join(_MISSED.values())})') THEN 'missed'
+    ELSE 'skipped' END"""
+"""`outcome_of` as an SQL expression over a row of `executions`."""
+
+
+def reason_of(text: str) -> Reason:
+    """Return why a run was skipped or cancelled, given the reason that was recorded for it."""
+    match = re.match(_PATTERN, text)
+    return Reason(match.lastgroup or "") if match else Reason.USER
+
+
+def outcome_of(status: str, reason: str) -> Outcome:
+    """Return the outcome of a single run.
+
+    >>> outcome_of("skipped", "missed: no ping").value, outcome_of("skipped", "paused by a").value
+    ('missed', 'skipped')
+    """
+    match status:
+        case Status.SUCCESS:
+            return Outcome.SUCCEEDED
+        case Status.FAILED | Status.UNKNOWN:
+            return Outcome.SKIPPED if STOPPED_SUFFIX in reason else Outcome.FAILED
+        case Status.SKIPPED | Status.CANCELLED:
+            return Outcome.MISSED if reason_of(reason) in _MISSED else Outcome.SKIPPED
+    return Outcome.OPEN
+
+
+def is_decisive(before: Outcome, repeat: Outcome, trigger: str) -> bool:
+    """Return whether the outcome of a repeat replaces the outcome that its work had before.
+
+    A repeat that did not run to its end changes nothing. A success stands, unless a backfill was
+    told to do the work again and failed.
+    """
+    if repeat is Outcome.FAILED:
+        return before is not Outcome.SUCCEEDED or trigger == Trigger.BACKFILL
+    return repeat is Outcome.SUCCEEDED

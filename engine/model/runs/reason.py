@@ -1,0 +1,42 @@
+"""Why a run waits, or why it was skipped or stopped."""
+
+from __future__ import annotations
+
+from enum import StrEnum
+from typing import NamedTuple
+
+
+class Reason(StrEnum):
+    """What keeps a run from starting. Each value is shown in the API as `reason_code`."""
+
+    START_TIME = "start_time"
+    RETRY = "retry"
+    PREPARATION = "preparation"
+    DEPENDENCY = "dependency"
+    OVERLAP = "overlap"
+    RATE_QUOTA = "rate_quota"
+    CAPACITY = "capacity"
+    WORKER = "worker"
+    TARGET = "target"
+    PAUSE = "pause"
+    POLICY = "policy"
+    REVIEW = "review"
+
+    # A run never waits for these.
+    OVERRUN = "overrun"
+    QUEUE_FULL = "queue_full"
+    REPLACED = "replaced"
+    RESIDENCY = "residency"
+    OTHER_REGION = "other_region"
+    TOO_LATE = "too_late"
+    NOT_MONITORED = "not_monitored"
+    SUSPENDED = "suspended"
+    USER = "user"
+
+
+class Obstacle(NamedTuple):
+    """A reason with its description. `experiment` is set if a chaos experiment caused it."""
+
+    reason: Reason
+    description: str
+    experiment: str = ""

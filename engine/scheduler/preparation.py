@@ -1,0 +1,124 @@
+"""Prepares runs: completes each one's context, and evaluates its job's request from it.
+
+The leader does this before a run's first attempt, and again after its job is edited. The state
+machine cannot, because expressions can be slow and schedules depend on time zone data.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from msgspec import structs
+
+from engine.core.containment import describe_error, report_item_failure
+from engine.core.errors import InvalidDocument
+from engine.core.ids import ExecutionId, Instant
+from engine.model.credentials.references import change_has_escapes
+from engine.model.expressions.expression import ExpressionError, used_variables
+from engine.model.jobs.job import Job
+from engine.model.runs.change import job_with_change, merged_change
+from engine.model.runs.context import RunContext
+from engine.model.runs.execution import Change, Execution
+from engine.model.runs.inputs import evaluate_request, request_expressions
+from engine.model.runs.reason import Reason
+from engine.scheduler.run_values import (
+    completed_context,
+    previous_fire_time,
+    variables_of,
+    workflow_variables,
+)
+from engine.state.messages.executions import PreparedRun, PrepareRuns
+from engine.state.view import View
+
+
+def plan_preparations(
+    view: View, identities: Iterable[ExecutionId], *, epoch: int, now: Instant
+) -> PrepareRuns | None:
+    """Prepare those runs that still wait for it; None if there are none."""
+    runs = [
+        run for run in map(view.execution, identities) if run and run.hold is Reason.PREPARATION
+    ]
+    prepared = tuple(_prepared(view, job, run, now) for run in runs if (job := view.job_of(run)))
+    if not prepared:
+        return None
+    return PrepareRuns(epoch=epoch, runs=prepared, restrictions=view.restrictions(runs, now))
+
+
+def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun:
+    context, change, error = run.full_context, None, ""
+    try:
+        context = completed_context(view, job, run.id, _with_workflow_values(view, job, run))
+        change = request_of(job, run.id, context, run.overrides or None)
+        check_change(view, job, change, now)
+    except (ExpressionError, InvalidDocument) as cause:
+        subject = "the event does not" if context.events else "the run's values do not"
+        change, error = None, f"{subject} fit the job: {cause}"
+    except Exception as cause:
+        report_item_failure("run", run.id, cause)
+        change, error = None, f"the run could not be started: {describe_error(cause)}"
+    return PreparedRun(
+        id=run.id,
+        version=job.version,
+        previous_us=context.previous_us,
+        inputs=context.inputs,
+        scope=context.scope,
+        change=change,
+        error=error,
+    )
+
+
+def _with_workflow_values(view: View, job: Job, run: Execution) -> RunContext:
+    """Return a run's context, with what it takes from the workflow of which it is a step."""
+    context = run.full_context
+    if run.prepared_for or run.part is None or (progress := view.flow(run.part.run)) is None:
+        return context
+    root, workflow = view.enclosing_runs(run)[0]
+    previous_us = root.full_context.previous_us or previous_fire_time(
+        view, workflow, context.fire_us
+    )
+    scope = {}
+    if context.inputs and not job.spec.is_workflow:
+        variables = workflow_variables(progress) | {"inputs": {}}
+        if (index := run.part.item) >= 0:
+            variables |= {"item": progress.items[run.part.node].values[index], "index": index}
+        scope = used_variables(request_expressions(job.spec), variables)
+    return structs.replace(context, previous_us=previous_us, scope=scope)
+
+
+def request_of(
+    job: Job, run: ExecutionId, context: RunContext, overrides: Change | None = None
+) -> Change | None:
+    """Return how a run's request differs from its job's; None if it does not.
+
+    Raises:
+        ExpressionError: an expression cannot be evaluated, or its value is not valid in its field.
+    """
+    if job.spec.is_workflow or not (job.spec.has_expressions or context.inputs or context.events):
+        return overrides
+    spec = job_with_change(job, overrides).spec
+    return merged_change(overrides, evaluate_request(spec, variables_of(job, run, context)))
+
+
+def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant) -> Change | None:
+    """Evaluate and check the request of a run that stores no context, such as an inline step."""
+    change = evaluate_request(job.spec, values)
+    check_change(view, job, change, now)
+    return change
+
+
+def check_change(view: View, job: Job, change: Change | None, now: Instant) -> None:
+    """Check that a run may send a request whose expressions have been evaluated.
+
+    Raises:
+        ExpressionError: a policy forbids the request, or an older node could not send it.
+    """
+    if change is None:
+        return
+    if change_has_escapes(change) and view.level() < 4:
+        raise ExpressionError(
+            "an expression's value looks like a secret reference, which older nodes cannot send "
+            "as literal text; upgrade all nodes"
+        )
+    if reason := view.denial_of_change(job, job_with_change(job, change), now):
+        raise ExpressionError(reason)

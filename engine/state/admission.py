@@ -1,0 +1,306 @@
+"""The admission check, which decides whether a run starts, waits or is refused.
+
+It runs before every attempt, and again when what the run waits for changes. These functions only
+read the state. They return the run as it should be stored: running, or pending with a
+`wait_reason`. An `Obstacle` instead of a run means that it must not run at all.
+
+A circuit breaker is the exception: only the dispatcher knows it, and puts an admitted attempt off.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, TypeAlias
+
+from msgspec import UNSET, structs
+
+from engine.core.durations import format_duration
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
+from engine.model.pause import pause_of
+from engine.model.pause_document import describe_pause
+from engine.model.runs.execution import (
+    EARLIER_RUN,
+    EXTERNAL_EPOCH,
+    Execution,
+    Lease,
+    Status,
+    Trigger,
+)
+from engine.model.runs.outcome import OVERRUN_SUFFIX
+from engine.model.runs.reason import Obstacle, Reason
+from engine.state.broadcast import required_labels
+from engine.state.dependencies import check_dependencies
+from engine.state.run_queue import competing_runs, runs_ahead
+from engine.state.slots import acquire_slots, apply_rate_quota, capacity_for, is_bounded
+from engine.state.state import State
+from engine.state.worker_registry import describe_worker
+
+RARE_US: Final = 12 * 3_600_000_000
+"""A fire time that overlaps an open run counts as missed if the next one is this far away."""
+
+Restrictions: TypeAlias = Mapping[JobId, Obstacle]
+"""What policies and data residency forbid. The proposer evaluates them: see `View.restrictions`."""
+
+_ALLOW, _FORBID = Concurrency.ALLOW, Concurrency.FORBID
+_REPLACE, _QUEUE = Concurrency.REPLACE, Concurrency.QUEUE
+_REFUSALS: Final = (Reason.RESIDENCY, Reason.TOO_LATE)
+
+
+# ---- fire times ----------------------------------------------------------------------------------
+
+
+def starts_at_once(state: State, job: Job, fire_us: Instant) -> bool:
+    """Return whether no check applies to a job's fire time, as is usual."""
+    spec = job.spec
+    return not (
+        spec.window_us
+        or spec.dependencies
+        or spec.semaphores
+        or spec.has_expressions
+        or spec.inputs
+        or job.needs_review
+        or spec.namespace in state.shares.quotas
+        or (job.id in state.open_by_job and spec.concurrency is not _ALLOW)
+        or (spec.target is not None and (spec.is_workflow or spec.labels))
+        or (state.pauses and _is_paused_since(state, job, fire_us))
+    )
+
+
+def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:
+    return any(
+        (pause.holds(since_us) or pause.holds(state.now)) and pause.scope.covers(job)
+        for pause in state.pauses.values()
+    )
+
+
+def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None) -> Obstacle | None:
+    """Return why a fire time does not get its new `run`, or None if it does."""
+    fire_us = run.scheduled_us
+    # The leader may have proposed the claim before it saw the pause.
+    if pause := pause_of(state.pauses.values(), job, fire_us):
+        return Obstacle(Reason.PAUSE, describe_pause(pause))
+    is_rare = state.level >= 5 and (next_us is None or next_us - fire_us >= RARE_US)
+    if overlap := _overlap(state, job, run, is_rare=is_rare):
+        return overlap
+    check = check_dependencies(state, job.spec, fire_us)
+    if check.reason:
+        return Obstacle(Reason.DEPENDENCY, check.reason, check.experiment)
+    return None if check.after else _lack_of_capacity(state, job, run)
+
+
+def admit_fire(state: State, job: Job, run: Execution) -> Execution | Obstacle:
+    """Admit the new run of a fire time that is not skipped."""
+    spec, at = job.spec, state.now
+    if spec.dependencies and (check := check_dependencies(state, spec, run.scheduled_us)).after:
+        due_us = at + spec.dependencies.timeout_us
+        return structs.replace(run, due_us=due_us, after=check.after, waited=check.summary)
+    # A replaced run is still open while its command is being terminated.
+    if spec.concurrency is not _ALLOW and job.id in state.open_by_job:
+        queued = structs.replace(run, due_us=run.due_us or at, waited=EARLIER_RUN)
+        return apply_rate_quota(state, queued)
+    run = apply_rate_quota(state, run)
+    return run if run.due_us > at else admit(state, run, {})
+
+
+def _overlap(state: State, job: Job, run: Execution, *, is_rare: bool) -> Obstacle | None:
+    open_ids, policy = state.open_by_job.get(job.id, []), job.spec.concurrency
+    if policy is _FORBID and (competing := competing_runs(state, run)):
+        other = competing[0]
+        reason, text = Reason.OVERLAP, f"execution {other.id} is still open"
+        text += f", and waits for {other.waits_for}" if other.waits_for else ""
+        if is_rare:
+            reason, text = Reason.OVERRUN, text + OVERRUN_SUFFIX
+    elif policy is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
+        other = state.executions[open_ids[0]]
+        reason, text = Reason.QUEUE_FULL, f"the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
+    else:
+        return None
+    return Obstacle(reason, f"concurrency: {text}", _blocking_experiment(state, other))
+
+
+def _blocking_experiment(state: State, run: Execution) -> str:
+    """Return the chaos experiment that keeps a run or one of its steps open, or ""."""
+    if not run.exposure:
+        return ""
+    keys = state.flows[run.id].executions if run.id in state.flows else ()
+    steps = (state.executions[key] for key in keys if key in state.executions)
+    experiments = (_blocking_experiment(state, step) for step in steps)
+    return run.failed_by or next(filter(None, experiments), "")
+
+
+def _lack_of_capacity(state: State, job: Job, run: Execution) -> Obstacle | None:
+    """Return what a scheduled run lacks, if its job skips such a run instead of waiting.
+
+    Slots count as free if the job's own runs hold them, and are replaced or do other work.
+    """
+    if job.spec.on_full is not WhenFull.SKIP:
+        return None
+    leaving = {*state.open_by_job.get(job.id, ())}
+    if run.after or job.spec.concurrency is not _REPLACE:
+        leaving -= {other.id for other in competing_runs(state, run)}
+    if shortage := capacity_for(state, job, state.now, leaving).shortage:
+        return Obstacle(Reason.CAPACITY, f"no room: it would have waited for {shortage}")
+    return None
+
+
+# ---- attempts ------------------------------------------------------------------------------------
+
+
+def admit(
+    state: State, run: Execution, restrictions: Restrictions, *, has_worker: bool = False
+) -> Execution | Obstacle:
+    """Admit the next attempt of a pending run. `has_worker` is set if a worker asks for it."""
+    if run.after:
+        checked = _after_dependencies(state, run)
+        if isinstance(checked, Obstacle) or checked.due_us > state.now:
+            return checked
+        run = checked
+    job = state.job_of(run)
+    if obstacle := find_obstacle(state, run, restrictions, state.now):
+        return obstacle if obstacle.reason in _REFUSALS else _held(state, run, obstacle)
+    if run.hold:
+        run = structs.replace(run, hold=UNSET)
+    if run.wants and not has_worker:
+        return run
+    if not has_worker and _waits_for_turn(state, job, run):
+        return structs.replace(run, waited=EARLIER_RUN, permits=(), awaits="")
+    running = _as_running(state, job, run)
+    needs_worker = bool(job.spec.labels) and not has_worker
+    # A run whose worker is absent must not block others, so it only takes a slot when it starts.
+    needs_slots = not has_worker if run.permits else is_bounded(state, job) and not needs_worker
+    if needs_slots and not run.is_admitted:
+        running = acquire_slots(state, job, run, running)
+    if needs_worker and running.status is Status.RUNNING:
+        waiting = structs.replace(run, permits=running.permits)
+        return _waiting_for_worker(waiting, required_labels(state, run, job), state.now)
+    return running
+
+
+def find_obstacle(
+    state: State, run: Execution, restrictions: Restrictions, at: Instant
+) -> Obstacle | None:
+    """Return what holds or refuses a pending run at a time, whatever other runs do."""
+    job = state.job_of(run)
+    # These runs go on with the version that they started with.
+    if state.level < 5 or run.lease or (run.started_us and job.spec.is_workflow):
+        return None
+    restriction = restrictions.get(job.id)
+    if restriction and restriction.reason is Reason.RESIDENCY:
+        return restriction
+    if (limit_us := wait_limit_us(job, run)) and at - run.due_us > limit_us:
+        window = format_duration(limit_us)
+        return Obstacle(
+            Reason.TOO_LATE, f"missed: not started within the catch-up window of {window}"
+        )
+    if job.needs_review:
+        return Obstacle(Reason.REVIEW, f"the approval of version {job.version}")
+    if not run.started_us and (hold := _pause(state, job, run, at) or restriction):
+        return hold
+    return Obstacle(Reason.PREPARATION, run.waited) if needs_preparation(job, run) else None
+
+
+def wait_limit_us(job: Job, run: Execution) -> int | None:
+    """Return how long after `due_us` a scheduled run may be held or wait for a worker."""
+    is_limited = run.wait_reason in (Reason.WORKER, Reason.PAUSE, Reason.POLICY)
+    is_unstarted = run.trigger is Trigger.SCHEDULE and not run.started_us
+    return job.spec.catch_up_us if is_limited and is_unstarted else None
+
+
+def needs_preparation(job: Job, run: Execution) -> bool:
+    """Return whether the leader must evaluate a run's inputs and request for this job version."""
+    if run.prepared_for:
+        return run.prepared_for != job.version
+    context, spec = run.context, job.spec
+    if context is UNSET and run.trigger not in (Trigger.SCHEDULE, Trigger.BACKFILL):
+        return False  # its proposer evaluated them: it is an inline step, or from below level 5
+    has_values = context is not UNSET and (context.inputs or context.events)
+    return bool(has_values or spec.has_expressions or spec.declared_inputs)
+
+
+def _pause(state: State, job: Job, run: Execution, at: Instant) -> Obstacle | None:
+    """Return the pause that holds a run. A user may start a run by hand during a pause."""
+    pauses = [*state.pauses.values()]
+    if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
+        requested_us = run.planned_us or run.scheduled_us
+        pauses = [pause for pause in pauses if max(pause.from_us, pause.changed_us) > requested_us]
+    for covered in (job, *map(state.job_of, state.lineage(run)[1:2])) if pauses else ():
+        if pause := pause_of(pauses, covered, at):
+            return Obstacle(Reason.PAUSE, f"the end of a pause ({describe_pause(pause)})")
+    return None
+
+
+def _held(state: State, run: Execution, obstacle: Obstacle) -> Execution:
+    """Return a run that waits for an obstacle to go, and is in no queue meanwhile."""
+    return structs.replace(
+        run,
+        hold=obstacle.reason,
+        waited=obstacle.description,
+        due_us=run.due_us if run.hold or run.wants else state.now,
+        permits=run.permits if run.is_admitted else (),
+        wants=(),
+        awaits="",
+    )
+
+
+def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
+    """Check a run's dependencies again. The returned run is due if it may go on."""
+    job, at = state.jobs[run.job_id], state.now
+    check = check_dependencies(state, job.spec, run.scheduled_us)
+    if check.after and run.due_us > at:
+        return structs.replace(run, after=check.after, waited=check.summary)
+    if check.after and job.spec.dependencies:
+        timeout = format_duration(job.spec.dependencies.timeout_us)
+        return Obstacle(
+            Reason.DEPENDENCY, f"dependencies: not over within {timeout}: {check.summary}"
+        )
+    if check.reason:
+        return Obstacle(Reason.DEPENDENCY, check.reason, check.experiment)
+    if run.planned_us > at:
+        return structs.replace(run, after=(), due_us=run.planned_us, waited="")
+    # The run's lateness is measured from now.
+    free = structs.replace(run, after=(), due_us=at, planned_us=at)
+    return _lack_of_capacity(state, job, run) or apply_rate_quota(state, free)
+
+
+def _waits_for_turn(state: State, job: Job, run: Execution) -> bool:
+    if state.level < 5 and job.spec.concurrency is not _QUEUE and not run.is_queued:
+        others = (state.executions[key] for key in state.open_by_job.get(job.id, ()))
+        if job.spec.concurrency is not _REPLACE or not any(other.stop_reason for other in others):
+            return False
+    return any(runs_ahead(state, run))
+
+
+def _waiting_for_worker(run: Execution, labels: Sequence[str], at: Instant) -> Execution:
+    return structs.replace(
+        run,
+        due_us=at,
+        attempt_started_us=0,
+        epoch=0,
+        node="",
+        wants=tuple(labels),
+        awaits="",
+        waited=describe_worker(labels),
+    )
+
+
+def _as_running(state: State, job: Job, run: Execution) -> Execution:
+    at, is_workflow = state.now, job.spec.is_workflow
+    running = structs.replace(
+        run,
+        # A workflow finishes with the version that it started with.
+        job_version=run.job_version if is_workflow and run.started_us else job.version,
+        status=Status.RUNNING,
+        started_us=run.started_us or at,
+        attempt_started_us=at,
+        epoch=state.epoch,
+        node=state.leader,
+        wants=(),
+        awaits="",
+        has_yielded=False,
+    )
+    if not is_workflow:
+        return running
+    # Only its steps are dispatched, so it outlives the leader.
+    lease = Lease(until_us=at + job.spec.timeout_us, heard_us=at)
+    return structs.replace(running, epoch=EXTERNAL_EPOCH, node="", lease=lease)

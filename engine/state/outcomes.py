@@ -1,0 +1,138 @@
+"""Outcomes in the state: each job's latest result, and the work that was repaired recently.
+
+The history has all other outcomes. A backfill or redrive is planned from the history, and checks
+here what has changed since then.
+"""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Final
+
+from msgspec import UNSET, structs
+
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.health import LastRun, Loss
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome, is_decisive, outcome_of
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.state import State
+
+REPAIRS_MAX: Final = 1_000
+"""How many repairs are remembered while no backfill or redrive may need the older ones."""
+
+_SUCCESS: Final = Status.SUCCESS
+
+
+def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
+    """Return whether some work is open, or was repaired since a time; otherwise None."""
+    if state.repairs.get(work, -1) >= since_us:
+        return Outcome.SUCCEEDED
+    runs = (state.executions[key] for key in state.open_by_job.get(job_id, ()))
+    return Outcome.OPEN if any(run.full_context.work == work for run in runs) else None
+
+
+def record_skip(state: State, event: FiresSkipped) -> None:
+    """Update a job's latest result with fire times that did not run."""
+    last = state.last_runs.get(event.job.id)
+    result = _following(last, event.last_us, Status.SKIPPED, is_injected=bool(event.experiment))
+    outcome = outcome_of(Status.SKIPPED, event.reason)
+    if outcome.is_loss and state.level >= 5 and not event.experiment:
+        loss = Loss(outcome=outcome, fire_us=event.last_us, run=event.id, count=event.fires)
+        result = _with_loss(result, loss)
+    state.last_runs[event.job.id] = result
+
+
+def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> None:
+    """Update a job's latest result, and the recent repairs, with a run that has ended."""
+    run = event.execution
+    last = state.last_runs.get(run.job_id)
+    is_usual = run.context is UNSET and (last is None or last.loss is UNSET)
+    if is_usual and event.status is _SUCCESS and not (run.backfill or is_injected):
+        state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
+        return
+    outcome = outcome_of(event.status, event.reason)
+    if state.level >= 5 and (run.is_repeat or run.part):
+        _record_repair(state, run, outcome)
+    if run.is_repeat and not _concerns_latest_result(last, run, outcome):
+        return
+    result = _following(last, run.scheduled_us, event.status, is_injected=is_injected)
+    state.last_runs[run.job_id] = result if is_injected else _judged(state, result, event, outcome)
+
+
+def _following(
+    last: LastRun | None, scheduled_us: Instant, status: Status, *, is_injected: bool
+) -> LastRun:
+    """Return the result after `last`. One that an experiment caused keeps the last real result."""
+    if last is None:
+        return LastRun(scheduled_us, status, before_experiment=None if is_injected else UNSET)
+    real = last.real if is_injected else UNSET
+    return LastRun(scheduled_us, status, last.failures, real, last.loss)
+
+
+def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outcome) -> LastRun:
+    """Return a job's latest result with the failures and the loss that a run's outcome leaves."""
+    run, loss = event.execution, result.loss
+    if outcome is Outcome.SUCCEEDED:
+        # The success of a long run does not make up for the fire time that it displaced.
+        is_missed = loss and loss.outcome is Outcome.MISSED and run.trigger is Trigger.SCHEDULE
+        remains = is_missed and loss and run.scheduled_us < loss.fire_us <= state.now
+        return structs.replace(result, failures=0, loss=loss if remains else UNSET)
+    if outcome is Outcome.FAILED:
+        result = structs.replace(result, failures=result.failures + 1)
+    elif outcome is Outcome.SKIPPED or not run.full_context.cause.has_fire_time:
+        return result
+    if state.level < 5:
+        return result
+    is_unattended = run.full_context.cause in (Trigger.EVENT, Trigger.WORKFLOW)
+    is_disabled = not (state.jobs[run.job_id].enabled or run.is_reported)
+    loss = Loss(
+        outcome=outcome,
+        fire_us=run.scheduled_us,
+        run=run.id,
+        while_disabled=is_unattended and is_disabled,
+    )
+    return _with_loss(result, loss)
+
+
+def _with_loss(result: LastRun, loss: Loss) -> LastRun:
+    count = loss.count + (result.loss.count if result.loss else 0)
+    return structs.replace(result, loss=structs.replace(loss, count=count))
+
+
+def _concerns_latest_result(last: LastRun | None, repeat: Execution, outcome: Outcome) -> bool:
+    """Return whether a repeat changes its job's latest result, unlike one of older work."""
+    if repeat.context is UNSET or last is None:
+        return not repeat.backfill
+    if outcome not in (Outcome.SUCCEEDED, Outcome.FAILED):
+        return False
+    if last.loss:
+        return repeat.scheduled_us >= last.loss.fire_us
+    # Below level 5, the fire time of a failure was not recorded.
+    return bool(last.failures) or repeat.scheduled_us >= last.scheduled_us
+
+
+def _record_repair(state: State, run: Execution, outcome: Outcome) -> None:
+    repairs, work = state.repairs, run.full_context.work
+    if is_decisive(Outcome.SUCCEEDED, outcome, run.trigger):
+        repairs.pop(work, None)
+    if outcome is Outcome.SUCCEEDED:
+        repairs[work] = state.now
+    if len(repairs) >= 2 * REPAIRS_MAX and not len(repairs) % REPAIRS_MAX:
+        _forget_repairs(state)
+
+
+def _forget_repairs(state: State) -> None:
+    """Forget the older repairs, except those that a backfill or redrive has yet to reach."""
+    redriven = {
+        context.work for redrive in state.redrives.values() for context in redrive.contexts.values()
+    }
+    cursors: dict[JobId, Instant] = {}
+    for backfill in state.backfills.values():
+        if backfill.skips_done and (next_us := backfill.next_us) is not None:
+            cursors[backfill.job_id] = min(next_us, cursors.get(backfill.job_id, next_us))
+    for work in [*islice(state.repairs, len(state.repairs) - REPAIRS_MAX)]:
+        job_id, _, fire = work.partition("@")
+        is_ahead = job_id in cursors and fire.isdigit() and int(fire) >= cursors[job_id]
+        if not is_ahead and work not in redriven:
+            del state.repairs[work]

@@ -1,0 +1,119 @@
+"""State machine rules for what users ask of a run: start, repeat, cancel, or mark as done."""
+
+from __future__ import annotations
+
+from msgspec import UNSET
+
+from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job
+from engine.model.runs.context import first_context
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome
+from engine.state.messages import Accepted, Rejected
+from engine.state.messages.executions import (
+    CancelExecution,
+    ExecutionAdded,
+    MarkRunDone,
+    TriggerJob,
+)
+from engine.state.outcomes import recent_outcome
+from engine.state.rules.cleanup import cancel_run
+from engine.state.rules.endings import end_execution
+from engine.state.rules.jobs import job_not_found
+from engine.state.rules.registry import Context, Decision, decides
+from engine.state.rules.resumes import flow_prepared_event, reject_repeated_resume
+from engine.state.rules.runs import add_run, new_run, replace_runs
+from engine.state.state import REQUESTS_MAX, State
+
+
+@decides(TriggerJob)
+def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
+    """Create a run that is due immediately, subject to the job's concurrency policy."""
+    job = state.jobs.get(command.job_id)
+    if job is None:
+        return job_not_found(command.job_id)
+    if command.execution_id in state.executions:
+        return Accepted(value=command.execution_id)
+    if refusal := reject_repeated_resume(state, command):
+        return refusal
+    searched_upto = command.known_upto if context.level >= 3 else 0
+    if searched_upto and context.index - searched_upto > REQUESTS_MAX:
+        message = "the history that was searched for this run is too far behind"
+        return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
+    if refusal := _reject_start(state, job):
+        return refusal
+    run = _requested_run(state, state.requested_version(job, command.version), command, context)
+    yield from replace_runs(state, job, run, context)
+    inputs = run.context.inputs if run.context else command.inputs
+    is_flow = job.spec.is_workflow or not run.context
+    if is_flow and (inputs or command.kept or command.checkpoint):
+        yield flow_prepared_event(state, job, run.id, inputs, command.kept, command.checkpoint)
+    covers_latest = context.level >= 4 and command.trigger is Trigger.MANUAL and job.enabled
+    yield add_run(state, run, covers_latest=covers_latest)
+    return Accepted(value=run.id)
+
+
+def _reject_start(state: State, job: Job) -> Rejected | None:
+    """Reject a request whose run would have to wait, where its user is better told at once."""
+    open_ids, field = state.open_by_job.get(job.id, ()), "concurrency"
+    if job.needs_review:
+        message, field = f"version {job.version} of {job.name} has not been approved", "version"
+        hint = "ask another user to approve it"
+    elif open_ids and job.spec.concurrency is Concurrency.FORBID:
+        message = f"execution {open_ids[0]} is still open and the job forbids overlap"
+        hint = "wait for that run to end, cancel it, or set concurrency to allow"
+    elif job.spec.concurrency is Concurrency.QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
+        message = f"the job's queue is full: {QUEUED_RUNS_MAX} runs are waiting"
+        hint = "wait for a run to end, or cancel one"
+    else:
+        return None
+    return Rejected(code="CONFLICT", message=message, field=field, hint=hint)
+
+
+def _requested_run(state: State, job: Job, command: TriggerJob, context: Context) -> Execution:
+    identity, actor = command.execution_id, str(context.actor)
+    if command.repeats:
+        run_context = command.repeats.for_repeat(command.replay_of, actor)
+    else:
+        run_context = first_context(command.trigger, job.id, identity, context.at, initiator=actor)
+    return new_run(
+        state,
+        job,
+        identity,
+        run_context.with_inputs(command.inputs),
+        stores_context=bool(command.repeats) or not (command.change or command.replay_of),
+        replay_of=command.replay_of,
+        change=command.change,
+        overrides=(command.repeats and command.change) or UNSET,
+        traceparent=command.traceparent,
+    )
+
+
+@decides(MarkRunDone)
+def mark_done(state: State, command: MarkRunDone, context: Context) -> Decision:
+    """Record a repeat of a run that succeeds without an attempt."""
+    job = state.jobs.get(command.job_id)
+    if job is None:
+        return job_not_found(command.job_id)
+    if outcome := recent_outcome(state, job.id, command.repeats.work, command.ended_us):
+        progress = "is being repeated" if outcome is Outcome.OPEN else "is already done"
+        message, hint = f"run {command.run} {progress}", "check the job's latest runs"
+        return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
+    job = state.stable_version(job)
+    run_context = command.repeats.for_repeat(command.run, str(context.actor))
+    run = new_run(state, job, command.execution_id, run_context, replay_of=command.run)
+    yield ExecutionAdded(execution=run)
+    yield end_execution(job, run, Status.SUCCESS, f"marked as done: {command.note}", context.at)
+    return Accepted(value={"id": run.id, "note": command.note})
+
+
+@decides(CancelExecution)
+def cancel(state: State, command: CancelExecution, context: Context) -> Decision:
+    """Cancel an open run. Its attempts record whether the target received it."""
+    execution = state.executions.get(command.id)
+    if execution is None:
+        message = f"execution {command.id} is not open"
+        return Rejected(
+            code="CONFLICT", message=message, field="id", hint="the run has already ended"
+        )
+    yield from cancel_run(state, execution, command.reason, context)
+    return Accepted(value=command.id)
