@@ -14,7 +14,7 @@ from typing import Final
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
 from engine.timing.dialects import Dialect, has_wrapping_range
-from engine.timing.parse import MANUALLY, REBOOT, is_reboot
+from engine.timing.parse import MANUALLY, REBOOT, has_fixed_start, is_reboot
 from engine.timing.union import SEPARATOR
 
 _FIELD_LEVELS: Final = {
@@ -95,6 +95,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):
         requirements.append((4, f"the schedule {REBOOT}"))
+    if has_fixed_start(spec.schedule):
+        requirements.append((5, "an interval with a fixed start"))
     if SEPARATOR in spec.schedule:
         requirements.append((4, "several schedules for one job"))
     return max(requirements, default=(0, ""))

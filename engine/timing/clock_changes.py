@@ -102,7 +102,8 @@ def next_change(schedule: Schedule, after_us: Instant) -> ClockChange | None:
         return None
     change_s, before, after = table.starts[segment], *table.offsets[segment - 1 : segment + 1]
     low, high = sorted((change_s + before, change_s + after))
-    affected = [part for part in parts if part.count_walls(low, high)]
+    has_begun = schedule.last_before((change_s + 86_400) * SECOND_US) is not None
+    affected = [part for part in parts if has_begun and part.count_walls(low, high)]
     # Where expressions are affected differently, the first one's effect is described.
     effect = _effect(affected[0], after - before) if affected else ChangeEffect.NONE
     alike = (part for part in affected if _effect(part, after - before) is effect)

@@ -31,7 +31,8 @@ from engine.timing.fields import (
     parse_set,
     values_of,
 )
-from engine.timing.parse import Timing, is_reboot, schedule_of
+from engine.timing.fixed_start import FixedStartInterval
+from engine.timing.parse import Timing, fixed_start_interval, is_reboot, schedule_of
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once
 from engine.timing.spread import has_spread
 from engine.timing.union import expressions_of
@@ -90,7 +91,7 @@ def explain(timing: Timing, key: str = "", *, with_offset: bool = True) -> str:
         sentence = f"Once, on {moment:%Y-%m-%d} at {moment:%H:%M:%S} UTC"
     else:
         first, *others = (
-            _cron(timing._replace(text=text), key) for text in expressions_of(timing.text)
+            _expression(timing._replace(text=text), key) for text in expressions_of(timing.text)
         )
         also = "".join(f"; also {other[0].lower()}{other[1:]}" for other in others)
         sentence = f"{first}{also}, {timing.timezone}"
@@ -112,8 +113,22 @@ def _bounds(timing: Timing) -> str:
     return suffix
 
 
-def _cron(timing: Timing, key: str) -> str:
+def _fixed_start(interval: FixedStartInterval) -> str:
+    start, days = interval.start, interval.days
+    time = f"{start:%H:%M:%S}".removesuffix(":00")
+    if not days:
+        return f"Every {_period(interval.period_us)}, starting {start:%Y-%m-%d} at {time}"
+    count, unit = (days, "day") if days % 7 else (days // 7, "week")
+    period = unit if count == 1 else f"{count} {unit}s"
+    if unit == "week":
+        period += f" on {_WEEKDAYS[start.isoweekday() % 7]}"
+    return f"Every {period} at {time}, starting {start:%Y-%m-%d}"
+
+
+def _expression(timing: Timing, key: str) -> str:
     text = timing.text.strip()
+    if interval := fixed_start_interval(text):
+        return _fixed_start(interval)
     if text.startswith("cron("):
         text = text[5:-1]
     if has_spread(text) and not key:

@@ -38,7 +38,10 @@ def shortest_interval(schedule: Schedule) -> Instant | None:
 
 @lru_cache(4096)
 def _shortest(schedule: Cron | CronUnion) -> Instant | None:
-    fires = schedule.between(_MONDAY_US, _MONDAY_US + _WEEK_US, _FIRES)
+    since = _MONDAY_US
+    if isinstance(schedule, CronUnion):
+        since = max(since, max(schedule.starts) - 1)
+    fires = schedule.between(since, since + _WEEK_US, _FIRES)
     if len(fires) <= 1:
-        fires = schedule.between(_MONDAY_US, _MONDAY_US + _YEARS_US, _RARE_FIRES)
+        fires = schedule.between(since, since + _YEARS_US, _RARE_FIRES)
     return min((after - before for before, after in pairwise(fires)), default=None)

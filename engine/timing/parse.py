@@ -17,6 +17,7 @@ from engine.timing import dialects, spread
 from engine.timing.cron import Cron, DstPolicy, ShiftedCron
 from engine.timing.dialects import GRAMMARS, Dialect
 from engine.timing.fields import DESCRIPTORS, FieldError, parse_fields
+from engine.timing.fixed_start import FixedStartInterval
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once, Schedule, Span
 from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR, CronUnion, expressions_of
 from engine.timing.zones import Zone, find_zone
@@ -32,6 +33,8 @@ _EVER: Final = 1 << 62
 _YEAR_MAX: Final = 2999
 _AWS_FORM: Final = re.compile(r"(cron|rate|at)\((.*)\)")
 _ZONE_PREFIX: Final = re.compile(r"(?:CRON_)?TZ=(\S*)")
+_FIXED_START: Final = re.compile(r"@every\s+(\S+)\s+from\b([^;]*)", re.IGNORECASE)
+_WEEKS: Final = re.compile(r"([0-9]{1,9})w")
 _RATE: Final = re.compile(r"([1-9]\d{0,5}) (minute|hour|day)(s?)")
 
 
@@ -83,6 +86,31 @@ def is_reboot(text: str) -> bool:
     return text.strip().lower() == REBOOT
 
 
+def has_fixed_start(text: str) -> bool:
+    """Return whether a schedule is, or includes, an interval with a fixed start."""
+    return _FIXED_START.search(text) is not None
+
+
+def is_plain_interval(text: str) -> bool:
+    """Return whether a schedule is `@every` without a fixed start."""
+    return text.strip().lower().startswith("@every") and not has_fixed_start(text)
+
+
+def fixed_start_interval(text: str) -> FixedStartInterval | None:
+    """Parse `@every PERIOD from START`; return None for any other expression."""
+    match = _FIXED_START.fullmatch(text)
+    if match is None:
+        return None
+    hint = "@every 2w from 2027-01-08 09:00, which uses the job's time zone"
+    start = _moment(match[2], hint)
+    if start.tzinfo or start.microsecond:
+        raise _schedule_error(
+            "the start must not have a UTC offset or a fraction of a second", hint
+        )
+    weeks = _WEEKS.fullmatch(match[1])
+    return FixedStartInterval(_period(f"{7 * int(weeks[1])}d" if weeks else match[1]), start)
+
+
 @lru_cache(CACHE_SIZE)
 def depends_on_job_id(text: str) -> bool:
     """Return whether a schedule's fire times depend on the job's id."""
@@ -91,7 +119,7 @@ def depends_on_job_id(text: str) -> bool:
     text = text.strip()
     if match := _AWS_FORM.fullmatch(text):
         return match[1] == "rate" or spread.has_spread(match[2])
-    return text.lower().startswith("@every") or spread.has_spread(text)
+    return is_plain_interval(text) or spread.has_spread(text)
 
 
 @lru_cache(CACHE_SIZE)
@@ -149,7 +177,9 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
         keyword, argument = [*text.split(maxsplit=1), ""][:2]
         keyword = keyword.lower()
         if keyword == "@every":
-            return _every(argument, key)
+            if interval := fixed_start_interval(text):
+                return interval.schedule(zone, timing.dst)
+            return _phased(_period(argument), key)
         if keyword == "@at":
             return _once(argument)
         if keyword in (MANUALLY, REBOOT) and not argument:
@@ -168,20 +198,26 @@ def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
     texts = expressions_of(timing.text)
     if len(texts) > EXPRESSIONS_MAX:
         raise _schedule_error(f"has {len(texts)} expressions", f"at most {EXPRESSIONS_MAX}")
-    parts = []
+    parts, starts = [], []
     for number, text in enumerate(texts, 1):
         try:
             part = _read(timing._replace(text=text), zone, key)
         except InvalidDocument as error:
             problem = error.problems[0]
             raise _schedule_error(f"expression {number}: {problem.reason}", problem.hint) from None
+        start = -_EVER
+        if isinstance(part, BoundedSchedule) and has_fixed_start(text):
+            part, start = part.schedule, part.spans[0][0]
         if not isinstance(part, Cron):
             reason = f"expression {number}: {text!r} cannot be combined with other expressions"
             raise _schedule_error(
-                reason, "cron expressions without years, or descriptors such as @daily"
+                reason,
+                "cron expressions without years, descriptors such as @daily, "
+                "or intervals of whole days with a fixed start",
             )
         parts.append(part)
-    return CronUnion(tuple(parts))
+        starts.append(start)
+    return CronUnion(tuple(parts), tuple(starts))
 
 
 def _cron(text: str, timing: Timing, zone: Zone, key: str) -> Schedule:
@@ -235,12 +271,12 @@ def _year_spans(years: Iterable[int], zone: Zone) -> tuple[Span, ...]:
     return tuple(spans)
 
 
-def _every(text: str, key: str) -> Every:
+def _period(text: str) -> int:
     period_us = parse_duration(text, "schedule")
     if period_us < _EVERY_US_MIN:
         reason = f"@every {format_duration(period_us)} is too frequent"
         raise _schedule_error(reason, "a period of at least 1s")
-    return _phased(period_us, key)
+    return period_us
 
 
 def _phased(period_us: int, key: str) -> Every:

@@ -105,6 +105,11 @@ class Never:
         return 0
 
 
+def starting_at(schedule: Schedule, start: Instant) -> BoundedSchedule:
+    """Return a schedule without the fire times before `start`."""
+    return BoundedSchedule(schedule, ((start, _LAST),))
+
+
 def excluding_spans(schedule: Schedule, spans: tuple[Span, ...]) -> Schedule:
     """Return a schedule without the fire times in `spans`, which ascend and do not touch.
 

@@ -39,7 +39,8 @@ def basic_fields(console: Console, draft: Draft) -> dict[str, Any]:
                 stored["schedule"],
                 **draft.field("schedule"),
                 help=(
-                    "A cron expression in the dialect selected below, @daily, @every 90s, or "
+                    "A cron expression in the dialect selected below, @daily, @every 90s, "
+                    "@every 2w from 2027-01-08 09:00, or "
                     "@at 2027-01-01T09:00:00Z. Separate several cron expressions with "
                     "semicolons."
                 ),

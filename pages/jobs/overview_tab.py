@@ -93,6 +93,7 @@ def _next_run(console: Console, job: types.Job, *, can_run: bool) -> None:
         if (
             protocol_of(job) == "heartbeat"
             and job["schedule"].startswith("@every")
+            and "from" not in job["schedule"].lower()
             and job["next_run"]
         ):
             due = job["next_run"]  # each ping moves it, so later times are not known yet

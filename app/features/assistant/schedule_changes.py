@@ -81,7 +81,7 @@ from engine.core.ids import Instant
 from engine.timing.dialects import Dialect
 from engine.timing.fields import parse_fields, values_of
 from engine.timing.months import KINDS, kind_shape
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.parse import Timing, has_fixed_start, schedule_of
 from engine.timing.schedule import Once as OneTime
 from engine.timing.zones import find_zone
 
@@ -207,6 +207,8 @@ class _ScheduleChange:
             return build_schedule(terms, self._local_now)
         mentions = [mention_of(term) for term in phrase.terms]
         mentioned = {field for mention in mentions for field in mention.fields}
+        if mentioned and has_fixed_start(self._timing.text) and not phrase.has(Interval):
+            raise UnclearPhrase("its interval has a fixed start; write the whole new schedule")
         if mentioned and not (self._old or mentioned & TIMES):
             self._old = self._interval_as_cron()
         terms = [

@@ -29,6 +29,7 @@ from engine.model.runs.execution import Execution
 from engine.model.targets.heartbeat import heartbeat_of, key_of
 from engine.model.validation.checked import PROBLEMS_MAX, Checked, problem_of
 from engine.state.view import View
+from engine.timing.parse import is_plain_interval
 
 NAMESPACE: Final = "default"
 _EVERY: Final = "@every"
@@ -192,8 +193,8 @@ def tag_words(job: Job) -> list[str]:
 
 def timing_of(job: Job) -> Document:
     """Return `timeout` in seconds for an interval job, otherwise `schedule` and `tz`."""
-    keyword, _, period = job.spec.schedule.strip().partition(" ")
-    if keyword.lower() == _EVERY:
+    if is_plain_interval(job.spec.schedule):
+        period = job.spec.schedule.split()[1]
         return {"timeout": parse_duration(period) // SECOND_US}
     return {"schedule": job.spec.schedule, "tz": job.spec.timezone}
 

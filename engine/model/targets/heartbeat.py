@@ -13,6 +13,7 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.model.targets import Options, options_of, protocol
 from engine.model.validation.checked import Duration
 from engine.timing.interval import shortest_interval
+from engine.timing.parse import is_plain_interval
 from engine.timing.schedule import Schedule
 
 UNREPORTED: Final = "nobody reported its end"
@@ -122,6 +123,6 @@ def period_of(spec: JobSpec, schedule: Schedule) -> int | None:
 
     Return None for other jobs, whose runs are expected at fixed times.
     """
-    if not spec.runs_elsewhere or not spec.schedule.strip().lower().startswith("@every"):
+    if not spec.runs_elsewhere or not is_plain_interval(spec.schedule):
         return None
     return shortest_interval(schedule)

@@ -14,7 +14,7 @@ from engine.model.jobs.job import Concurrency, Job
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect, canonical
 from engine.timing.fields import DESCRIPTORS
-from engine.timing.parse import REBOOT, Timing, is_reboot, schedule_of
+from engine.timing.parse import REBOOT, Timing, has_fixed_start, is_reboot, schedule_of
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once
 from engine.timing.union import CronUnion
 
@@ -50,6 +50,8 @@ def cron_schedule_for(job: Job, dialect: Dialect, dst: DstPolicy, now: Instant) 
             raise UnsupportedByFormat(f"{REBOOT} has no equivalent in the export format")
         differs = ("runs when the machine boots, not when Chronos starts", *_unsupported(job))
         return CronSchedule(REBOOT, spec.timezone, differs)
+    if has_fixed_start(spec.schedule):
+        raise UnsupportedByFormat("the export format has no intervals with a fixed start")
     schedule = schedule_of(spec.timing, job.id)
     inner = schedule.schedule if isinstance(schedule, BoundedSchedule) else schedule
     if isinstance(inner, CronUnion):
