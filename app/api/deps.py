@@ -215,6 +215,10 @@ def job_response(services: Services, job: Job) -> Document:
             f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
         ],
     }
+    if job.needs_review:
+        document |= {"needs_review": True, "authored_by": list(job.authored_by)}
+    elif job.approved_by:
+        document["approved_by"] = job.approved_by
     if reason := view.suspension(job.id):
         document["suspended_reason"] = reason
     if job.spec.runs_elsewhere and may_ping(services.access, job):

@@ -10,6 +10,7 @@ SET_BY_CHRONOS: Final = frozenset(
         *("id", "version", "created_at", "updated_at", "updated_by"),
         *("next_run", "last_run", "last_status", "ping", "waited_for_by"),
         *("words", "next", "clock_change", "effect", "paused", "canary", "suspended_reason"),
+        *("needs_review", "authored_by", "approved_by"),
     }
 )
 """Read-only fields of a job document, which Chronos sets itself."""

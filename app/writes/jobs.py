@@ -13,11 +13,12 @@ from app.writes.fire_times import FireTimes
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, warn
 from app.writes.proposer import Proposer
-from app.writes.refused import known_job
+from app.writes.refused import Refused, known_job
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
+from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
@@ -27,6 +28,7 @@ from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.model.workflows.workflow import jobs_run_by
 from engine.state.messages.jobs import (
+    ApproveJob,
     CreateJobs,
     DeleteJob,
     DisableJob,
@@ -50,6 +52,7 @@ class ReplicatedJobData(NamedTuple):
     generation: int
     written: tuple[str, ...] = ()
     ping_key: str = ""
+    authors: tuple[str, ...] = ()
 
 
 class Jobs:
@@ -109,7 +112,7 @@ class Jobs:
             )
 
         def create() -> CreateJobs:
-            command = self._create_command(documents, request_id, shared)
+            command = self._create_command(documents, actor, request_id, shared)
             self._proposer.check(command, actor)
             if not self._was_accepted(request_id):
                 written = [(new.spec, new.enabled) for new in command.jobs]
@@ -172,6 +175,8 @@ class Jobs:
             if before is None:
                 await asyncio.to_thread(self._check, [(spec, enabled)])
 
+        review = self._review(actor, job, spec, shared, enables=enabled and not job.enabled)
+
         def edit() -> UpdateJob:
             present = known_job(self._view, job.id)
             if not dry_run:
@@ -193,19 +198,21 @@ class Jobs:
                 canary=canary,
                 generation=shared.generation if shared else 0,
                 ping_key=self._ping_key(spec, present.spec, shared),
+                review=review,
             )
 
         if dry_run:
             self._proposer.check(await asyncio.to_thread(edit), actor)
             same = spec == job.spec and enabled == job.enabled
             version = job.version if same else job.version + 1
-            return structs.replace(job, spec=spec, enabled=enabled, version=version)
+            preview = structs.replace(job, spec=spec, enabled=enabled, version=version)
+            return preview if spec == job.spec else with_review(preview, review, actor)
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
-        """Enable or disable a job.
+        """Enable or disable a job. A user who enables it also approves its version.
 
         Raises:
             Refused: the job does not exist, or a policy forbids enabling it.
@@ -225,12 +232,42 @@ class Jobs:
                     is_exact=self._level.is_exact,
                     by_calendar=by_calendar,
                     generation=self._level.generation_if_supported(present.generation),
+                    review=self._review(actor, job, job.spec, enables=True),
                 )
             superseded = self._fires.due(present, f"the job was disabled by {actor}")
             return DisableJob(id=job.id, superseded=superseded, is_exact=self._level.is_exact)
 
         await self._proposer.decide(switch, actor, request_id)
         return self._view.job(job.id) or structs.replace(job, enabled=enabled)
+
+    async def approve(self, job: Job, version: int, *, actor: str, request_id: str) -> Job:
+        """Approve a version of a job, without enabling the job.
+
+        Raises:
+            Refused: the version is not the current one, or the caller is one of its authors.
+        """
+        await self._proposer.barrier()  # the permission check must know that version's authors
+        if version > known_job(self._view, job.id).version:
+            raise Refused("CONFLICT", f"{job.name} has no version {version}")
+        await self._proposer.propose(ApproveJob(id=job.id, version=version), actor, request_id)
+        return known_job(self._view, job.id)
+
+    def _review(
+        self,
+        actor: str,
+        before: Job | None,
+        spec: JobSpec,
+        shared: ReplicatedJobData | None = None,
+        *,
+        enables: bool = False,
+    ) -> Review | None:
+        """Return how a write changes a job's review. A copy from another region brings its own."""
+        if shared is not None:
+            if shared.authors == (before.authored_by if before else ()):
+                return None
+            return Review(approves=before.version if before else 0, authors=shared.authors)
+        review = review_of_write(self._view, actor, before, spec, enables=enables)
+        return review if review and self._level.has_reviews else None
 
     async def delete(
         self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
@@ -312,6 +349,7 @@ class Jobs:
     def _create_command(
         self,
         documents: Sequence[Mapping[str, Any]],
+        actor: str,
         request_id: str,
         shared: Sequence[ReplicatedJobData] = (),
     ) -> CreateJobs:
@@ -333,7 +371,8 @@ class Jobs:
                     spec = self._with_written_fields(spec, document)
                 self._check_key(spec)
                 ping_key = self._ping_key(spec, None, identity if shared else None)
-                news.append(self._new(identity, spec, enabled, ping_key))
+                review = self._review(actor, None, spec, identity if shared else None)
+                news.append(self._new(identity, spec, enabled, ping_key, review))
             except InvalidDocument as error:
                 problems += _with_batch_index(error.problems, position, len(documents))
         if problems:
@@ -377,7 +416,12 @@ class Jobs:
         return "" if earlier and earlier.key == heartbeat.key else new_ping_key()
 
     def _new(
-        self, identity: ReplicatedJobData, spec: JobSpec, enabled: bool, ping_key: str
+        self,
+        identity: ReplicatedJobData,
+        spec: JobSpec,
+        enabled: bool,
+        ping_key: str,
+        review: Review | None,
     ) -> NewJob:
         by_calendar = self._fires.calendar_version(spec)
         next_us = self._fires.next(spec, identity.id)
@@ -389,11 +433,12 @@ class Jobs:
             by_calendar=by_calendar,
             generation=identity.generation,
             ping_key=ping_key,
+            review=review,
         )
 
     def _preview(self, new: NewJob, actor: str) -> Job:
         now = self._clock.now_us()
-        return Job(
+        job = Job(
             id=new.id,
             spec=new.spec,
             enabled=new.enabled,
@@ -404,6 +449,7 @@ class Jobs:
             updated_by=actor,
             ping_key=new.ping_key,
         )
+        return with_review(job, new.review, actor)
 
 
 def _with_batch_index(problems: Iterable[Problem], position: int, count: int) -> list[Problem]:

@@ -54,6 +54,11 @@ class ClusterLevel:
         """Whether all nodes accept the random ping URL of a heartbeat job."""
         return self._level >= 4
 
+    @property
+    def has_reviews(self) -> bool:
+        """Whether all nodes record which job versions need approval."""
+        return self._level >= 5
+
     def check(self, command: Command) -> None:
         """Check that all nodes support a command.
 

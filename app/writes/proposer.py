@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from app.writes.destinations import check_destinations
 from app.writes.level import ClusterLevel
-from app.writes.refused import Refused, forbidden, refused, suspended
+from app.writes.refused import Refused, forbidden, own_change, refused, suspended
 from engine.core.ids import sent_under, sub_request_id
 from engine.guard.caller import Caller, responsible_user
 from engine.guard.escalation import GRANT_ANYTHING, first_missing_permission
@@ -108,6 +108,8 @@ class Proposer:
             author = need.author and (responsible_user(view, need.author) or person)
             if not access.permits(need._replace(author=author), person):
                 self._on_forbidden(caller, command, need)
+                if access.permits(need._replace(author=""), person):
+                    raise own_change(caller, need)
                 raise forbidden(caller, need)
         if access.permits(GRANT_ANYTHING):
             return

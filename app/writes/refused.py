@@ -55,6 +55,13 @@ def forbidden(
     return _with_missing_permission(need, Refused("FORBIDDEN", message, (problem,)))
 
 
+def own_change(caller: str, need: Need) -> Refused:
+    """Build the error for a permission that the caller has only for other users' changes."""
+    reason = f"{caller} may not use {need.permission} on their own changes"
+    problem = Problem("permission", reason, "ask a user who made none of the changes")
+    return _with_missing_permission(need, Refused("FORBIDDEN", reason, (problem,)))
+
+
 def suspended(name: str, reason: str) -> Refused:
     """Build the error for using a job or resource that is suspended for `reason`."""
     hint = "restore the permission, or have an administrator run chronosctl access owner transfer"

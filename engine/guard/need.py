@@ -115,7 +115,8 @@ def permission_for_spec(permission: str, spec: JobSpec) -> str:
     return f"workflow:{verb}" if is_own else permission
 
 
-def _resumes_on_ping(spec: JobSpec) -> bool:
+def resumes_on_ping(spec: JobSpec) -> bool:
+    """Return whether a job is a heartbeat that a ping enables."""
     return bool(spec.runs_elsewhere and spec.target and spec.target.options.get("resume_on_ping"))
 
 
@@ -129,7 +130,7 @@ def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]
         yield from target_needs(step)
     for ref in jobs_run_by(spec):
         yield Need("job:trigger", ref.partition("/")[0])
-    if _resumes_on_ping(spec) and not (before and _resumes_on_ping(before)):
+    if resumes_on_ping(spec) and not (before and resumes_on_ping(before)):
         yield Need("job:enable", spec.namespace, spec.tags, is_new=True)
     if is_login(spec.target):
         yield Need("command:run", spec.namespace)

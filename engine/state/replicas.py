@@ -24,6 +24,8 @@ Each region adds its own multiple of this to the job's generation.
 """
 _PRIME: Final = (1 << 29) - 3
 _VERSION_BITS: Final = 32
+UNREVIEWED_BIT: Final = 1 << 61
+"""The bit of an edit fingerprint that is set for a job that needs review."""
 """Number of low bits of an edit fingerprint that hold the version and the enabled flag."""
 
 SETTLED: Final = "settled"
@@ -112,13 +114,14 @@ def edit_fingerprint(document: ReplicatedDocument | None) -> int:
     """Return a fingerprint that changes with each edit of a document, or 0 for None.
 
     For a job it includes the generation, which also changes with the job's calendar, and the
-    enabled flag, which changes without a new version.
+    enabled and review flags, which change without a new version.
     """
     if document is None:
         return 0
     if isinstance(document, Job):
         identity = document.created_at * 8_191 + document.generation
         version = document.version * 2 + document.enabled
+        version |= UNREVIEWED_BIT if document.needs_review else 0
     else:
         identity = document.created_us if isinstance(document, Resource) else document.updated_at
         version = document.version * 2

@@ -19,6 +19,7 @@ from pages.jobs.canaries import canary_card, canary_form
 from pages.jobs.definition import definition_tab, protocol_of
 from pages.jobs.enable_switch import toggle_enabled
 from pages.jobs.overview_tab import overview_tab
+from pages.jobs.review import review_notice
 from pages.jobs.runs_tab import runs_tab
 from pages.jobs.statistics_tab import statistics_tab
 from pages.jobs.suggested_fixes import suggested_fixes
@@ -65,6 +66,7 @@ def render(console: Console) -> None:
         st.markdown(_badges(job), width="content")
         _last_change(console, job)
     suspension_notice(job)
+    review_notice(console, job)
     pause_banner(console, job)
     canary_card(console, job)
     _tabs(console, job)

@@ -39,7 +39,7 @@ KINDS: Final = {
     "templates": "template",
     "queries": "query",
     "imports": "imported",
-    "jobs": "job_created,job_updated,job_enabled,job_disabled,job_deleted",
+    "jobs": "job_created,job_updated,job_enabled,job_disabled,job_approved,job_deleted",
     "cluster": "leader,node",
 }
 """The event filter options, each with the event kinds that it selects."""

@@ -58,11 +58,7 @@ async def ping_heartbeat(
     ] = "",
     create: Annotated[
         bool,
-        Query(
-            description=(
-                "Create the job if it does not exist. Requires `job:create` and `job:enable`."
-            )
-        ),
+        Query(description="Create the job if it does not exist. Requires `job:create`."),
     ] = False,
     schedule: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "@every 24h",
     timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "UTC",

@@ -104,7 +104,7 @@ class PingWrites:
 
     async def _resume_if_configured(self, job: Job) -> None:
         heartbeat = heartbeat_of(job.spec)
-        if heartbeat is None or not heartbeat.resume_on_ping:
+        if heartbeat is None or not heartbeat.resume_on_ping or job.needs_review:
             return
         try:
             await self._job_writes.set_enabled(

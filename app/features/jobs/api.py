@@ -372,7 +372,7 @@ async def job_stats(request: Request, ref: str, window: str = "24h") -> Reply[Jo
 @router.post("/{ref:jobref}/enable", responses=errors(404, 503))
 @needs("job:enable")
 async def enable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
-    """Enable a job, so that it runs on its schedule. Has no effect if it is already enabled."""
+    """Enable a job, so that it runs on its schedule. This also approves its version."""
     return await _set_enabled(request, ref, key, enabled=True)
 
 
@@ -381,6 +381,18 @@ async def enable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
 async def disable_job(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
     return await _set_enabled(request, ref, key, enabled=False)
+
+
+@router.post("/{ref:jobref}/approve", responses=errors(404, 409, 503))
+@needs("job:enable")
+async def approve_job(request: Request, ref: str, key: Key, if_version: IfVersion) -> Reply[Job]:
+    """Approve a job's version without enabling the job. `If-Match` names the reviewed version."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    approved = await services.gate.jobs.approve(
+        job, if_version or job.version, actor=actor_of(request), request_id=key
+    )
+    return answer(job_model(services, approved))
 
 
 async def _set_enabled(request: Request, ref: str, key: str, *, enabled: bool) -> Reply[Job]:

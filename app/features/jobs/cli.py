@@ -227,6 +227,20 @@ def enable(context: typer.Context, ref: JobArgument) -> None:
 
 
 @app.command()
+def approve(
+    context: typer.Context,
+    ref: JobArgument,
+    version: Annotated[
+        int | None, typer.Option(help="The version that you reviewed. Fails if it is outdated.")
+    ] = None,
+) -> None:
+    """Approve another user's changes to a job, without enabling it."""
+    with connected(context) as client:
+        job = client.jobs.approve(ref, if_match=version)
+    write(f"{reference(job)} version {job['version']} approved")
+
+
+@app.command()
 def disable(context: typer.Context, ref: JobArgument) -> None:
     """Disable a job. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:

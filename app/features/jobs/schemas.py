@@ -196,6 +196,12 @@ class Job(JobDocument):
     """The jobs that depend on this job."""
     suspended_reason: NotRequired[Annotated[str, Field(default="")]]
     """Why the job is suspended. Set while its owner lacks a required permission."""
+    needs_review: NotRequired[Annotated[bool, Field(default=False)]]
+    """Set while this version waits for another user's approval. Until then, it does not run."""
+    authored_by: NotRequired[Annotated[list[str], Field(default=[])]]
+    """The users whose changes wait for approval."""
+    approved_by: NotRequired[Annotated[str, Field(default="")]]
+    """Who approved the job's current definition."""
 
 
 class RecentRun(ResponseModel):

@@ -15,7 +15,7 @@ from app.features.regions.sharing import (
     without_internal_fields,
 )
 from engine.core.ids import Instant
-from engine.federation.merging import Edition, OverruledEdit, apply_edit, merge_editions
+from engine.federation.merging import Document, Edition, OverruledEdit, apply_edit, merge_editions
 from engine.federation.region_choice import EffectivePlacement
 from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, ReplicationUpdate
 
@@ -61,6 +61,18 @@ class IncomingChange:
         """Whether the change is to a job, which includes workflows."""
         return self.key.startswith(f"{JOB}/")
 
+    @property
+    def authors(self) -> tuple[str, ...]:
+        """The users whose changes in the merged job need approval.
+
+        An approval covers only the definition that its region had, not edits merged into it.
+        """
+        merged = self.edition.body or {}
+        sides = [side.body for side in (self.present.edition, self.remote) if side and side.body]
+        approved = [_definition(body) for body in sides if not body.get("authored_by")]
+        bodies = [merged] if _definition(merged) in approved else [merged, *sides]
+        return tuple(dict.fromkeys(name for body in bodies for name in body.get("authored_by", ())))
+
     def with_local_version(self, edition: Edition, *lost: OverruledEdit) -> IncomingChange:
         """Return this change from another region with a locally created version as its result.
 
@@ -82,6 +94,10 @@ class IncomingChange:
         )
         edition = apply_edit(Edition(self.edition.stamp, None), winner.body, now_us, region)
         return self.with_local_version(edition, OverruledEdit(max(lost.stamp.ranks), lost.body))
+
+
+def _definition(body: Document) -> Document | None:
+    return without_internal_fields(body | {"enabled": False})
 
 
 def change_of(

@@ -88,6 +88,9 @@ async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, 
         elif resource is not None:
             await gate.writer(CalendarWrites).delete(name, **context)
     elif kind == JOB:
+        if authors := ", ".join(body.get("authored_by", ())):
+            reason = f"the edit has changes by {authors} that were never approved"
+            raise Refused("CONFLICT", f"{reason}; keep the current version, and edit the job again")
         document, _ = job_in(body)
         if isinstance(resource, Job):
             comment = f"the edit of {conflict.region}"

@@ -12,6 +12,7 @@ from engine.history.readable import Readable
 from engine.model.jobs.job import Document, Job
 from engine.model.resource import Resource
 from engine.state.replicas import (
+    UNREVIEWED_BIT,
     Replica,
     ReplicatedDocument,
     fingerprint_is_enabled,
@@ -55,4 +56,6 @@ class PreviousVersionFinder:
             body["written"] = list(thing.spec.written)
         if thing.ping_key:  # the history does not record it
             body["ping"] = thing.ping_key
+        if replica.mark & UNREVIEWED_BIT:  # not recorded either, so it always counts as edited
+            body["authored_by"] = []
         return body

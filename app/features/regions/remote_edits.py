@@ -132,7 +132,9 @@ class RemoteEditApplier:
     ) -> ReplicatedJobData:
         body = change.edition.body or {}
         generation += self._sharing.part(change.rule)
-        return ReplicatedJobData(body["id"], generation, written, body.get("ping", ""))
+        return ReplicatedJobData(
+            body["id"], generation, written, body.get("ping", ""), change.authors
+        )
 
     async def _create(self, changes: Sequence[IncomingChange]) -> None:
         """Create jobs in one batch, splitting it to isolate any job that is refused."""

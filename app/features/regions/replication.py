@@ -217,7 +217,9 @@ class RegionReplicator:
             await self._gate.jobs.update(
                 job.id,
                 document,
-                shared=ReplicatedJobData(job.id, part + generation_of(job), written),
+                shared=ReplicatedJobData(
+                    job.id, part + generation_of(job), written, authors=job.authored_by
+                ),
                 actor=Region.from_name(self._sharing.local_region, notes),
                 request_id=new_request_id(),
             )

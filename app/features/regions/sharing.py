@@ -32,7 +32,7 @@ REGION_LOCAL_FIELDS: Final = frozenset(
     {"version", "created_at", "updated_at", "updated_by", "next_run", "last_run"}
 )
 """The fields of a job document that differ between regions."""
-INTERNAL_FIELDS: Final = ("id", "written", "ping")
+INTERNAL_FIELDS: Final = ("id", "written", "ping", "authored_by")
 """The fields of a replicated job document that users neither read nor write."""
 DEFAULT_PLACING: Final = EffectivePlacement()
 """The sharing rule for everything other than jobs."""
@@ -138,6 +138,8 @@ def body_of(resource: ReplicatedDocument) -> Document:
             body["written"] = resource.spec.written
         if resource.ping_key:  # under the name of a read-only field, which earlier releases ignore
             body["ping"] = resource.ping_key
+        if resource.needs_review:  # earlier releases reject the field, and so never run the version
+            body["authored_by"] = resource.authored_by
     elif isinstance(resource, Resource):
         if resource.sealed:
             raise HoldsSecret(

@@ -43,6 +43,7 @@ _NOT_COMPARED: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by", "generation"),
         *("next_run", "last_run", "last_status", "ping", "waited_for_by", "suspended_reason"),
+        *("needs_review", "authored_by", "approved_by"),
         *("name", "namespace", "enabled"),  # set per job, not by the template
     }
 )

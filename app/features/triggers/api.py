@@ -140,7 +140,7 @@ async def send_events(
     if not dry_run:
         await gate.writer(SubscriptionWrites).publish(events, actor=actor, namespace=namespace)
     fates = await gate.writer(EventWrites).take(
-        events, actor=actor, namespace=namespace, dry_run=dry_run
+        events, actor=actor, namespace=namespace, dry_run=dry_run, can_redirect=True
     )
     results = [
         event_results(event, outcomes) for event, outcomes in zip(events, fates, strict=True)

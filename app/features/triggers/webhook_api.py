@@ -76,5 +76,7 @@ async def take_hook(
     if event_fields is None:
         return answer({"events": []}, 202)
     event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
-    (fates,) = await services.gate.writer(EventWrites).take([event], actor="", only=key)
+    (fates,) = await services.gate.writer(EventWrites).take(
+        [event], actor="", only=key, can_redirect=True
+    )
     return answer({"events": [event_results(event, fates)]}, 202)

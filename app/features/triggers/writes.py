@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
+from functools import cache
 from itertools import chain, repeat
 from typing import Any, Final, NamedTuple
 
@@ -56,12 +57,14 @@ class TriggerOutcome(NamedTuple):
     """The outcome of an event at one trigger: the run it started, or why it started none.
 
     `trigger` is `namespace/name`. `repeated` is true if the trigger had already accepted the event.
+    `is_misdirected` is true if the event must be sent to another region instead.
     """
 
     trigger: str
     execution_id: ExecutionId = ""
     repeated: bool = False
     reason: str = ""
+    is_misdirected: bool = False
 
 
 class _Listener(NamedTuple):
@@ -144,6 +147,7 @@ class EventWrites:
         namespace: str | None = None,
         only: str = "",
         dry_run: bool = False,
+        can_redirect: bool = False,
         on_unfit: OnInvalidEvent | None = None,
     ) -> list[list[TriggerOutcome]]:
         """Deliver events to the triggers in the namespaces where the caller may send events.
@@ -154,6 +158,8 @@ class EventWrites:
             namespace: limits delivery to the triggers in this namespace.
             only: limits delivery to the trigger with this key.
             dry_run: report what would happen, without doing it.
+            can_redirect: whether a sender gets the result, and so can be directed to the region in
+                which a job may run. Otherwise the run fails here, which raises an alert.
             on_unfit: called, in a thread, for an event that is too large or cannot be encoded. The
                 other events are accepted. Without it, such an event fails the whole call.
 
@@ -161,7 +167,8 @@ class EventWrites:
             For each event, its outcome at each trigger that listens to its type.
 
         Raises:
-            Refused: an event is too large, or too many events are waiting.
+            Refused: an event is too large, too many events are waiting, or the events start
+                only jobs that may not run in this region.
             ChronosError: there is no leader. Resending is safe, because each event starts a run
                 only once.
         """
@@ -169,8 +176,12 @@ class EventWrites:
         if namespace is not None:
             namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
         fates, passed, ignored = await asyncio.to_thread(
-            self._match, events, namespaces, only, on_unfit
+            self._match, events, namespaces, only, on_unfit, can_redirect
         )
+        if not (passed or dry_run):
+            for outcome in chain.from_iterable(fates):
+                if outcome.is_misdirected:
+                    raise Refused("CONFLICT", outcome.reason)
         if dry_run or not (passed or ignored):
             return fates
         size = sum(len(match.event.event) for _, _, match in passed)
@@ -207,6 +218,7 @@ class EventWrites:
         namespaces: NamespaceSet,
         only: str,
         on_unfit: OnInvalidEvent | None,
+        can_redirect: bool,
     ) -> tuple[
         list[list[TriggerOutcome]],
         list[tuple[int, int, _MatchedEvent]],
@@ -221,6 +233,7 @@ class EventWrites:
             listeners = self._listeners = _Listeners(self._view, edition)
         now = self._clock.now_us()
         intakes: dict[str, Intake] = {}
+        redirection = cache(self._redirection)
         for number, event in enumerate(events):
             fates.append([])
             try:
@@ -252,6 +265,10 @@ class EventWrites:
                         f"the trigger failed: {describe_error(error)}",
                     )
                 if isinstance(outcome, _MatchedEvent):
+                    if can_redirect and (reason := redirection(intake.job_id)):
+                        fate = TriggerOutcome(listener.name, reason=reason, is_misdirected=True)
+                        fates[-1].append(fate)
+                        continue
                     passed.append((number, len(fates[-1]), outcome))
                     fates[-1].append(TriggerOutcome(listener.name))
                     continue
@@ -260,6 +277,14 @@ class EventWrites:
                     listeners.noted[listener.name] = now
                     ignored.append((intake, text, outcome))
         return fates, passed, ignored
+
+    def _redirection(self, job_id: str) -> str:
+        """Return where to send a job's events if its data residency forbids this region."""
+        job = self._view.job(job_id)
+        if job is None or not (reason := self._view.residency_violation(job)):
+            return ""
+        regions = self._view.residency_hint(job)
+        return f"{job.name} cannot run here: {reason}; send the event to {regions}"
 
     def _intake(self, listener: _Listener, now: Instant) -> Intake:
         job = self._view.job(listener.job)

@@ -1837,6 +1837,17 @@ class AsyncJobs(AsyncAsking):
         )
         return result
 
+    async def approve(
+        self, ref: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
+    ) -> types.Job:
+        """Approve a job's version without enabling the job. `If-Match` names the reviewed
+        version.
+        """
+        result: types.Job = await self._asks(
+            "POST", f"/api/v1/jobs/{ref}/approve", key=idempotency_key, if_match=if_match
+        )
+        return result
+
     async def start_backfill(
         self,
         ref: str,
@@ -1883,9 +1894,7 @@ class AsyncJobs(AsyncAsking):
         return result
 
     async def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
-        """Enable a job, so that it runs on its schedule. Has no effect if it is already
-        enabled.
-        """
+        """Enable a job, so that it runs on its schedule. This also approves its version."""
         result: types.Job = await self._asks(
             "POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key
         )

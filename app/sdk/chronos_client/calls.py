@@ -1811,6 +1811,17 @@ class Jobs(Asking):
         )
         return result
 
+    def approve(
+        self, ref: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
+    ) -> types.Job:
+        """Approve a job's version without enabling the job. `If-Match` names the reviewed
+        version.
+        """
+        result: types.Job = self._asks(
+            "POST", f"/api/v1/jobs/{ref}/approve", key=idempotency_key, if_match=if_match
+        )
+        return result
+
     def start_backfill(
         self,
         ref: str,
@@ -1855,9 +1866,7 @@ class Jobs(Asking):
         return result
 
     def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
-        """Enable a job, so that it runs on its schedule. Has no effect if it is already
-        enabled.
-        """
+        """Enable a job, so that it runs on its schedule. This also approves its version."""
         result: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key)
         return result
 

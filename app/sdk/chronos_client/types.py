@@ -2929,6 +2929,12 @@ class EditedJob(TypedDict):
     """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
     """Why the job is suspended. Set while its owner lacks a required permission."""
+    needs_review: NotRequired[bool]
+    """Set while this version waits for another user's approval. Until then, it does not run."""
+    authored_by: NotRequired[list[str]]
+    """The users whose changes wait for approval."""
+    approved_by: NotRequired[str]
+    """Who approved the job's current definition."""
     words: NotRequired[str | None]
     """The job's schedule described in words. Only set for a dry run."""
     next: NotRequired[list[Fire] | None]
@@ -4161,6 +4167,12 @@ class Job(TypedDict):
     """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
     """Why the job is suspended. Set while its owner lacks a required permission."""
+    needs_review: NotRequired[bool]
+    """Set while this version waits for another user's approval. Until then, it does not run."""
+    authored_by: NotRequired[list[str]]
+    """The users whose changes wait for approval."""
+    approved_by: NotRequired[str]
+    """Who approved the job's current definition."""
 
 
 class JobCost(TypedDict):
@@ -4882,6 +4894,12 @@ class ListedJob(TypedDict):
     """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
     """Why the job is suspended. Set while its owner lacks a required permission."""
+    needs_review: NotRequired[bool]
+    """Set while this version waits for another user's approval. Until then, it does not run."""
+    authored_by: NotRequired[list[str]]
+    """The users whose changes wait for approval."""
+    approved_by: NotRequired[str]
+    """Who approved the job's current definition."""
     words: NotRequired[str | None]
     """A summary in plain English."""
     recent_runs: NotRequired[list[RecentRun]]
@@ -10246,6 +10264,12 @@ class Workflow(TypedDict):
     """The jobs that depend on this job."""
     suspended_reason: NotRequired[str]
     """Why the job is suspended. Set while its owner lacks a required permission."""
+    needs_review: NotRequired[bool]
+    """Set while this version waits for another user's approval. Until then, it does not run."""
+    authored_by: NotRequired[list[str]]
+    """The users whose changes wait for approval."""
+    approved_by: NotRequired[str]
+    """Who approved the job's current definition."""
     kind: NotRequired[Literal["workflow"]]
     inputs: dict[str, Any]
     variables: dict[str, Any]

@@ -90,6 +90,9 @@ def _changes(event: Event) -> Iterator[Change]:
             event.before and structs.replace(event.before.spec, written=spec.written) != spec
         )
         yield from differences or ([_secret(_name(event.job), "a secret")] if is_hidden else [])
+    elif isinstance(event, JobSwitched) and event.is_approval:
+        version = event.job.version
+        yield {"of": _name(event.job), "field": "approved", "before": None, "after": version}
     elif isinstance(event, JobSwitched):
         now = event.job.enabled
         yield {"of": _name(event.job), "field": "enabled", "before": not now, "after": now}

@@ -276,8 +276,7 @@ def _project_rare(
             job_version_row(head, position, event.job, "updated", actor, event.comment)
         )
     elif isinstance(event, JobSwitched):
-        change = "enabled" if event.job.enabled else "disabled"
-        rows["job_versions"].append(job_version_row(head, position, event.job, change, actor))
+        rows["job_versions"].append(job_version_row(head, position, event.job, event.change, actor))
     else:
         assert isinstance(event, JobDeleted)
         rows["job_versions"].append(job_version_row(head, position, event.job, "deleted", actor))

@@ -79,6 +79,7 @@ _READ_ONLY_EXTRA = (
     "waited_for_by",
     "canary",
     "suspended_reason",
+    *("needs_review", "authored_by", "approved_by"),
 )
 
 

@@ -411,6 +411,10 @@ class Job(Value, frozen=True, kw_only=True):
     ping_key: str = ""
     needs_review: bool = False
     """Whether another user must approve this version. Until then, it runs by no path."""
+    authored_by: tuple[str, ...] = ()
+    """The users whose changes wait for that approval."""
+    approved_by: str = ""
+    """Who approved the job's current definition, if anyone did."""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

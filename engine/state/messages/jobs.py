@@ -10,9 +10,17 @@ from typing import Final
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
 from engine.guard.delegation import is_job_takeover, job_delegations
-from engine.guard.need import Need, StateLookup, needs_on_job, permission_for_spec, target_needs
+from engine.guard.need import (
+    Need,
+    StateLookup,
+    needs_on_job,
+    permission_for_spec,
+    resumes_on_ping,
+    target_needs,
+)
+from engine.guard.review import Review, approval_needs
 from engine.model.jobs.canary import CanaryRule
-from engine.model.jobs.job import Document, Job, JobSpec
+from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by
@@ -37,8 +45,10 @@ class NewJob(Record, frozen=True, kw_only=True):
     by_calendar: int = 0
     generation: int = 1
     ping_key: str = ""
+    review: Review | None = None
 
 
+REVIEWS: Final = (5, "reviews of job versions")
 SHARED: Final = (3, "jobs that several regions share")
 PING_KEYS: Final = (4, "random ping URLs")
 _PERMISSION_FIELDS: Final = attrgetter(
@@ -52,6 +62,12 @@ def _permission_key(job: NewJob) -> object:
     """Return the fields of a new job that determine the permissions needed to create it."""
     target = job.spec.target
     return *_PERMISSION_FIELDS(job), target if job.spec.is_workflow else is_login(target)
+
+
+def _level_of_write(write: NewJob | UpdateJob, *, is_shared: bool) -> tuple[int, str]:
+    """Return the highest log format level that a saved job needs, and the feature that needs it."""
+    features = ((SHARED, is_shared), (PING_KEYS, write.ping_key), (REVIEWS, write.review))
+    return max([level_needed_by(write.spec), *(level for level, is_used in features if is_used)])
 
 
 class CreateJobs(Command, frozen=True, kw_only=True):
@@ -68,11 +84,8 @@ class CreateJobs(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the highest log format level that the new jobs' fields need."""
-        if any(job.ping_key for job in self.jobs):
-            return PING_KEYS
-        if any(job.generation != 1 for job in self.jobs):
-            return SHARED
-        return max((level_needed_by(job.spec) for job in self.jobs), default=(0, ""))
+        levels = (_level_of_write(job, is_shared=job.generation != 1) for job in self.jobs)
+        return max(levels, default=(0, ""))
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions for each job's namespace and for the resources that it uses.
@@ -121,14 +134,12 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     canary: CanaryRule | None = None
     generation: int = 0
     ping_key: str = ""
+    review: Review | None = None
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
-        if self.ping_key:
-            return PING_KEYS
-        if self.generation:
-            return SHARED
-        return (3, "canaries") if self.canary else level_needed_by(self.spec)
+        level = _level_of_write(self, is_shared=bool(self.generation))
+        return max(level, (3, "canaries")) if self.canary else level
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Yield the permissions to edit the job.
@@ -143,14 +154,25 @@ class UpdateJob(Command, frozen=True, kw_only=True):
             job.spec.tags != tags or job.spec.is_workflow != self.spec.is_workflow
         ):
             yield Need(permission_for_spec("job:update", self.spec), namespace, tags)
-        if job is not None and job.enabled != self.enabled:
-            yield from needs_on_job("job:enable" if self.enabled else "job:disable", job)
+        if job is not None:
+            yield from self._effect_needs(job)
         if self.enabled and (job is None or job.spec != self.spec):
             yield Need("job:enable", namespace, tags, is_new=True)
         before = job.spec if job else None
         yield from target_needs(self.spec, before)
         if is_job_takeover(self.spec, before):
             yield from job_delegations(self.spec, known)
+
+    def _effect_needs(self, job: Job) -> Iterable[Need]:
+        """Yield the permissions to enable, disable or delete the job, now or through a setting."""
+        will_resume = resumes_on_ping(self.spec) and not resumes_on_ping(job.spec)
+        if not job.enabled and (self.enabled or will_resume):
+            yield from approval_needs(job)
+        if job.enabled and not self.enabled:
+            yield from needs_on_job("job:disable", job)
+        will_delete = self.spec.after_last_run is AfterLastRun.DELETE
+        if will_delete and job.spec.after_last_run is not AfterLastRun.DELETE:
+            yield from needs_on_job("job:delete", job)
 
 
 class DeleteJob(Command, frozen=True, kw_only=True):
@@ -184,18 +206,36 @@ class EnableJob(Command, frozen=True, kw_only=True):
     ABOUT = "id"
     IS_TIMED = True
     MOVES_JOBS = True
-    NEEDS = "job:enable"
-    JOB = "id"
 
     id: JobId
     next_us: Instant | None
     is_exact: bool = False
     by_calendar: int = 0
     generation: int = 0
+    review: Review | None = None
 
     def required_level(self) -> tuple[int, str]:
-        """Return the required log format level, which is higher if `generation` is set."""
+        """Return the log format level that `review` and `generation` need."""
+        if self.review:
+            return REVIEWS
         return BY_GENERATION if self.generation else (0, "")
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        return approval_needs(known.job(self.id))
+
+
+class ApproveJob(Command, frozen=True, kw_only=True):
+    """Approve a job's version without enabling the job. Refused if it is not the current one."""
+
+    ABOUT = "id"
+    LEVEL = 5
+    FEATURE = "reviews of job versions"
+
+    id: JobId
+    version: int
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        return approval_needs(known.job(self.id))
 
 
 class DisableJob(Command, frozen=True, kw_only=True):
@@ -250,18 +290,25 @@ class JobUpdated(Event, frozen=True, kw_only=True):
 
 
 class JobSwitched(Event, frozen=True, kw_only=True):
-    """A job was enabled or disabled. This does not create a new version."""
+    """A job was enabled, disabled or approved. This does not create a new version."""
 
-    KINDS = ("job_enabled", "job_disabled")
+    KINDS = ("job_enabled", "job_disabled", "job_approved")
     LISTS_JOBS = True
     RESCHEDULES = True
 
     job: Job
     next_us: Instant | None
+    is_approval: bool = False
+
+    @property
+    def change(self) -> str:
+        """What happened to the job, as its version history names it."""
+        if self.is_approval:
+            return "approved"
+        return "enabled" if self.job.enabled else "disabled"
 
     def to_document(self, reading: EventContext) -> Document:
-        kind = "job_enabled" if self.job.enabled else "job_disabled"
-        return reading.with_actor(kind, "") | job_identity(self.job)
+        return reading.with_actor(f"job_{self.change}", "") | job_identity(self.job)
 
 
 class JobDeleted(Event, frozen=True, kw_only=True):

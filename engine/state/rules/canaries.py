@@ -87,6 +87,7 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         version=job.version + 1,
         updated_at=context.at,
         updated_by=context.actor,
+        approved_by="",
     )
     suffix = f": {command.reason}" if command.reason else ""
     yield JobUpdated(

@@ -5,6 +5,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import Instant, JobId
+from engine.guard.review import Review, with_review
 from engine.model.jobs.canary import Canary, first_unsupported_difference
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import Job, JobSpec
@@ -12,6 +13,7 @@ from engine.model.pause import Scope, ScopeKind
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
+    ApproveJob,
     CreateJobs,
     DeleteJob,
     DisableJob,
@@ -102,6 +104,15 @@ def _reject_stale_calendar(state: State, calendar: str, planned_version: int) ->
     return None
 
 
+def _reject_stale_approval(job: Job, review: Review | None) -> Rejected | None:
+    """Return a rejection if a job was edited after the version that a command approves."""
+    if review is None or review.approves in (0, job.version):
+        return None
+    message = f"the job is at version {job.version}, not {review.approves}"
+    hint = "review the current version, and approve that"
+    return Rejected(code="CONFLICT", message=message, field="version", hint=hint)
+
+
 @decides(CreateJobs)
 def create(state: State, command: CreateJobs, context: Context) -> Decision:
     """Create all of the jobs or none. Names and quotas are checked before the first one."""
@@ -133,6 +144,7 @@ def create(state: State, command: CreateJobs, context: Context) -> Decision:
             updated_by=context.actor,
             ping_key=new.ping_key,
         )
+        job = with_review(job, new.review, context.actor)
         yield JobCreated(job=job, next_us=new.next_us if new.enabled else None)
         yield from own_job(state, job, None, context)
     return Accepted(value=[new.id for new in command.jobs])
@@ -187,6 +199,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     if _id_with_name(state, command.spec) not in (None, job.id):
         return _name_taken(full_name(command.spec.namespace, command.spec.name), "name")
     refusal = _reject_stale_calendar(state, command.spec.calendar, command.by_calendar)
+    refusal = refusal or _reject_stale_approval(job, command.review)
     refusal = refusal or reject_missing_references(state, command.spec)
     refusal = refusal or reject_broken_dependencies(state, job, command.spec, context)
     if command.spec.namespace != job.namespace:
@@ -198,7 +211,10 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     is_equal = job.spec == command.spec and job.enabled == command.enabled
     ping_key = command.ping_key or job.ping_key
     is_equal = is_equal and job.generation == generation and job.ping_key == ping_key
-    if is_equal and not (command.comment or command.canary) and context.level >= 3:
+    review = command.review
+    if review and job.spec == command.spec and not context.is_replicated:
+        review = Review(approves=review.approves) if review.approves else None  # nothing authored
+    if is_equal and not (command.comment or command.canary or review) and context.level >= 3:
         return Accepted(value=job.version)
     if refusal := _reject_canary_conflict(state, job, command):
         return refusal
@@ -222,7 +238,9 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         updated_at=context.at,
         updated_by=context.actor,
         ping_key=ping_key,
+        approved_by=job.approved_by if job.spec == command.spec else "",
     )
+    changed = with_review(changed, review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)
     if job.enabled and not command.enabled:
@@ -254,6 +272,10 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
     if command.canary is None:
         return None
+    if job.needs_review:  # approving the canary would also let this version run
+        message = f"version {job.version} of {job.name} needs approval"
+        hint = "have it approved before you start a canary"
+        return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
     if field := first_unsupported_difference(job.spec, command.spec):
         message = f"both versions share the job's {field}; only what a run does can be tried"
         return Rejected(
@@ -305,8 +327,28 @@ def enable(state: State, command: EnableJob, context: Context) -> Decision:
         refusal = refusal or reject_stale_generation(job, command.generation)
         if refusal := refusal or reject_past_next_fire(command.next_us, context.at):
             return refusal
+    if command.review and command.review.approves:
+        approval = ApproveJob(id=job.id, version=command.review.approves)
+        if isinstance(result := (yield from approve(state, approval, context)), Rejected):
+            return result
+        job = state.jobs[job.id]
     if not job.enabled:
         yield JobSwitched(job=structs.replace(job, enabled=True), next_us=command.next_us)
+    return Accepted(value=job.version)
+
+
+@decides(ApproveJob)
+def approve(state: State, command: ApproveJob, context: Context) -> Decision:
+    """Record the approval of a job's current version. The first approval stands."""
+    job = state.jobs.get(command.id)
+    if job is None:
+        return job_not_found(command.id)
+    review = Review(approves=command.version)
+    if refusal := _reject_stale_approval(job, review):
+        return refusal
+    if not job.approved_by:
+        approved = with_review(job, review, context.actor)
+        yield JobSwitched(job=approved, next_us=state.next_us.get(job.id), is_approval=True)
     return Accepted(value=job.version)
 
 
@@ -329,7 +371,7 @@ def disable(state: State, command: DisableJob, context: Context) -> Decision:
 
 @evolves(JobSwitched)
 def switched(state: State, event: JobSwitched) -> None:
-    """Store an enabled or disabled job and its next fire time."""
+    """Store an enabled, disabled or approved job and its next fire time."""
     _store(state, event.job, event.next_us)
 
 

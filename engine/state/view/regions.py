@@ -20,6 +20,11 @@ class RegionView(JobView):
         workflow = self.job(workflow_id(job.id)) if is_step(job.id) else None
         return self.locator.residency_violation((workflow or job).spec)
 
+    def residency_hint(self, job: Job) -> str:
+        """Name the regions in which to start a job that this cluster must not dispatch."""
+        choice = self.locator.choice(job)
+        return " or ".join(choice.regions if choice else ()) or "a region in an allowed country"
+
     def run_elsewhere(self, job: Job) -> str:
         """Describe which other region runs a job and why, or return "" if it runs in this one."""
         choice = self.locator.choice(job)

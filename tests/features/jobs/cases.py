@@ -11,6 +11,7 @@ CASES = {
     "patch_job": Case("jobs/$new_job", {"description": "patched"}),
     "delete_job": Case("jobs/$new_job"),
     "enable_job": Case("jobs/$new_job/enable"),
+    "approve_job": Case("jobs/$new_job/approve"),
     "disable_job": Case("jobs/$new_enabled_job/disable"),
     "job_next_fires": Case("jobs/$job/next"),
     "explain_job": Case("jobs/$job/why"),

@@ -12,7 +12,7 @@ from app.features.compliance.inventory import principals, valid_keys
 from app.node.services import Services
 from engine.core.clock import DAY_US
 from engine.guard.access import Access
-from engine.guard.caller import KEY_NAME_PREFIX
+from engine.guard.caller import KEY_NAME_PREFIX, responsible_user
 from engine.guard.escalation import GRANT_ANYTHING
 from engine.guard.namespace_set import NamespaceSet, union
 from engine.guard.need import Need
@@ -109,6 +109,7 @@ def four_eyes(services: Services, findings: Findings) -> None:
         ):
             text = "Members of these groups can enable their own changes if they have another role"
             findings.manual(text, name)
+    _check_versions(services, findings, {name: access for _, name, access in everyone})
     for repository in filter(services.view.is_active, services.view.resources("repository")):
         findings.manual("Chronos cannot see who reviews changes in Git", repository.name)
     if written_by_any:
@@ -117,6 +118,25 @@ def four_eyes(services: Services, findings: Findings) -> None:
         findings.manual(
             "Only administrators can change jobs, and Chronos requires no review of them"
         )
+
+
+def _check_versions(services: Services, findings: Findings, accesses: dict[str, Access]) -> None:
+    """Check that no job can run in a version that should have been approved and was not.
+
+    A version from before reviews were recorded was approved if its job is enabled.
+    """
+    if not services.gate.level.has_reviews:
+        findings.failed("Unapproved versions can run until all nodes are upgraded")
+    for job in services.view.jobs():
+        name = f"{job.namespace}/{job.name}"
+        if job.needs_review:
+            findings.passed("Versions that cannot run until they are approved", name)
+        elif not (job.enabled or job.approved_by):
+            editor = responsible_user(services.view, job.updated_by)
+            access = accesses.get(job.updated_by) or accesses.get(editor)
+            need = Need("job:enable", job.namespace, job.spec.tags)
+            if access is None or access.requires_review(need, "author"):
+                findings.manual("Disabled jobs that can run without a recorded approval", name)
 
 
 def _is_authenticated(services: Services, findings: Findings) -> bool:

@@ -1,0 +1,37 @@
+"""The notice on a job or workflow whose version waits for approval."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import plain
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+
+def review_notice(console: Console, job: types.Job) -> None:
+    """Show whose changes need approval, with a button that approves the displayed version."""
+    if not job.get("needs_review"):
+        return
+    version, authors = job["version"], plain(", ".join(job["authored_by"]))
+    st.warning(
+        f"Version {version} has changes by {authors}. It does not run until another user "
+        "approves it or enables the job.",
+        icon=":material/rate_review:",
+    )
+    if (
+        console.may("job:enable", job["namespace"])
+        and st.button(f"Approve version {version}", icon=":material/check:")
+        and console.carry_out(
+            f"approve_{job['id']}",
+            lambda key: console.client.jobs.approve(
+                job["id"], if_match=version, idempotency_key=key
+            ),
+            f"Approved version {version} of {plain(job['name'])}",
+        )
+    ):
+        st.rerun()
