@@ -1,4 +1,4 @@
-"""Counts denied requests and uses of secrets, and records them in the audit log.
+"""Counts denied requests, events, pings and uses of secrets, and records them in the audit log.
 
 Neither bad requests nor busy jobs may flood the log. A new event is recorded within seconds.
 Identical events are counted, and recorded with their count after an hour. If there are too many
@@ -19,7 +19,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_salt
-from engine.guard.caller import Caller
+from engine.guard.caller import Caller, address_of
 from engine.guard.need import Need
 from engine.history.storage.change_rows import action_of
 from engine.raft.batches import propose_batch
@@ -92,6 +92,10 @@ class AccessAuditor:
                 tally.first_us = now
             tally.times += 1
             tally.last_us = now
+
+    def note_call(self, action: str, caller: str, namespace: str) -> None:
+        """Count an accepted call that is too frequent to be audited singly, such as a ping."""
+        self.note(AccessEvent(action, str(caller), address_of(caller), namespace=namespace))
 
     def use(self, label: str) -> None:
         """Count that this node decrypted the secret with a label like `secret/etl/api.value`.

@@ -267,9 +267,7 @@ class Executions:
         """Refuse a run that the job's data residency does not allow in this cluster."""
         if not (reason := self._view.residency_violation(job)):
             return
-        choice = self._view.locator.choice(job)
-        regions = " or ".join(choice.regions) if choice else ""
-        hint = f"run it in {regions}" if regions else "run it in a region in an allowed country"
+        hint = f"run it in {self._view.residency_hint(job)}"
         message = f"{job.name} cannot run here: {reason}; {hint}"
         raise Refused("CONFLICT", message, (Problem("region_config", reason, hint),))
 

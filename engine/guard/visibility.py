@@ -59,14 +59,12 @@ def visibility_of(access: Access) -> Visibility:
 
 
 FULL_VISIBILITY: Final = visibility_of(FULL_ACCESS)
-_OF_RUNS: Final = "job_id IN (SELECT job_id FROM executions WHERE {runs})"
 _ROWS: Final = {
     "executions": "{runs}",
     "attempts": "{runs}",
     "injections": "{runs}",
     "findings": "{runs}",
-    "replay_changes": _OF_RUNS,
-    "week_profiles": _OF_RUNS,
+    "replay_changes": "execution_id IN (SELECT id FROM executions WHERE {runs})",
     "job_versions": "{jobs}",
     "jobs": "{jobs}",
     "audit": "{audit}",

@@ -15,10 +15,11 @@ from engine.history.storage.schema import STORED
 HIDDEN_TABLE_CONDITIONS: Final = {
     "load_quarters": "false",
     "load_hours": "false",
-    "derived": "name NOT LIKE 'load%'",
+    "week_profiles": "false",
+    "derived": "name NOT LIKE 'load%' AND name NOT LIKE 'week_profiles%'",
 }
 """Row conditions that hide cluster-wide aggregates, which are recomputed from visible rows."""
-FILTERED_TABLES: Final = (*(table.name for table in STORED), "week_profiles")
+FILTERED_TABLES: Final = tuple(table.name for table in STORED)
 """The history tables whose rows are filtered by what the caller may see."""
 COLUMNS: Final = {"job_versions": "*, rowid"}
 """Select lists of views that need `rowid`, which a view only has if it selects it.

@@ -15,7 +15,7 @@ import msgspec
 
 from engine.model.resource import Resource
 
-PEOPLE: Final = frozenset({"by", "actor", "owner", "approvers", "members", "people"})
+PEOPLE: Final = frozenset({"by", "actor", "initiator", "owner", "approvers", "members", "people"})
 """Fields that hold names of people, in addition to every field that ends in `_by`."""
 PROSE: Final = frozenset({"comment", "note", "text", "message", "output"})
 """Free-text fields, in which an erased name is replaced wherever it is a whole word."""
@@ -35,7 +35,7 @@ IDENTIFIERS: Final = frozenset(
     {
         *("name", "namespace", "job_name", "node_id", "step", "trigger", "subscription", "key"),
         *("kind", "type", "source", "event_id", "status", "state", "outcome", "change", "method"),
-        *("message", "detector", "signal", "unit", "fields", "tags"),
+        *("message", "detector", "signal", "unit", "fields", "tags", "cause"),
     }
 )
 """History columns that identify something other than a person, and are not erased."""

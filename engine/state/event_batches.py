@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.events.event_batch import EventBatch, PartialSequence
+from engine.model.events.event_batch import EventBatch, PartialSequence, SequenceSenders
 
 WAITING_MAX: Final = 20_000
 """Maximum number of event batches waiting for a run. The next limit is their total size."""
@@ -26,6 +26,7 @@ class EventBatches:
         from_us: the earliest start of the next batch, by grouping key.
         begun: by grouping key, the expiry time and the partial matches of a sequence: the first
             event, the first two, and so on.
+        senders: by grouping key, the senders of the events in `begun`.
         taken: the fingerprints of accepted events, each with the index of the log entry that
             accepted it, so that no event starts a run twice.
         forgotten: the index of the latest entry whose fingerprints are only in the history.
@@ -42,3 +43,4 @@ class EventBatches:
     forgotten: int = 0
     heard: int = 0
     size: int = 0
+    senders: dict[str, SequenceSenders] = field(default_factory=dict)

@@ -13,6 +13,7 @@ from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
 from app.console.widgets.started_by import started_by
 from engine.core.english import counted
+from pages.jobs.review import review_notice
 from pages.triggers.job_trigger import new_trigger_button
 from pages.workflows.definition import workflow_graph, workflow_versions
 from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor
@@ -128,6 +129,7 @@ def _workflow(console: Console, workflow: types.Workflow) -> None:
                 _delete_button(console, workflow)
             if console.may("job:trigger", namespace):
                 _run_button(console, workflow, is_changed=bool(draft and draft.is_changed))
+        review_notice(console, workflow)
         started_by(console, workflow)
         if not draft:  # the editor checks the unsaved text instead
             show_missing_prerequisites(console, workflow)

@@ -18,7 +18,7 @@ import duckdb
 import orjson
 
 from engine.core.errors import ChronosError, NotReady, Problem
-from engine.core.ids import JobId
+from engine.core.ids import JobId, redriven_execution_id
 from engine.guard.caller import KEY_NAME_PREFIX
 from engine.history.readable import Readable
 from engine.history.retention.policy import LegalHoldScope
@@ -191,10 +191,12 @@ class _Resolver:
         self._history = history
         self._documents = documents
         self._new_jobs = jobs
+        self._batches = view.event_batches()  # first, because a batch becomes a run
+        self._unfinished = view.open_executions()
         flows = set(view.flows())
         self.open_runs = {
             run.id: [run.job_id, *(outer.job_id for outer, _ in view.enclosing_runs(run))]
-            for run in view.open_executions()
+            for run in self._unfinished
             if run.part or run.id in flows
         }
         """Unfinished workflow runs and steps, each with its job and its enclosing runs' jobs."""
@@ -221,8 +223,7 @@ class _Resolver:
                 matches = self._jobs_named(entry)
                 jobs.update(matches)
             else:
-                actors = self._actors(entry)
-                targets = {target for _, target in self._rows("hold_actors", actors=actors)}
+                targets = self._targets_of(self._actors(entry))
                 matches = targets | (self._new_actors & {entry})
                 jobs.update(target for target in targets if target in self._ids)
             if not matches:
@@ -291,6 +292,23 @@ class _Resolver:
             return {entry}
         names = _matching_names(entry if "/" in entry else f"*/{entry}", self._names)
         return {job for name in names for job in self._names[name]}
+
+    def _targets_of(self, actors: list[str]) -> set[str]:
+        """Return what these callers acted on, and the jobs of the runs among that."""
+        targets = {target for _, target in self._rows("hold_actors", actors=actors)}
+        names = set(actors)
+        targets.update(batch.job_id for batch in self._batches if names & {*batch.sent_by})
+        for run in self._unfinished:
+            context = run.full_context
+            callers = {context.initiator, context.requested_by, *context.sent_by}
+            if run.id in targets or names & callers:
+                targets.add(run.job_id)
+        # Before runs had contexts, only a run's ID tied it to the redrive that started it.
+        redrives = [target for target in targets if target.startswith("rdr_")]
+        for repeat, original, job_id in self._rows("hold_repeats") if redrives else ():
+            if any(redriven_execution_id(redrive, original) == repeat for redrive in redrives):
+                targets.add(job_id)
+        return targets
 
     def _actors(self, person: str) -> list[str]:
         """Return a person's name and every API key that they own or once owned."""

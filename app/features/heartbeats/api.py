@@ -92,7 +92,8 @@ async def ping_heartbeat(
         raise Refusal("CONFLICT", f"{ref} is not a heartbeat job; choose another name")
     if not may_ping(services_of(request).access, job):  # the role is limited to other tags
         raise forbidden(actor_of(request), Need("job:trigger", namespace, job.spec.tags))
-    await take_ping(request, job, meaning, rid)
+    await take_ping(request, job, meaning, rid, actor_of(request))
+    services_of(request).attempts.note_call("ping", actor_of(request), namespace)
     return answer({"job_id": job.id, "created": created}, 201 if created else 200)
 
 

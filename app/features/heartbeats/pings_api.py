@@ -75,8 +75,10 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
     return PlainTextResponse("OK", headers=_HEADERS)
 
 
-async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid: str) -> None:
-    """Record a ping with the request's body as its output."""
+async def take_ping(
+    request: Request, job: Job, meaning: tuple[Signal, int], rid: str, sender: str = ""
+) -> None:
+    """Record a ping with the request's body as its output. A ping URL has no `sender`."""
     signal, exit_status = meaning
     client = request.scope.get("client")
     await (
@@ -89,6 +91,7 @@ async def take_ping(request: Request, job: Job, meaning: tuple[Signal, int], rid
             exit_status=exit_status,
             text=await _read_output(request) if _has_body(request.scope) else "",
             source=client[0] if client else "",
+            sender=sender,
         )
     )
 

@@ -52,6 +52,7 @@ class PingWrites:
         self._proposer = gate.proposer
         self._job_writes = gate.jobs
         self._view = gate.view
+        self._level = gate.level
         self._clock = gate.clock
         self._batcher = PingBatcher(self._propose)
         self._jobs: Sequence[Job] = ()
@@ -80,6 +81,7 @@ class PingWrites:
         exit_status: int = 0,
         text: str = "",
         source: str = "",
+        sender: str = "",
         at_us: int | None = None,
     ) -> None:
         """Record a ping that arrived at `at_us` or now, and return once it is committed.
@@ -99,6 +101,7 @@ class PingWrites:
             exit_status=exit_status,
             text=text,
             source=source,
+            sent_by=str(sender) if sender and self._level.has_run_contexts else "",
         )
         await self._batcher.take(ping)
 

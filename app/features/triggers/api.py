@@ -142,6 +142,9 @@ async def send_events(
     fates = await gate.writer(EventWrites).take(
         events, actor=actor, namespace=namespace, dry_run=dry_run, can_redirect=True
     )
+    if not dry_run:
+        for reached in {fate.trigger.partition("/")[0] for outcomes in fates for fate in outcomes}:
+            node_services(request).attempts.note_call("send_events", actor, reached)
     results = [
         event_results(event, outcomes) for event, outcomes in zip(events, fates, strict=True)
     ]

@@ -120,6 +120,7 @@ class _MatchedEvent(NamedTuple):
 
     intake: Intake
     event: TakenEvent
+    sender: str
 
 
 class EventWrites:
@@ -131,6 +132,7 @@ class EventWrites:
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
         self._view = gate.view
+        self._level = gate.level
         self._clock = gate.clock
         self._find_taken = gate.find_taken
         self._found_upto = gate.found_upto
@@ -175,8 +177,9 @@ class EventWrites:
         namespaces = access_of(actor).namespaces_with("event:create")
         if namespace is not None:
             namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
+        sender = str(actor) if self._level.has_run_contexts else ""
         fates, passed, ignored = await asyncio.to_thread(
-            self._match, events, namespaces, only, on_unfit, can_redirect
+            self._match, events, sender, namespaces, only, on_unfit, can_redirect
         )
         if not (passed or dry_run):
             for outcome in chain.from_iterable(fates):
@@ -215,6 +218,7 @@ class EventWrites:
     def _match(
         self,
         events: Sequence[Event],
+        sender: str,
         namespaces: NamespaceSet,
         only: str,
         on_unfit: OnInvalidEvent | None,
@@ -255,7 +259,7 @@ class EventWrites:
                     refusal = self._view.suspension(
                         listener.resource.key
                     ) or self.schemas.validation_error(event)
-                    outcome = refusal or _match_trigger(listener, intake, event, text)
+                    outcome = refusal or _match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event
                     raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None
                 except Exception as error:
@@ -366,7 +370,7 @@ def _encode(event: Event) -> str:
 
 
 def _match_trigger(
-    listener: _Listener, intake: Intake, event: Event, text: str
+    listener: _Listener, intake: Intake, event: Event, text: str, sender: str
 ) -> _MatchedEvent | str:
     """Return the event in the form in which a trigger accepts it, or why it does not."""
     spec, context = listener.spec, {"event": event}
@@ -384,7 +388,7 @@ def _match_trigger(
     resource = listener.resource
     mark = event_mark(resource.key, resource.created_us, *identity_of(event))
     run = started_execution_id(intake.job_id, mark)
-    return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits))
+    return _MatchedEvent(intake, TakenEvent(0, mark, run, key, text, fits), sender)
 
 
 def _matching_steps(spec: TriggerSpec, context: Mapping[str, Any]) -> int:
@@ -423,14 +427,23 @@ def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
 def _command(
     passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]], upto: int
 ) -> TakeEvents:
-    """Build the Raft command for matched events, listing each trigger once, used by index."""
+    """Build the Raft command for matched events, listing each trigger once for each sender."""
     intakes = dict.fromkeys(
-        chain((match.intake for match in passed), (entry[0] for entry in ignored))
+        chain(
+            ((match.intake, match.sender) for match in passed),
+            ((entry[0], "") for entry in ignored),
+        )
     )
     numbers = {intake: number for number, intake in enumerate(intakes)}
+    senders = tuple(sender for _, sender in intakes)
     return TakeEvents(
-        intakes=tuple(intakes),
-        events=tuple(match.event._replace(intake=numbers[match.intake]) for match in passed),
-        left=tuple(LeftEvent(numbers[intake], text, reason) for intake, text, reason in ignored),
+        intakes=tuple(intake for intake, _ in intakes),
+        senders=senders if any(senders) else (),
+        events=tuple(
+            match.event._replace(intake=numbers[match.intake, match.sender]) for match in passed
+        ),
+        left=tuple(
+            LeftEvent(numbers[intake, ""], text, reason) for intake, text, reason in ignored
+        ),
         known_upto=upto,
     )

@@ -45,7 +45,8 @@ class EventBatch(Record, frozen=True, kw_only=True):
     """A batch of JSON-encoded events that together start the run `id`.
 
     The run starts once both `due_us` and `from_us` have passed. Until then, more events can join
-    the batch if they have the same `place`, which identifies their trigger and key.
+    the batch if they have the same `place`, which identifies their trigger and key. `sent_by`
+    lists their authenticated senders, each once.
     """
 
     id: ExecutionId
@@ -57,6 +58,7 @@ class EventBatch(Record, frozen=True, kw_only=True):
     first_us: Instant
     due_us: Instant
     from_us: Instant = 0
+    sent_by: tuple[str, ...] = ()
 
 
 class PartialSequence(NamedTuple):
@@ -65,6 +67,17 @@ class PartialSequence(NamedTuple):
     run: ExecutionId
     first_us: Instant
     events: tuple[str, ...]
+
+
+class SequenceSenders(Record, frozen=True, kw_only=True):
+    """Who has sent events for a sequence since its oldest partial match began."""
+
+    sent_by: tuple[str, ...] = ()
+
+
+def distinct_senders(*senders: str) -> tuple[str, ...]:
+    """Return the senders in order, without repetitions and unauthenticated (empty) ones."""
+    return tuple(filter(None, dict.fromkeys(senders)))
 
 
 def batch_due_us(intake: Intake, first_us: Instant, last_us: Instant) -> Instant:

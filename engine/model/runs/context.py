@@ -43,6 +43,7 @@ class RunContext(Value, frozen=True, kw_only=True):
         initiator: the user or API key that started the first run; empty for a schedule.
         inputs: the input values. Defaults are added before the first attempt.
         events: the events that started the first run, each as JSON.
+        sent_by: the authenticated senders of those events. The first is the initiator.
         scope: for a job that a step runs, the workflow's values that the job's expressions use.
         first_run: the run that this one repeats, directly or through other repeats.
         requested_by: the user or API key that asked for this repeat.
@@ -56,6 +57,7 @@ class RunContext(Value, frozen=True, kw_only=True):
     initiator: str = ""
     inputs: dict[str, Any] = field(default_factory=dict)
     events: tuple[str, ...] = ()
+    sent_by: tuple[str, ...] = ()
     scope: dict[str, Any] = field(default_factory=dict)
     first_run: ExecutionId = ""
     requested_by: str = ""

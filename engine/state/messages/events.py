@@ -49,7 +49,8 @@ class LeftEvent(NamedTuple):
 class TakeEvents(Command, frozen=True, kw_only=True):
     """Accept incoming events for triggers, each at most once.
 
-    `known_upto` works as in `TriggerJob`.
+    `known_upto` works as in `TriggerJob`. If `senders` is set, it has the caller for each of
+    `intakes`, which then lists a trigger once for each caller.
     """
 
     LEVEL = 3
@@ -60,6 +61,14 @@ class TakeEvents(Command, frozen=True, kw_only=True):
     events: tuple[TakenEvent, ...]
     left: tuple[LeftEvent, ...] = ()
     known_upto: int = 0
+    senders: tuple[str, ...] = ()
+
+    def required_level(self) -> tuple[int, str]:
+        return (5, "senders of events") if self.senders else (self.LEVEL, self.FEATURE)
+
+    def sender_of(self, event: TakenEvent) -> str:
+        """Return the user or API key that sent an event, or "" if it is not known."""
+        return self.senders[event.intake] if self.senders else ""
 
 
 class HearJobs(Command, frozen=True, kw_only=True):
@@ -132,6 +141,7 @@ class SequenceMoved(Event, frozen=True, kw_only=True):
     place: str
     until_us: Instant
     begun: tuple[PartialSequence | None, ...]
+    sent_by: tuple[str, ...] = ()
 
 
 class JobsHeard(Event, frozen=True, kw_only=True):

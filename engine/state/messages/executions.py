@@ -80,6 +80,8 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         yield from needs_on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
             yield from target_needs(job_with_change(job, self.change).spec)
+            if self.repeats:  # the caller's own change, which nobody can review
+                yield Need("job:enable", job.namespace, job.spec.tags, is_new=True)
         # Below level 5, a repeat lists inputs that were checked when they were first given.
         if self.inputs and (self.repeats or not self.replay_of) and job is not None:
             yield from input_needs(known.requested_version(job, self.version), self.inputs, known)

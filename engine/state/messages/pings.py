@@ -33,6 +33,7 @@ class Ping(Record, frozen=True, kw_only=True):
         execution_id: the run's id if it belongs to no fire time.
         due_us: set if the fire time was only the deadline for the run. The run then counts as due
             when it arrived.
+        sent_by: the user or API key that sent it; empty for a ping URL.
     """
 
     job_id: JobId
@@ -46,6 +47,7 @@ class Ping(Record, frozen=True, kw_only=True):
     skip: Skip | None = None
     fire: Fire | None = None
     due_us: Instant = 0
+    sent_by: str = ""
 
 
 class RecordPings(Command, frozen=True, kw_only=True):
@@ -56,6 +58,10 @@ class RecordPings(Command, frozen=True, kw_only=True):
     IS_AUTOMATIC = True
 
     pings: tuple[Ping, ...]
+
+    def required_level(self) -> tuple[int, str]:
+        has_senders = any(ping.sent_by for ping in self.pings)
+        return (5, "senders of pings") if has_senders else (self.LEVEL, self.FEATURE)
 
 
 class RunReported(Event, frozen=True, kw_only=True):

@@ -12,7 +12,13 @@ from itertools import groupby, islice
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.events.event_batch import BATCH_BYTES_MAX, EventBatch, Intake, batch_due_us
+from engine.model.events.event_batch import (
+    BATCH_BYTES_MAX,
+    EventBatch,
+    Intake,
+    batch_due_us,
+    distinct_senders,
+)
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
@@ -81,8 +87,7 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
             )
             yield EventsLeft(trigger=intake.trigger, job=None, events=dropped)
         elif intake.steps:
-            events = {number: command.events[number] for number in numbers}
-            yield from follow(state, intake, group_key, job, events, runs, context)
+            yield from follow(state, command, group_key, job, numbers, runs, context)
         else:
             yield from _add_to_batches(state, command, group_key, job, numbers, runs, context)
     for number, group in groupby(command.left, key=lambda event: event.intake):
@@ -135,14 +140,19 @@ def _add_to_batches(
         runs[number] = batch.id if batch else fresh[0].run
         count, size = count + 1, size + len(event.event)
         if count >= intake.size or size >= BATCH_BYTES_MAX:
-            yield _batch_event(state, batch, fresh, intake, group_key, job, context, is_full=True)
+            yield _batch_event(
+                state, command, batch, fresh, intake, group_key, job, context, is_full=True
+            )
             batch, fresh, count, size = None, [], 0, 0
     if fresh:
-        yield _batch_event(state, batch, fresh, intake, group_key, job, context, is_full=False)
+        yield _batch_event(
+            state, command, batch, fresh, intake, group_key, job, context, is_full=False
+        )
 
 
 def _batch_event(
     state: State,
+    command: TakeEvents,
     batch: EventBatch | None,
     fresh: Sequence[TakenEvent],
     intake: Intake,
@@ -168,6 +178,7 @@ def _batch_event(
         first_us=first_us,
         due_us=due,
         from_us=from_us,
+        sent_by=distinct_senders(*(batch.sent_by if batch else ()), *map(command.sender_of, fresh)),
     )
     return EventsTaken(
         batch=grown,
@@ -278,7 +289,15 @@ def _batch_run(state: State, job: Job, batch: EventBatch, ready: ReadyBatch) -> 
         state,
         state.requested_version(job, ready.version),
         batch.id,
-        first_context(Trigger.EVENT, job.id, batch.id, batch.due_us, events=batch.events),
+        first_context(
+            Trigger.EVENT,
+            job.id,
+            batch.id,
+            batch.due_us,
+            events=batch.events,
+            sent_by=batch.sent_by,
+            initiator=batch.sent_by[0] if batch.sent_by else "",
+        ),
         change=ready.change,
         traceparent=traceparent_of_events(batch.events) if state.level >= 4 else "",
     )

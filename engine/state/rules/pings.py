@@ -118,12 +118,13 @@ def _begin(
     if fire is not None and claims:
         due, following = ping.due_us or fire.fire_us, fire.next_us
         identity = execution_id(job.id, fire.generation, due)
+    cause = Trigger.SCHEDULE if claims else Trigger.EVENT
     run = new_run(
         state,
         job,
         identity,
-        first_context(Trigger.SCHEDULE if claims else Trigger.EVENT, job.id, identity, due),
-        stores_context=False,
+        first_context(cause, job.id, identity, due, initiator=ping.sent_by),
+        stores_context=bool(ping.sent_by),
         due_us=0,
         status=Status.RUNNING,
         started_us=at if started else 0,

@@ -7,11 +7,17 @@ found.
 
 from __future__ import annotations
 
-from collections.abc import Generator, Mapping
+from collections.abc import Generator, Sequence
 from typing import Final
 
 from engine.core.ids import ExecutionId, Instant
-from engine.model.events.event_batch import EventBatch, Intake, PartialSequence
+from engine.model.events.event_batch import (
+    EventBatch,
+    Intake,
+    PartialSequence,
+    SequenceSenders,
+    distinct_senders,
+)
 from engine.model.jobs.job import Job
 from engine.state.event_batches import PLACES_MAX, EventBatches
 from engine.state.messages import Event
@@ -21,6 +27,7 @@ from engine.state.messages.events import (
     EventsTaken,
     LeftEvent,
     SequenceMoved,
+    TakeEvents,
     TakenEvent,
 )
 from engine.state.rules.registry import Context, evolves
@@ -38,20 +45,20 @@ def open_batch(batches: EventBatches, group_key: str, at: Instant) -> EventBatch
 
 def follow(
     state: State,
-    intake: Intake,
+    command: TakeEvents,
     group_key: str,
     job: Job,
-    events: Mapping[int, TakenEvent],
+    numbers: Sequence[int],
     runs: list[ExecutionId],
     context: Context,
 ) -> Generator[Event, None, None]:
     """Match one grouping key's events against a trigger's sequence, filling in `runs`.
 
-    Each event's run is put in `runs`.
-
-    `events` is keyed by each event's index in `runs`.
+    `numbers` are the indexes of these events in the command and in `runs`.
     """
-    for number, event in events.items():
+    intake = command.intakes[command.events[numbers[0]].intake]
+    for number in numbers:
+        event = command.events[number]
         if event.mark in state.batches.taken:
             continue
         runs[number] = PARTIAL_MATCH_MARKER
@@ -67,6 +74,8 @@ def follow(
             yield _no_run_event(intake, job, event, "the sequence is complete already", context)
             continue
         begun = _partial_matches(state, intake, group_key, event, context.at)
+        earlier = _earlier_senders(state.batches, group_key, context.at)
+        sent_by = distinct_senders(*earlier, command.sender_of(event))
         full_match = begun[-1]
         if full_match is None:
             matched_steps = max(
@@ -80,13 +89,22 @@ def follow(
                 + intake.within_us
             )
             yield SequenceMoved(
-                place=group_key, until_us=until_us if matched_steps else 0, begun=tuple(begun[:-1])
+                place=group_key,
+                until_us=until_us if matched_steps else 0,
+                begun=tuple(begun[:-1]),
+                sent_by=sent_by,
             )
             continue
         runs[number] = full_match.run
-        yield _batch_event(intake, group_key, job, event, full_match, context)
+        yield _batch_event(intake, group_key, job, event, full_match, sent_by, context)
         if group_key in state.batches.begun:
             yield SequenceMoved(place=group_key, until_us=0, begun=())
+
+
+def _earlier_senders(batches: EventBatches, group_key: str, at: Instant) -> tuple[str, ...]:
+    """Return who sent the events of a sequence's partial matches, unless these have expired."""
+    senders = batches.senders.get(group_key)
+    return senders.sent_by if senders and batches.begun[group_key][0] > at else ()
 
 
 def _partial_matches(
@@ -120,6 +138,7 @@ def _batch_event(
     job: Job,
     event: TakenEvent,
     full_match: PartialSequence,
+    sent_by: tuple[str, ...],
     context: Context,
 ) -> EventsTaken:
     due_us = max(intake.from_us, context.at)
@@ -134,6 +153,7 @@ def _batch_event(
         size=sum(map(len, full_match.events)),
         first_us=full_match.first_us,
         due_us=due_us,
+        sent_by=sent_by,
     )
     return EventsTaken(
         batch=batch, job=job, events=(event,), index=context.index, grows=intake.waits
@@ -148,6 +168,8 @@ def moved(state: State, event: SequenceMoved) -> None:
     if event.until_us:
         batches.begun[event.place] = event.until_us, event.begun
         batches.size += _size(event.begun)
+        if event.sent_by:
+            batches.senders[event.place] = SequenceSenders(sent_by=event.sent_by)
     while batches.begun:
         oldest = next(iter(batches.begun))
         if batches.begun[oldest][0] > state.now and len(batches.begun) <= PLACES_MAX:
@@ -157,6 +179,7 @@ def moved(state: State, event: SequenceMoved) -> None:
 
 def _forget(batches: EventBatches, group_key: str) -> None:
     _, begun = batches.begun.pop(group_key, (0, ()))
+    batches.senders.pop(group_key, None)
     batches.size -= _size(begun)
 
 

@@ -14,6 +14,9 @@ from engine.guard.access import FULL_ACCESS
 from engine.guard.caller import Caller
 from engine.history.export.exporter import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
 from engine.history.retention.policy import ClockStability, Retention, prune
+from engine.state.messages.audit import ErasePerson
+from engine.state.messages.events import ReadyBatch, StartBatches
+from engine.state.messages.redrives import BeginRedrive
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.features.cold_storage.test_integration import FutureClock, attempts_in, node_with_depot
 from tests.features.workflows.test_api import FakeLeader
@@ -254,3 +257,60 @@ async def test_erasing_someone_else_does_not_take_a_job_out_of_a_hold(cluster):
     )
     await cluster.hold(people=["ann"])
     await cluster.call("POST", "audit/erase", {"person": "bob"}, status=409)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("action", ["redrive", "redrive without context", "cancel", "pause"])
+async def test_a_hold_on_a_person_covers_the_runs_that_they_acted_on(cluster, action):
+    key = (await cluster.call("POST", "keys", {"name": "ci", "roles": ["operator"]}))["secret"]
+    job, other = await cluster.job("shop/held"), await cluster.job("shop/other")
+    await cluster.call("PATCH", f"jobs/{job}", {"retry_policy": {"max_attempts": 1}})
+    cluster.leader.broken.add("held")
+    run = (await cluster.call("POST", f"jobs/{job}/trigger"))["id"]
+    if action == "cancel":
+        await cluster.call("POST", f"executions/{run}/cancel", key=key)
+    await cluster.run(other)
+    if action == "pause":
+        await cluster.call("POST", "pauses", {"scope": f"job:{job}", "for": "1h"}, key=key)
+    elif action != "cancel":
+        assert run in cluster.column("SELECT id FROM executions")
+        redrive = await cluster.call("POST", "redrives", {"executions": [run]}, key=key)
+        store = cluster.door.store
+        store.apply(BeginRedrive(epoch=store.view.epoch, id=redrive["id"], runs=(run,)))
+        cluster.leader.finish()
+    if action == "redrive without context":
+        cluster.column("DELETE FROM run_contexts")
+    await cluster.hold(people=["key:ci"])
+    assert set(await cluster.prune()) == {"held"}
+    assert other not in cluster.column("SELECT job_id FROM run_contexts")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "grouping",
+    [{"batch": 2}, {"sequence": ["event.id == 'a'", "event.id == 'b'"]}],
+)
+async def test_senders_of_events_and_pings_are_recorded_held_and_erased(cluster, grouping):
+    await cluster.run(await cluster.job("default/other"))
+    await cluster.job("default/held")
+    await cluster.call("POST", "triggers", {"name": "t", "job": "held", "within": "1h"} | grouping)
+    await cluster.call("POST", "heartbeats/default/beat/ping?create=true&signal=log")
+    for name in "ab":
+        key = (await cluster.call("POST", "keys", {"name": name, "roles": ["operator"]}))["secret"]
+        await cluster.call("POST", "events", {"id": name, "type": "paid", "data": {}}, key=key)
+    await cluster.call("POST", "heartbeats/default/beat/ping", key=key)
+    store = cluster.door.store
+    (batch,) = store.view.event_batches()
+    store.apply(StartBatches(epoch=store.view.epoch, batches=(ReadyBatch(batch.id, 2),)))
+    cluster.leader.finish()
+    await cluster.door.services.attempts.flush()
+    audited = cluster.column("SELECT action FROM audit WHERE actor = 'key:b' ORDER BY ALL")
+    assert audited == ["ping", "send_events"]
+
+    await cluster.hold(people=["key:b"])
+    assert await cluster.prune() == ["beat", "held"]
+    assert cluster.column("SELECT initiator FROM run_contexts ORDER BY ALL") == ["key:a", "key:b"]
+
+    await cluster.call("DELETE", "keys/a")
+    store.apply(ErasePerson(name="key:a", people=()))
+    assert "key:a" not in str(cluster.column("SELECT initiator || data FROM run_contexts"))

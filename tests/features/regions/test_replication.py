@@ -9,6 +9,8 @@ from typing import Any
 import pytest
 
 from app.features.regions import replication
+from engine.guard.access import Access, Grant
+from engine.guard.caller import Caller
 from tests.features.regions.federated import Region, federated, until
 
 
@@ -166,3 +168,27 @@ async def test_resources_that_a_job_references_are_replicated(tmp_path: Path) ->
         assert (remote["semaphores"], remote["calendar"]) == (["disk"], "feasts")
         await us.write("PATCH", "semaphores/disk", {"permits": 3})
         await eu.until("semaphores/disk", lambda data: data["permits"] == 3)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("conflicts", ["newest", "merge"])
+async def test_an_approval_covers_only_the_version_that_its_region_had(
+    tmp_path: Path, conflicts: str
+) -> None:
+    author = Caller("ann", Access([Grant(("job:*",), not_own=("job:enable",))]))
+    path = "jobs/default/a"
+    async with federated(tmp_path, conflicts=conflicts) as (eu, us):
+        writes = eu.door.services.gate.jobs
+        await writes.create([job(enabled=False)], actor=author, request_id="first")
+        assert (await us.until(path, bool))["authored_by"] == ["ann"]
+        if conflicts == "merge":
+            eu.is_cut = us.is_cut = True
+            edited = job(enabled=False, description="unseen")
+            await writes.update("default/a", edited, actor=author, request_id="second")
+            await us.write("POST", f"{path}/enable")
+            eu.is_cut = us.is_cut = False
+            for region in (eu, us):
+                merged = await region.until(path, lambda job: job["enabled"] and job["description"])
+                assert merged["needs_review"]
+        await us.write("POST", f"{path}/approve")
+        await eu.until(path, lambda job: "needs_review" not in job)
