@@ -69,7 +69,7 @@ async def test_an_author_cannot_rerun_with_changes(cluster):
     cluster.leader.finish()
     replay = f"executions/{run['id']}/replay"
     await cluster.call(
-        "POST", replay, {"change": {"webhook": EDIT["webhook"]}}, key=key, status=403
+        "POST", replay, {"change": EDIT["webhook"]}, key=key, status=403
     )
     await cluster.call("POST", replay, key=key)
 
@@ -99,7 +99,7 @@ async def test_changes_of_a_rerun_are_visible_only_in_the_namespace_of_that_run(
     run = await cluster.call("POST", f"{PATH}/trigger")
     cluster.leader.finish()
     await cluster.call("PATCH", PATH, {"namespace": "prod"})
-    change = {"change": {"webhook": EDIT["webhook"]}}
+    change = {"change": EDIT["webhook"]}
     await cluster.call("POST", f"executions/{run['id']}/replay", change)
     cluster.leader.finish()
     assert len(cluster.column("SELECT id FROM executions")) == 2
