@@ -13,26 +13,24 @@ from app.writes.level import ClusterLevel
 from app.writes.policies import Policies
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, values_not_stored
+from app.writes.step_approvals import check_approver, check_mark
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
 from engine.model.expressions.expression import ExpressionError
 from engine.model.jobs.job import Job
-from engine.model.resource import key_of
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import Change, Execution, Status, Trigger
 from engine.model.runs.inputs import takes_values
 from engine.model.runs.trace_context import valid_traceparent
-from engine.model.targets.workflow import Approval
 from engine.model.validation.reader import one_of
-from engine.model.workflows.checkpoint import Checkpoint
-from engine.model.workflows.workflow import graph_of
+from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.scheduler.preparation import request_of
 from engine.scheduler.run_values import completed_context
 from engine.state.messages.executions import CancelExecution, MarkRunDone, TriggerJob
-from engine.state.messages.workflows import AnswerStep
+from engine.state.messages.workflows import AnswerStep, MarkStep
 from engine.state.state import REQUESTS_MAX
 from engine.state.view import View
 
@@ -135,9 +133,15 @@ class Executions:
             InvalidDocument: the inputs are invalid.
             Refused: for the same reasons as in `trigger`.
         """
-        _, command = await self._repeat(checkpoint.run, request_id)
+        job, command = await self._repeat(checkpoint.run, request_id)
+        for node, mark in checkpoint.marks.items():
+            if not mark.is_inherited:
+                marking = MarkStep(job_id=job.id, run=checkpoint.run, node=node, mark=mark)
+                self._proposer.check(marking, actor)
+                check_mark(self._view, job, node, actor)
         command = structs.replace(command, inputs=dict(overrides or {}))
-        if self._level.has_checkpoints or checkpoint.entries or checkpoint.sub_runs:
+        needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
+        if self._level.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:
             command = structs.replace(command, kept=checkpoint.steps)
@@ -156,6 +160,18 @@ class Executions:
         if progress is not None:
             check_approver(self._view, progress.workflow, node, actor)
         command = AnswerStep(run=run, node=node, is_approved=is_approved, note=note)
+        await self._proposer.propose(command, actor, request_id)
+
+    async def mark_step(
+        self, workflow: Job, run: str, node: str, mark: StepMark, *, actor: str, request_id: str
+    ) -> None:
+        """Mark a step as done or skipped in an open run of this version of a workflow.
+
+        Raises:
+            Refused: the step is not open or failed, or marking it would bypass an approval.
+        """
+        check_mark(self._view, workflow, node, actor)
+        command = MarkStep(job_id=workflow.id, run=run, node=node, mark=mark)
         await self._proposer.propose(command, actor, request_id)
 
     async def replay(
@@ -342,27 +358,6 @@ def _without_context(command: TriggerJob, job: Job, change: Change | None) -> Tr
     return structs.replace(
         command, repeats=None, change=change, inputs=inputs if job.spec.is_workflow else {}
     )
-
-
-def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
-    """Check that the caller may approve a workflow step.
-
-    If the step names no approvers, anyone with permission to approve may do so.
-
-    Raises:
-        Refused: FORBIDDEN, if the caller is not one of the step's approvers.
-    """
-    step = graph_of(workflow).nodes.get(node)
-    if step is None or step.type != "approval":
-        return
-    approvers = Approval.model_validate(step.config).approvers
-    teams = (view.resource(key_of("team", "", name)) for name in approvers)
-    people = {member for team in teams if team for member in team.body.get("members", ())}
-    if approvers and actor not in people.union(approvers):
-        named = ", ".join(approvers)
-        raise Refused(
-            "FORBIDDEN", f"the step {node} must be approved by {named}, and not by {actor}"
-        )
 
 
 class _AlreadyRan(Exception):

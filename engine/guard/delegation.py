@@ -43,6 +43,11 @@ def input_needs(job: Job, inputs: Mapping[str, Any], known: StateLookup) -> Iter
         yield from _value_needs(job.spec, known, {job.id})
 
 
+def step_output_needs(workflow: Job, known: StateLookup) -> Iterator[Need]:
+    """Yield the permissions needed to supply a step's output, which is used like an input."""
+    return _value_needs(workflow.spec, known, {workflow.id})
+
+
 def is_job_takeover(spec: JobSpec, before: JobSpec | None = None) -> bool:
     """Return whether the caller who saves a job becomes its owner.
 

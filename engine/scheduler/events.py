@@ -29,6 +29,7 @@ from engine.scheduler.preparation import allowed_change
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.time import TimeSetBack
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
@@ -204,6 +205,9 @@ class EventRuns:
         """Handle a committed log entry. Called in the tick thread, and never blocks."""
         if self._loop is None:
             return
+        if TimeSetBack in committed.event_types:
+            self._loop.call_soon_threadsafe(self._due.rebuild)
+            self._loop.call_soon_threadsafe(self._wake.set)
         if EventsTaken not in committed.event_types and not self._due:
             return
         news = [event.batch for event in committed.events if type(event) is EventsTaken]

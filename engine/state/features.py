@@ -75,8 +75,10 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((3, "a target that continues working after a 202 response"))
     if spec.is_workflow and spec.target and spec.target.options.get("cleanup_timeout"):
         requirements.append((4, "the field cleanup_timeout of a workflow"))
-    if spec.steps and spec.target and _has_broadcast(spec.target):
+    if spec.steps and spec.target and _has_step_with(spec.target, "every_worker"):
         requirements.append((4, "the field every_worker of a workflow step"))
+    if spec.is_workflow and spec.target and _has_step_with(spec.target, "undoes"):
+        requirements.append((5, "the field undoes of a workflow step"))
     if any(step.semaphores for step in spec.steps.values()):
         requirements.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
@@ -110,8 +112,8 @@ def _has_non_object_input(spec: JobSpec) -> bool:
     return needs_json and not str(options.get("body") or "{").lstrip().startswith("{")
 
 
-def _has_broadcast(workflow: Target) -> bool:
-    return any(node.get("every_worker") for node in workflow.options["nodes"].values())
+def _has_step_with(workflow: Target, field: str) -> bool:
+    return any(node.get(field) for node in workflow.options["nodes"].values())
 
 
 def _has_typed_parameters(spec: JobSpec) -> bool:

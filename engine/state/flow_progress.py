@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.workflow import Step
 from engine.state.flows import Abort, Flow, Items
 from engine.state.state import State
@@ -29,6 +30,7 @@ class Progress(NamedTuple):
     is_over: bool
     scheduled_us: Instant
     abort: Abort | None
+    marks: dict[str, StepMark]
 
 
 def progress_of(state: State, run: ExecutionId) -> Progress | None:
@@ -49,4 +51,5 @@ def progress_of(state: State, run: ExecutionId) -> Progress | None:
         is_over=is_running and not flow.open,
         scheduled_us=flow.scheduled_us or execution.scheduled_us,
         abort=flow.abort if is_running else None,
+        marks=flow.marks.copy(),
     )

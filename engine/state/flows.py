@@ -7,7 +7,7 @@ from typing import Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.runs.execution import AttemptOutcome
-from engine.model.workflows.checkpoint import Checkpoint
+from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import Graph, Step, StepStatus
 
 ITEMS_MAX: Final = 50_000
@@ -68,6 +68,9 @@ class Flow:
         abort: set while the run only cleans up.
         keeps_all_outputs: set if a step computes which output it reads.
         injected: by step, how many of its runs in this attempt a chaos experiment made fail.
+        stopped: the steps in which a user rejected or cancelled something, which rules out a
+            retry, each with the number of its runs that failed for no other reason.
+        marks: the steps that a user marked as done or skipped.
     """
 
     inputs: dict[str, Any] = field(default_factory=dict)
@@ -87,10 +90,47 @@ class Flow:
     abort: Abort | None = None
     keeps_all_outputs: bool = False
     injected: dict[str, int] = field(default_factory=dict)
+    stopped: dict[str, int] = field(default_factory=dict)
+    marks: dict[str, StepMark] = field(default_factory=dict)
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""
         return self.keeps_all_outputs or node in graph.read
+
+    def unhandled_failures(self, graph: Graph) -> list[str]:
+        """Return the failed steps that fail the workflow run, because no edge handles them."""
+        return [name for name in self.failed if not graph.handles_failure(name)]
+
+    def failed_only_by(self, cause: dict[str, int], graph: Graph) -> bool:
+        """Return whether there are unhandled failures, and `cause` counts all of them by step."""
+        failures = {
+            name: len(self.items[name].failed) if name in self.items else 1
+            for name in self.unhandled_failures(graph)
+        }
+        return bool(failures) and failures.items() <= cause.items()
+
+    @property
+    def succeeded(self) -> dict[str, Step]:
+        """The steps that have succeeded or were reused in this attempt."""
+        return {
+            name: step for name, step in self.steps.items() if step.status is StepStatus.SUCCESS
+        }
+
+    @property
+    def effective(self) -> set[str]:
+        """The steps of which any part has succeeded, in this attempt or in the work it reuses."""
+        names = {*self.succeeded, *self.known, *filter(self.known_entries.get, self.known_entries)}
+        for name, items in self.items.items():
+            if len(items.left) + len(items.open) + len(items.failed) < len(items.values):
+                names.add(name)
+        return names - {name for name, mark in self.marks.items() if mark.is_skipped}
+
+    def runs_of(self, node: str) -> list[ExecutionId]:
+        """Return the open runs of a step that the workflow has reached."""
+        if node in self.items:
+            return [*self.items[node].open.values()]
+        step = self.steps[node]
+        return [step.execution] if step.status is StepStatus.RUNNING else []
 
     @property
     def failed(self) -> list[str]:

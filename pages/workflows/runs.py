@@ -28,6 +28,7 @@ from pages.workflows.states import (
     short_error,
     step_needing_attention,
 )
+from pages.workflows.step_marks import mark_step_form
 from pages.workflows.timeline import run_timeline
 from pages.workflows.worker_results import worker_results
 
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
 
 LOG_LINES_SHOWN: Final = 12
 LOG_CHARS_SHOWN: Final = 1_000
-_RESUME: Final = "A new run repeats what failed or was compensated, and reuses everything else."
+_RESUME: Final = "A new run repeats the steps that failed or were undone, and those after them."
 _FORCE: Final = "Needed if an `at_most_once` step may already have taken effect."
 
 
@@ -160,6 +161,9 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
                 st.caption(f"{label} {clock(time, console.zone)}")
         if items := state.get("items"):
             st.caption(f"Entries: {items['total']:,}, failed: {items['failed']:,}")
+        if state.get("note"):
+            decision = "Skipped" if state["status"] == "skipped" else "Marked as done"
+            st.info(f"{decision}: {plain(state['note'])}", icon=":material/edit_note:")
         if state.get("error"):
             st.error(plain(state["error"]), icon=":material/error:")
         has_failed, identity = state["status"] in FAILED, state.get("execution_id")
@@ -176,6 +180,7 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
             st.code(json.dumps(state["output"], indent=2, ensure_ascii=False), language="json")
         if state["status"] == "waiting":
             _approval_form(console, workflow, run, name)
+        mark_step_form(console, workflow, run, name)
 
 
 def _end_of_output(console: Console, identity: str) -> None:

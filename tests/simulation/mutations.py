@@ -312,10 +312,10 @@ def _snapshot_hides_failures(stack: contextlib.ExitStack) -> None:
 
 
 def _resume_without(field: str) -> Patch:
-    def reusable(*arguments: Any, original: Any = resume.reusable) -> Any:
+    def without(*arguments: Any, original: Any = resume.Checkpoint.without) -> Any:
         return replace(original(*arguments), **{field: {}})
 
-    return lambda stack: _swap(stack, resume, "reusable", reusable)
+    return lambda stack: _swap(stack, resume.Checkpoint, "without", without)
 
 
 def _compensated_steps_reused(stack: contextlib.ExitStack) -> None:

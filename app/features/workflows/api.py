@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from typing import Annotated, cast
+from collections.abc import Collection, Mapping
+from typing import Annotated, Any, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
@@ -38,6 +39,8 @@ from app.features.workflows.schemas import (
     Restart,
     Resume,
     StepAnswer,
+    StepDone,
+    StepSkip,
     Workflow,
     WorkflowDocument,
     WorkflowRun,
@@ -53,6 +56,8 @@ from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
 from engine.model.runs.trace_context import TRACEPARENT
 from engine.model.validation.reader import one_of
+from engine.model.workflows.checkpoint import StepMark
+from engine.model.workflows.step_output import TOO_LARGE, value_output
 from engine.model.workflows.workflow import graph_of
 from engine.model.workflows.workflow_document import as_job, as_workflow, workflow_field_paths
 
@@ -253,8 +258,8 @@ async def restart_workflow_run(
     """Resume a finished workflow run as a new run of the workflow's current version.
 
     Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they were
-    compensated or follow a step listed in `from`. Resuming the same run a second time requires
-    `force`.
+    undone, are listed in `from`, or follow a step that is repeated. Resuming the same run a second
+    time requires `force`.
     """
     services, job = services_of(request), _find(request, ref)
     body = await read_fields(request, ("from", "inputs", "force"))
@@ -272,13 +277,30 @@ async def restart_workflow_run(
     force = body.get("force", False)
     if not isinstance(force, bool):
         raise invalid("force", "is not a boolean", "true or false")
+    fresh = await _resume(request, job, run, key, force=force, steps=rerun_steps, inputs=inputs)
+    return answer(await _run_document(services, job, fresh), 202, _location_header(job, fresh))
+
+
+async def _resume(
+    request: Request,
+    job: Job,
+    run: str,
+    key: str,
+    *,
+    force: bool,
+    steps: Collection[str] = (),
+    inputs: Mapping[str, Any] | None = None,
+    marks: Mapping[str, StepMark] | None = None,
+) -> str:
+    """Resume a finished run, unless that is risky and not forced. Return the new run's ID."""
+    services = services_of(request)
     ended = await _find_run(services, job, run)
     if ended["completed_at"] is None:
         raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
     resumes = await _resumes_of(services, job, run)
     # Steps in namespaces that the caller cannot read must not be repeated either.
     planner = _planner(node_services(request))
-    plan = await run_in_threadpool(planner.plan, job, ended, rerun_steps, inputs)
+    plan = await run_in_threadpool(planner.plan, job, ended, steps, inputs, marks)
     is_repeated_request = requested_execution_id(job.id, key) in {
         resume["id"] for resume in resumes
     }
@@ -294,9 +316,64 @@ async def restart_workflow_run(
         actor=actor_of(request),
         request_id=key,
     )
-    return answer(
-        await _run_document(services, job, fresh.id), 202, _location_header(job, fresh.id)
-    )
+    return fresh.id
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/nodes/{node}/mark-done",
+    responses=errors(400, 403, 404, 409, 503),
+    openapi_extra=json_body(StepDone),
+)
+@needs("execution:replay")
+async def mark_step_done(
+    request: Request, ref: str, run: str, node: str, key: Key
+) -> Reply[WorkflowRun]:
+    """Mark a workflow step as done, and continue the run.
+
+    A running step is cancelled. A finished run is resumed, and the response is the new run.
+    """
+    body = await read_model(request, StepDone)
+    output = "" if body.output is None else value_output(body.output)
+    if output == TOO_LARGE:
+        raise invalid("output", "is too large", "store the data elsewhere and give its location")
+    mark = StepMark(note=body.note, output=output)
+    return await _mark_step(request, ref, run, node, key, mark, force=body.force)
+
+
+@router.post(
+    "/{ref:jobref}/runs/{run}/nodes/{node}/skip",
+    responses=errors(400, 403, 404, 409, 503),
+    openapi_extra=json_body(StepSkip),
+)
+@needs("execution:replay")
+async def skip_step(
+    request: Request, ref: str, run: str, node: str, key: Key
+) -> Reply[WorkflowRun]:
+    """Skip a workflow step, and continue the run with the steps after it.
+
+    A running step is cancelled. A finished run is resumed, and the response is the new run.
+    """
+    body = await read_model(request, StepSkip)
+    mark = StepMark(note=body.note, is_skipped=True)
+    return await _mark_step(request, ref, run, node, key, mark, force=body.force)
+
+
+async def _mark_step(
+    request: Request, ref: str, run: str, node: str, key: str, mark: StepMark, *, force: bool
+) -> Reply[WorkflowRun]:
+    services, job = services_of(request), _find(request, ref)
+    state = (await _run_document(services, job, run))["node_states"].get(node)
+    if progress := services.view.flow(run):
+        await services.gate.executions.mark_step(
+            progress.workflow, run, node, mark, actor=actor_of(request), request_id=key
+        )
+    elif state is None or node not in graph_of(job).nodes:
+        raise not_found("step", node, one_of(node, [*graph_of(job).nodes]))
+    elif state.get("note") != mark.note:  # otherwise the request is repeated after the run's end
+        if state["status"] in ("success", "reused"):
+            raise Refused("CONFLICT", f"step {node} is already done")
+        run = await _resume(request, job, run, key, force=force, marks={node: mark})
+    return answer(await _run_document(services, job, run))
 
 
 @router.post(

@@ -33,7 +33,7 @@ Ref = Annotated[
     str, typer.Argument(metavar="WORKFLOW", help="The workflow, by name, namespace/name or ID.")
 ]
 Run = Annotated[str, typer.Argument(metavar="RUN", help="ID of the workflow run.")]
-Step = Annotated[str, typer.Argument(metavar="STEP", help="ID of the approval step.")]
+Step = Annotated[str, typer.Argument(metavar="STEP", help="ID of the step.")]
 Inputs = Annotated[
     list[str] | None,
     typer.Option(
@@ -43,6 +43,8 @@ Inputs = Annotated[
         help="Input value for the workflow run. Can be repeated.",
     ),
 ]
+Reason = Annotated[str, typer.Option("--note", help="The reason, for the audit log.")]
+Force = Annotated[bool, typer.Option("--force", help="Resume even if that may repeat work.")]
 Note = Annotated[str, typer.Option(help="Comment to store with the approval or rejection.")]
 
 
@@ -178,12 +180,10 @@ def restart(
         ),
     ] = None,
     inputs: Inputs = None,
-    force: Annotated[
-        bool, typer.Option("--force", help="Resume even if that may repeat work.")
-    ] = False,
+    force: Force = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Resume a workflow run. Only steps that failed or were compensated run again."""
+    """Resume a workflow run. Steps that failed or were undone run again, with those after them."""
     with connected(context) as client:
         request: types.Restart = {"from": steps or [], "inputs": patch_of(inputs or ())}
         if force:  # older nodes reject the field
@@ -222,6 +222,45 @@ def reject(
     _show(data, output)
 
 
+@app.command("mark-done")
+def mark_done(
+    context: typer.Context,
+    ref: Ref,
+    run: Run,
+    step: Step,
+    note: Reason,
+    step_output: Annotated[
+        str, typer.Option(help="The output that later steps read, as JSON or text.")
+    ] = "",
+    force: Force = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Mark a workflow step as done and continue the run. A finished run is resumed."""
+    from engine.model.workflows.step_output import parse_output, text_output
+
+    value = parse_output(text_output(step_output))
+    with connected(context) as client:
+        request: types.StepDone = {"note": note, "output": value, "force": force}
+        data = client.workflows.mark_step_done(job_ref(ref), run, step, request)
+    _show(data, output)
+
+
+@app.command()
+def skip(
+    context: typer.Context,
+    ref: Ref,
+    run: Run,
+    step: Step,
+    note: Reason,
+    force: Force = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Skip a workflow step and continue with the steps after it. A finished run is resumed."""
+    with connected(context) as client:
+        data = client.workflows.skip_step(job_ref(ref), run, step, {"note": note, "force": force})
+    _show(data, output)
+
+
 def _show(run: types.WorkflowRun, output: Output) -> None:
     steps = [
         {"step": name, **state, "items": _counts(state.get("items"))}
@@ -231,6 +270,7 @@ def _show(run: types.WorkflowRun, output: Output) -> None:
     notes = [
         f"resumed as {resume['id']}: {resume['status']}" for resume in run.get("resumed_as", ())
     ]
+    notes += [f"note on {step['step']}: {step['note']}" for step in steps if step.get("note")]
     if run.get("cleaning_up"):
         notes.append(f"cleaning up: {run['cleaning_up']}")
     lines = [headline, *notes, *rows(steps, STEPS)]

@@ -22,12 +22,13 @@ from engine.model.jobs.job import Guarantee, Job
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
+    StepMark,
     index_key,
-    input_readers,
-    output_readers,
-    reusable,
+    partly_done,
 )
-from engine.model.workflows.workflow import Graph, graph_of, job_run_by, step_job
+from engine.model.workflows.input_readers import input_readers, inputs_passed_on
+from engine.model.workflows.repeats import steps_to_repeat
+from engine.model.workflows.workflow import Graph, graph_of, job_run_by, jobs_within, step_job
 from engine.state.view import View
 
 RESUMES_MAX: Final = 100
@@ -53,6 +54,7 @@ class PastWork:
         outputs: the outputs of the steps and entries that succeeded or were reused.
         unfinished: the last result of each step or entry that did not succeed.
         keys: the entry keys of each step. A step that does not fan out has only `NO_ENTRY`.
+        marks: the steps that a user marked as done or skipped.
     """
 
     def __init__(self, steps: list[PastStep], records: RunRecords):
@@ -63,12 +65,24 @@ class PastWork:
         self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
         self.keys = {node: [NO_ENTRY] for node in start.steps}
         latest = defaultdict[str, dict[int | None, PastStep]](dict)
+        self.marks, marked_us = dict(start.marks), dict[str, int]()
         for step in steps:
+            if step.mark:
+                self.marks[step.node], marked_us[step.node] = step.mark, step.completed_us or 0
+            elif (step.started_us or 0) > marked_us.get(step.node, 0):  # a retry repeated it
+                self.marks.pop(step.node, None)
             if step.item is not None:  # a retry got past the failure of the step as a whole
                 latest[step.node].pop(None, None)
             latest[step.node][step.item] = step
         for node in dict.fromkeys([*latest, *records.lists]):
             self._add(node, latest[node], records.lists.get(node))
+        self.add_marks(self.marks)
+
+    def add_marks(self, marks: Mapping[str, StepMark]) -> None:
+        """Replace the results of steps with a user's decisions."""
+        for node, mark in marks.items():
+            self.marks[node], self.keys[node] = mark, [NO_ENTRY]
+            self.outputs[node], self.unfinished[node] = {NO_ENTRY: mark.output}, {}
 
     def _add(self, node: str, ends: Mapping[int | None, PastStep], keys: list[str] | None) -> None:
         outputs, indexes = self.outputs[node], sorted(item for item in ends if item is not None)
@@ -103,6 +117,8 @@ class PastWork:
 
     def had_effect(self, node: str) -> bool:
         """Return whether any part of a workflow step succeeded or may have succeeded."""
+        if node in self.marks:
+            return not self.marks[node].is_skipped
         ends = self.unfinished[node].values()
         return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
 
@@ -136,14 +152,17 @@ class ResumePlanner:
         run: Mapping[str, Any],
         restart_from: Collection[str] = (),
         overrides: Mapping[str, Any] | None = None,
+        marks: Mapping[str, StepMark] | None = None,
     ) -> ResumePlan:
         """Plan how to resume a finished run, using the workflow's current definition.
 
         `overrides` are the inputs that the new run is given, with UNSET for an unknown value.
+        `marks` are the steps that the user now marks as done or skipped.
         """
         graph, records = graph_of(job), records_of(self._history, run["id"])
         steps = steps_of(self._history, run["id"])
-        work = PastWork(steps, records)
+        work, marks = PastWork(steps, records), marks or {}
+        work.add_marks(marks)
         complete = [node for node in graph.nodes if work.is_complete(node)]
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
@@ -153,6 +172,7 @@ class ResumePlanner:
         affected = input_readers(graph, changed)
         for node in incomplete:
             risks += self._ambiguous_ends(job, node, work.unfinished[node].values())
+            passed = inputs_passed_on(graph.nodes[node], changed, affected) if changed else []
             runs = dict(records.start.sub_runs.get(node, {}))
             for key, end in work.unfinished[node].items():
                 if latest := end.execution_id or _earlier_run(graph, steps, end):
@@ -160,7 +180,7 @@ class ResumePlanner:
             for key, sub_run in runs.items():
                 if key in work.outputs[node]:
                     continue
-                if inner := self._sub_plan(job, node, sub_run, has_new_inputs=node in affected):
+                if inner := self._sub_plan(job, node, sub_run, passed):
                     sub_runs.setdefault(node, {})[key] = inner.checkpoint
                     risks += inner.risks
                 elif node not in restarted:
@@ -173,19 +193,25 @@ class ResumePlanner:
             steps={node: work.output(node) for node in complete},
             entries={node: work.outputs[node] for node in incomplete if work.outputs[node]},
             sub_runs=sub_runs,
+            marks=work.marks,
         )
-        failed = [node for node in incomplete if node in work.keys]
-        compensated = [
-            node
-            for node, compensating_step in graph.undoing.items()
-            if work.had_effect(compensating_step)
-        ]
-        checkpoint = reusable(done, graph, failed, compensated, restart_from, changed)
-        for node in sorted(filter(work.had_effect, output_readers(graph, compensated))):
-            if (reader := self._job_of(job, node)) and reader.spec.has_at_most_once_request:
+        repeats = steps_to_repeat(
+            graph,
+            [node for node in incomplete if node in work.keys],
+            {*filter(work.had_effect, graph.nodes)},
+            partial=partly_done(sub_runs),
+            requested=restart_from,
+            changed=affected,
+            marked=work.marks,
+        )
+        checkpoint = done.without(graph, repeats.steps.difference(marks))
+        checkpoint.marks.update(marks)
+        for node in sorted(repeats.duplicated.difference(marks)):
+            jobs = jobs_within(job, node, self._view.job)
+            if any(sender.spec.has_at_most_once_request for sender in jobs):
                 risks.append(
                     f"step {node} is at_most_once and would run again, "
-                    "because it used the output of a compensated step"
+                    "because it follows a step that is repeated"
                 )
         return ResumePlan(checkpoint, risks)
 
@@ -217,7 +243,7 @@ class ResumePlanner:
         return bool(run) and self._queries.execution(run) is None
 
     def _sub_plan(
-        self, workflow: Job, node: str, run: ExecutionId, *, has_new_inputs: bool
+        self, workflow: Job, node: str, run: ExecutionId, changed_inputs: Collection[str]
     ) -> ResumePlan | None:
         """Plan the resume of a sub-workflow run, following any separate resumes of it."""
         job = self._job_of(workflow, node)
@@ -233,8 +259,7 @@ class ResumePlanner:
         if ended is None or ended["job_id"] != job.id:
             return None
         job = self._view.requested_version(job)
-        inputs = [declared.name for declared in job.spec.declared_inputs if has_new_inputs]
-        plan = self.plan(job, ended, overrides=dict.fromkeys(inputs, msgspec.UNSET))
+        plan = self.plan(job, ended, overrides=dict.fromkeys(changed_inputs, msgspec.UNSET))
         return plan._replace(risks=risks + plan.risks)
 
 

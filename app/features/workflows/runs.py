@@ -18,6 +18,7 @@ from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
+from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import NestedTooDeeply, parse_output
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flow_progress import Progress
@@ -47,11 +48,25 @@ def describe_open_run(progress: Progress) -> WorkflowRun:
 
 def open_step_states(progress: Progress) -> dict[str, NodeState]:
     """Return the state of each step of a workflow run that is in progress."""
-    return {
+    states = {
         name: _current_step_state(progress.steps.get(name), progress.items.get(name))
         for name, node in graph_of(progress.workflow).nodes.items()
         if not node.compensates or name in progress.steps
     }
+    return _with_marks(states, progress.marks)
+
+
+def _with_marks(
+    states: dict[str, NodeState], marks: Mapping[str, StepMark]
+) -> dict[str, NodeState]:
+    """Show a user's decision on each step that was marked as done or skipped."""
+    for name in marks.keys() & states.keys():
+        state, mark = states[name], marks[name]
+        state.update({"note": mark.note, "output": _display_output(mark.output)})
+        state.pop("items", None)
+        if state["status"] in ("success", REUSED):
+            state["status"] = "skipped" if mark.is_skipped else "success"
+    return states
 
 
 def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> WorkflowRun:
@@ -72,8 +87,8 @@ def finished_step_states(
         written[step.node].append(step)
     work = PastWork(steps, records)
     over = {name: _recorded_step_state(ends, work) for name, ends in written.items()}
-    states = _infer_unrecorded_steps(graph, written, work) | over
-    for name in records.workers.keys() & states.keys():
+    states = _with_marks(_infer_unrecorded_steps(graph, written, work) | over, work.marks)
+    for name in (records.workers.keys() & states.keys()) - work.marks.keys():
         statuses = [REUSED if key in work.outputs[name] else "skipped" for key in work.keys[name]]
         states[name]["workers"] = recorded_results(name, records.workers[name], steps, statuses)
     return {name: states[name] for name in [*graph.nodes, *over] if name in states}

@@ -100,6 +100,21 @@ class StepAnswer(ApiModel):
     note: str = ""
 
 
+class StepSkip(ApiModel):
+    """Why a workflow run continues without a step."""
+
+    note: str = Field(
+        min_length=1, max_length=500, pattern=r"\S", description="The reason, for the audit log."
+    )
+    force: bool = Field(False, description="Resume a finished run even if that may repeat work.")
+
+
+class StepDone(StepSkip):
+    """Why a workflow step counts as done, and its result."""
+
+    output: Any = Field(None, description="The output that later steps read.")
+
+
 class ItemCounts(ResponseModel):
     """The progress of a workflow step that runs once for each entry of a list."""
 
@@ -135,6 +150,8 @@ class NodeState(ResponseModel):
     output: NotRequired[Any]
     error: NotRequired[Annotated[str, Field(default="")]]
     answered_by: NotRequired[Annotated[str, Field(default="")]]
+    note: NotRequired[Annotated[str, Field(default="")]]
+    """Why a user marked the step as done or skipped it."""
     items: NotRequired[ItemCounts | None]
     workers: NotRequired[Annotated[list[WorkerResult], Field(default=[])]]
     """Results per worker. Only set for a step with every_worker."""

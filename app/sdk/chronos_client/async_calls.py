@@ -3154,6 +3154,27 @@ class AsyncWorkflows(AsyncAsking):
         )
         return result
 
+    async def mark_step_done(
+        self,
+        ref: str,
+        run: str,
+        node: str,
+        document: types.StepDone,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Mark a workflow step as done, and continue the run.
+
+        A running step is cancelled. A finished run is resumed, and the response is the new run.
+        """
+        result: types.WorkflowRun = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/mark-done",
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
     async def reject_step(
         self,
         ref: str,
@@ -3167,6 +3188,27 @@ class AsyncWorkflows(AsyncAsking):
         result: types.WorkflowRun = await self._asks(
             "POST",
             f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
+    async def skip_step(
+        self,
+        ref: str,
+        run: str,
+        node: str,
+        document: types.StepSkip,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.WorkflowRun:
+        """Skip a workflow step, and continue the run with the steps after it.
+
+        A running step is cancelled. A finished run is resumed, and the response is the new run.
+        """
+        result: types.WorkflowRun = await self._asks(
+            "POST",
+            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/skip",
             document=document,
             key=idempotency_key,
         )
@@ -3196,8 +3238,8 @@ class AsyncWorkflows(AsyncAsking):
         """Resume a finished workflow run as a new run of the workflow's current version.
 
         Steps and fan-out entries that succeeded are reused, also inside sub-workflows, unless they
-        were compensated or follow a step listed in `from`. Resuming the same run a second time
-        requires `force`.
+        were undone, are listed in `from`, or follow a step that is repeated. Resuming the same run
+        a second time requires `force`.
         """
         result: types.WorkflowRun = await self._asks(
             "POST",

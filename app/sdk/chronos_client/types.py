@@ -5371,6 +5371,8 @@ class NodeState(TypedDict):
     output: NotRequired[Any]
     error: NotRequired[str]
     answered_by: NotRequired[str]
+    note: NotRequired[str]
+    """Why a user marked the step as done or skipped it."""
     items: NotRequired[ItemCounts | None]
     workers: NotRequired[list[WorkerResult]]
     """Results per worker. Only set for a step with every_worker."""
@@ -8505,6 +8507,17 @@ class StepDecision(TypedDict):
     note: NotRequired[str]
 
 
+class StepDone(TypedDict):
+    """Why a workflow step counts as done, and its result."""
+
+    note: str
+    """The reason, for the audit log."""
+    force: NotRequired[bool]
+    """Resume a finished run even if that may repeat work."""
+    output: NotRequired[Any]
+    """The output that later steps read."""
+
+
 class StepReference(TypedDict):
     """The workflow run and step that a run belongs to."""
 
@@ -8521,6 +8534,15 @@ class StepPlan(TypedDict):
     spare_ms: float
     """Slack: how much longer the step can take without delaying the workflow, in milliseconds."""
     critical: bool
+
+
+class StepSkip(TypedDict):
+    """Why a workflow run continues without a step."""
+
+    note: str
+    """The reason, for the audit log."""
+    force: NotRequired[bool]
+    """Resume a finished run even if that may repeat work."""
 
 
 class Subscription(TypedDict):

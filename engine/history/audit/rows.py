@@ -29,6 +29,7 @@ from engine.state.messages.audit import (
 from engine.state.messages.jobs import JobCreated, JobDeleted, JobSwitched, JobUpdated
 from engine.state.messages.owners import OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
+from engine.state.messages.workflows import FlowPrepared, StepSettled
 
 CHANGES_MAX: Final = 200
 """Maximum number of changed fields that an audit record lists. Further ones are only counted."""
@@ -109,10 +110,24 @@ def _changes(event: Event) -> Iterator[Change]:
         for check in event.checks:
             remains = check.problem or None
             yield {"of": check.node, "field": "alarm", "before": check.alarm, "after": remains}
+    elif isinstance(event, StepSettled | FlowPrepared):
+        yield from _step_marks(event)
     elif _SENTENCE_EVENT_KINDS.intersection(event.KINDS):
         sentence = event.to_document(EventContext(0, "", lambda _: None)).get("text", "")
         if sentence:
             yield {"of": "", "field": event.KINDS[0], "before": None, "after": _truncated(sentence)}
+
+
+def _step_marks(event: StepSettled | FlowPrepared) -> Iterator[Change]:
+    """Yield the note of each workflow step that a user marked as done or skipped."""
+    if isinstance(event, StepSettled):
+        marks = {event.settled.node: event.mark} if event.mark else {}
+    else:
+        marks = event.checkpoint.marks if event.checkpoint else {}
+    for node, mark in marks.items():
+        if not mark.is_inherited:
+            field = "skipped" if mark.is_skipped else "marked as done"
+            yield {"of": f"step {node}", "field": field, "before": None, "after": mark.note}
 
 
 def _non_default_fields(job: Job) -> Document:

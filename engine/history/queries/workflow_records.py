@@ -10,7 +10,7 @@ from msgspec import field
 from engine.core.ids import ExecutionId, Instant
 from engine.core.value import Value
 from engine.history.readable import Readable
-from engine.model.workflows.checkpoint import entry_keys
+from engine.model.workflows.checkpoint import StepMark, entry_keys
 from engine.state.messages.workflows import FlowPrepared, StepSpread
 
 
@@ -25,6 +25,7 @@ class RunStart(Value, frozen=True, kw_only=True):
     steps: dict[str, str] = field(default_factory=dict)
     entries: dict[str, dict[str, str]] = field(default_factory=dict)
     sub_runs: dict[str, dict[str, ExecutionId]] = field(default_factory=dict)
+    marks: dict[str, StepMark] = field(default_factory=dict)
 
 
 class RunRecords(NamedTuple):
@@ -52,6 +53,7 @@ def record_row(event: FlowPrepared | StepSpread) -> tuple[str, str, str, str]:
             scheduled_us=checkpoint.scheduled_us,
             steps=checkpoint.steps,
             entries=checkpoint.entries,
+            marks=checkpoint.marks,
             sub_runs={
                 node: {key: inner.run for key, inner in runs.items()}
                 for node, runs in checkpoint.sub_runs.items()

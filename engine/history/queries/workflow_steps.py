@@ -7,6 +7,7 @@ from typing import Final, NamedTuple
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
+from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import unavailable
 
 _NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
@@ -26,6 +27,13 @@ class PastStep(NamedTuple):
     changed_by: str
     attempts: int
     is_truncated: bool = False
+
+    @property
+    def mark(self) -> StepMark | None:
+        """The user's decision, if this row records one. Its note is stored as the error."""
+        if self.execution_id or not self.error or self.status not in ("success", "skipped"):
+            return None
+        return StepMark(note=self.error, is_skipped=self.status == "skipped", output=self.output)
 
     @property
     def reusable_output(self) -> str:

@@ -111,6 +111,15 @@ class Node(Checked):
             )
         ),
     ] = ""
+    undoes: Annotated[
+        str,
+        Field(
+            description=(
+                "The earlier step that this cleanup step undoes. A resume or retry repeats that "
+                "step if work between the two must run again."
+            )
+        ),
+    ] = ""
     position: Annotated[Position | None, Field(description="Where the editor shows the step.")] = (
         None
     )
@@ -379,6 +388,11 @@ class WorkflowSteps(Options):
             before[edge.target_node].append(edge.source_node)
         if cycle := _cycle(before):
             raise ValueError(f"the steps form a cycle: {' -> '.join(cycle)}")
+        for name, node in self.nodes.items():
+            if node.undoes and not _precedes(node.undoes, name, before):
+                raise ValueError(
+                    f"{name} undoes {node.undoes[:70]!r}, which is not an earlier step"
+                )
         return self
 
 
@@ -407,6 +421,14 @@ def read_edge(written: Any) -> Any:
         raise ValueError(f"{written[:60]!r} is not a valid edge; write extract -> load")
     edge = {"source_node": match[1], "target_node": match[2]}
     return edge | ({"condition": match[3]} if match[3] else {})
+
+
+def _precedes(earlier: str, step: str, before: dict[str, list[str]]) -> bool:
+    seen, sources = set[str](), {*before[step]}
+    while sources and earlier not in sources:
+        seen |= sources
+        sources = {source for name in sources for source in before[name]} - seen
+    return bool(sources)
 
 
 def _cycle(before: dict[str, list[str]]) -> list[str]:

@@ -1,11 +1,9 @@
-"""The finished work of a workflow run, and which of it a resumed or retried run reuses."""
+"""The finished work of a workflow run, from which a resumed or retried run continues."""
 
 from __future__ import annotations
 
-import re
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterable, Sequence
-from graphlib import TopologicalSorter
+from collections import Counter
+from collections.abc import Collection, Sequence
 from hashlib import blake2b
 from typing import Any, Final
 
@@ -14,19 +12,24 @@ from msgspec import field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
-from engine.model.targets.workflow import expressions_of
 from engine.model.workflows.workflow import Graph
 
 NO_ENTRY: Final = ""
 """The entry key of a workflow step that does not fan out."""
-_COMPUTED: Final = ("condition", "transform")
-_OUTPUT_REFERENCE: Final = re.compile(
-    r"""(?<![\w.])steps\s*(?:\.\s*(\w+)\b|\[\s*["']([\w-]+)["']\s*\])"""
-    r"(?!\s*\.\s*(?:status|error)\b)"
-)
-_INPUT_REFERENCE: Final = re.compile(
-    r"""(?<![\w.])inputs\b\s*(?:\.\s*(\w+)\b(?!\s*\()|\[\s*["']([\w-]+)["']\s*\])?"""
-)
+
+
+class StepMark(Value, frozen=True, kw_only=True):
+    """A user's decision that a workflow run continues as if a step had succeeded.
+
+    Attributes:
+        is_skipped: the step's work was not done, so there is nothing to compensate.
+        is_inherited: the decision was made for an earlier run, and audited then.
+    """
+
+    note: str
+    is_skipped: bool = False
+    output: str = ""
+    is_inherited: bool = False
 
 
 class Checkpoint(Value, frozen=True, kw_only=True):
@@ -37,6 +40,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
         steps: the outputs of the steps that succeeded.
         entries: the outputs of the successful entries of other fan-out steps, by entry key.
         sub_runs: the checkpoints of sub-workflow runs that did not succeed, by step and entry key.
+        marks: the steps among `steps` that a user marked as done or skipped.
     """
 
     run: ExecutionId
@@ -45,6 +49,22 @@ class Checkpoint(Value, frozen=True, kw_only=True):
     steps: dict[str, str] = field(default_factory=dict)
     entries: dict[str, dict[str, str]] = field(default_factory=dict)
     sub_runs: dict[str, dict[str, Checkpoint]] = field(default_factory=dict)
+    marks: dict[str, StepMark] = field(default_factory=dict)
+
+    def without(self, graph: Graph, repeated: Collection[str]) -> Checkpoint:
+        """Return the work that a run of `graph` reuses if it repeats the given steps."""
+        valid = graph.nodes.keys() - repeated - {*graph.undoing.values()}
+        return structs.replace(
+            self,
+            steps={name: output for name, output in self.steps.items() if name in valid},
+            entries={name: outputs for name, outputs in self.entries.items() if name in valid},
+            sub_runs={name: runs for name, runs in self.sub_runs.items() if name in valid},
+            marks={
+                name: structs.replace(mark, is_inherited=True)
+                for name, mark in self.marks.items()
+                if name in valid
+            },
+        )
 
 
 def entry_keys(values: Sequence[Any]) -> list[str]:
@@ -70,109 +90,11 @@ def index_key(index: int) -> str:
     return f"#{index}"
 
 
-def reusable(
-    done: Checkpoint,
-    graph: Graph,
-    failed: Collection[str],
-    compensated: Collection[str],
-    restart_from: Collection[str] = (),
-    changed_inputs: Collection[str] = (),
-) -> Checkpoint:
-    """Return a workflow run's finished work without the steps that have to run again.
-
-    Args:
-        done: everything that succeeded.
-        graph: the workflow as the new run executes it.
-        failed: the steps that failed or were cancelled.
-        compensated: the steps whose effect was undone.
-        restart_from: steps that the user wants repeated, with all steps after them.
-        changed_inputs: the inputs that have another value in the new run.
-    """
-    succeeded = {*done.steps, *done.entries}.difference(failed)
-    repeated = graph.with_descendants(restart_from) | follow_ups(graph, failed, succeeded)
-    repeated |= {
+def partly_done(sub_runs: dict[str, dict[str, Checkpoint]]) -> set[str]:
+    """Return the steps whose unfinished sub-workflows have done some of their work."""
+    return {
         name
-        for name in input_readers(graph, changed_inputs)
-        if graph.nodes[name].type in (*_COMPUTED, "approval")
+        for name, runs in sub_runs.items()
+        for run in runs.values()
+        if run.steps or any(run.entries.values()) or partly_done(run.sub_runs)
     }
-    outdated = {*compensated, *output_readers(graph, compensated)}
-    repeated |= outdated | _computed_after(graph, outdated)
-    valid = graph.nodes.keys() - repeated - {*graph.undoing.values()}
-    return structs.replace(
-        done,
-        steps={name: output for name, output in done.steps.items() if name in valid},
-        entries={name: outputs for name, outputs in done.entries.items() if name in valid},
-        sub_runs={name: runs for name, runs in done.sub_runs.items() if name in valid},
-    )
-
-
-def output_readers(graph: Graph, steps: Collection[str]) -> set[str]:
-    """Return the other steps that directly or indirectly read the output of one of `steps`.
-
-    A step with a dynamic reference counts as reading every step that it follows.
-    """
-    if not steps:
-        return set()
-    readers = defaultdict[str, set[str]](set)
-    for name, node in graph.nodes.items():
-        for expression in () if node.compensates else expressions_of(node):
-            for dotted, quoted in _OUTPUT_REFERENCE.findall(expression):
-                readers[dotted or quoted].add(name)
-    found, waiting = set[str](), [*steps]
-    while waiting:
-        source = waiting.pop()
-        dynamic = graph.dynamic_readers and graph.dynamic_readers & graph.with_descendants([source])
-        new = (readers[source] | dynamic) - found
-        found |= new
-        waiting += new
-    return found.difference(steps)
-
-
-def input_readers(graph: Graph, inputs: Collection[str]) -> set[str]:
-    """Return the steps that read one of the inputs, directly or through another step's output.
-
-    A step that uses `inputs` as a whole counts as reading every input.
-    """
-    if not inputs:
-        return set()
-    direct = {
-        name
-        for name, node in graph.nodes.items()
-        for expression in expressions_of(node)
-        for dotted, quoted in _INPUT_REFERENCE.findall(expression)
-        if (dotted or quoted) in ("", *inputs)
-    }
-    return direct | output_readers(graph, direct)
-
-
-def follow_ups(graph: Graph, failed: Collection[str], succeeded: Collection[str]) -> set[str]:
-    """Return the steps that must run again after the failed steps, even if they succeeded.
-
-    These are error handlers and cleanup steps, the steps that follow only such steps, and the
-    conditions and transforms that may now have another result.
-    """
-    affected = graph.with_descendants(name for name in failed if name in graph.nodes)
-    before = {name: [edge.node for edge in graph.before.get(name, ())] for name in affected}
-    repeated = set[str]()
-    for name in TopologicalSorter(before).static_order():
-        sources = before.get(name)
-        if not sources:
-            continue
-        awaits_any_end = graph.nodes[name].condition.endswith("complete")
-        reacts = any(
-            (awaits_any_end or edge.when in ("complete", "failure"))
-            and edge.node in affected
-            and (edge.node in repeated or edge.node not in succeeded)
-            for edge in graph.before[name]
-        )
-        if reacts or repeated.issuperset(sources):
-            repeated.add(name)
-    return repeated | _computed_after(graph, affected)
-
-
-def _computed_after(graph: Graph, steps: Iterable[str]) -> set[str]:
-    """Return the condition and transform steps after some steps. They are safe to repeat."""
-    following = graph.with_descendants(
-        edge.node for name in steps for edge in graph.after.get(name, ())
-    )
-    return {name for name in following if graph.nodes[name].type in _COMPUTED}

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
 
@@ -140,6 +140,12 @@ class Graph:
                 waiting += [after.node for after in self.after.get(node, ())]
         return reached
 
+    def following(self, nodes: Iterable[str]) -> set[str]:
+        """Return the steps that are downstream of any of the given steps."""
+        return self.with_descendants(
+            edge.node for name in nodes for edge in self.after.get(name, ())
+        )
+
 
 def _referenced_steps(nodes: Mapping[str, Node]) -> frozenset[str]:
     """Return the steps whose ID appears anywhere in an expression of the workflow."""
@@ -191,6 +197,18 @@ def job_run_by(workflow: JobSpec, step: str) -> str:
         return ""
     name = str(node["config"].get("job") or node["config"].get("workflow"))
     return name if "/" in name else f"{workflow.namespace}/{name}"
+
+
+def jobs_within(workflow: Job, step: str, find: Callable[[str], Job | None]) -> Iterator[Job]:
+    """Yield the job of a step and the jobs that it runs at any depth, given a lookup by name."""
+    if inline := step_job(workflow, step):
+        yield inline
+    seen, waiting = {""}, [job_run_by(workflow.spec, step)]
+    while waiting:
+        if (name := waiting.pop()) not in seen and (job := find(name)):
+            seen.add(name)
+            waiting += sorted(jobs_run_by(job.spec))
+            yield job
 
 
 def semaphores_of(spec: JobSpec) -> list[str]:

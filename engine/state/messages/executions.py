@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from msgspec import field, structs
 
@@ -26,6 +26,8 @@ from engine.state.event_documents import (
     summary,
 )
 from engine.state.messages import Command, Event
+
+USER_CANCELLATION: Final = "cancelled on request"
 
 
 class TriggerJob(Command, frozen=True, kw_only=True):
@@ -62,6 +64,8 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     repeats: RunContext | None = None
 
     def required_level(self) -> tuple[int, str]:
+        if self.checkpoint and self.checkpoint.marks:
+            return 5, "marking a workflow step as done or skipped"
         if self.repeats:
             return 5, "run contexts"
         if self.checkpoint:
@@ -110,7 +114,7 @@ class CancelExecution(Command, frozen=True, kw_only=True):
     ABOUT = "id"
 
     id: ExecutionId
-    reason: str = "cancelled on request"
+    reason: str = USER_CANCELLATION
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:cancel` in the namespace of the run's job."""

@@ -6,10 +6,11 @@ from collections.abc import Iterable
 from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.guard.delegation import step_output_needs
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.execution import AttemptOutcome, Change, Execution, Part
-from engine.model.workflows.checkpoint import Checkpoint
+from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import StepStatus
 from engine.state.event_documents import EventContext, job_identity, summary
 from engine.state.messages import Command, Event
@@ -83,6 +84,27 @@ class AnswerStep(Command, frozen=True, kw_only=True):
         yield from needs_on_job("workflow:approve", known.job(run.job_id) if run else None)
 
 
+class MarkStep(Command, frozen=True, kw_only=True):
+    """Mark a step of an open workflow run as done or skipped on a user's request."""
+
+    ABOUT = "run"
+    LEVEL = 5
+    FEATURE = "marking a workflow step as done or skipped"
+
+    job_id: JobId
+    run: ExecutionId
+    node: str
+    mark: StepMark
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        """Require the permissions to resume and cancel runs, and to supply an output."""
+        job = known.job(self.job_id)
+        yield from needs_on_job("execution:replay", job)
+        yield from needs_on_job("execution:cancel", job)
+        if self.mark.output and job is not None:
+            yield from step_output_needs(job, known)
+
+
 class FlowPrepared(Event, frozen=True, kw_only=True):
     """A workflow run was requested with inputs, or resumes another run.
 
@@ -136,7 +158,7 @@ class FlowUndone(Event, frozen=True, kw_only=True):
 
 
 class StepSettled(Event, frozen=True, kw_only=True):
-    """A workflow step that does not run a job has ended or is waiting."""
+    """A workflow step that does not run a job has ended or is waiting, or a user marked a step."""
 
     KINDS = ("step",)
 
@@ -145,6 +167,7 @@ class StepSettled(Event, frozen=True, kw_only=True):
     started_us: Instant
     at: Instant
     by: str = ""
+    mark: StepMark | None = None
 
     def to_document(self, reading: EventContext) -> Document:
         step = self.settled

@@ -17,6 +17,7 @@ from engine.model.runs.execution import (
     Execution,
     Status,
 )
+from engine.model.runs.outcome import STOPPED_SUFFIX
 from engine.state.command_leases import is_command, lease_to_former_leader
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import (
@@ -39,6 +40,7 @@ from engine.state.rules.endings import (
     stop_steps,
 )
 from engine.state.rules.registry import Context, Decision, decides, evolves
+from engine.state.rules.resumes import retry_obstacle
 from engine.state.state import State
 
 LOST_ATTEMPTS_MAX = 10
@@ -166,11 +168,14 @@ def _end_or_retry(
         return end_execution(
             sender, execution, Status.UNKNOWN, _in_doubt_reason(result.error), at, result
         )
-    if execution.id in state.flows and (step := state.flows[execution.id].in_doubt):
-        reason = f"{result.error}; not retried, because step {step} may have had its effect"
-        if execution.failures + 1 < policy.max_attempts:
-            return end_execution(sender, execution, Status.FAILED, reason, at, result)
     failures = execution.failures + 1
+    if execution.id in state.flows and (obstacle := retry_obstacle(state, execution)):
+        if obstacle == STOPPED_SUFFIX:  # it ends the reason, where it decides the outcome
+            ended = end_execution(sender, execution, Status.FAILED, result.error, at, result)
+            return structs.replace(ended, reason=ended.reason + obstacle)
+        if failures < policy.max_attempts:
+            reason = result.error + obstacle
+            return end_execution(sender, execution, Status.FAILED, reason, at, result)
     is_last = _is_final_attempt(job, execution, context)
     asked_us = result.retry_after_us if context.level >= 3 else 0
     if failures >= policy.max_attempts or is_last or asked_us is None:

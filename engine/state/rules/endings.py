@@ -22,7 +22,7 @@ from engine.state.outcomes import record_end
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage
-from engine.state.rules.steps import failed_by_injection, finish_step
+from engine.state.rules.steps import finish_step
 from engine.state.rules.worker_queue import dequeue_from_workers
 from engine.state.state import State
 
@@ -120,7 +120,8 @@ def attribute_to_experiment(state: State, run: Execution, result: AttemptResult)
     assert run.exposure is not UNSET
     is_injected, job = result.is_injected_failure, state.dispatched_version(run)
     if job.spec.is_workflow and result.outcome is not AttemptOutcome.SUCCESS:
-        is_injected = failed_by_injection(state.flows[run.id], graph_of(job))
+        flow = state.flows[run.id]
+        is_injected = flow.failed_only_by(flow.injected, graph_of(job))
     return run.with_exposure(run.exposure.experiment, fails_attempt=is_injected)
 
 

@@ -2,23 +2,32 @@
 
 from __future__ import annotations
 
+from itertools import islice
 from typing import Any, Final
 
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.execution import Execution, Part, Status
+from engine.model.runs.outcome import STOPPED_SUFFIX
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
     entry_keys,
     index_key,
-    output_readers,
-    reusable,
+    partly_done,
 )
-from engine.model.workflows.workflow import Step, StepStatus, graph_of, job_run_by
+from engine.model.workflows.repeats import Repeats, steps_to_repeat
+from engine.model.workflows.repeats_before_level_5 import former_repeats, former_sub_run_repeats
+from engine.model.workflows.workflow import (
+    Graph,
+    Step,
+    StepStatus,
+    graph_of,
+    jobs_within,
+)
 from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
-from engine.state.messages.executions import ExecutionEnded, TriggerJob
+from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
 from engine.state.rules.registry import evolves
 from engine.state.state import State
@@ -63,6 +72,7 @@ def prepared(state: State, event: FlowPrepared) -> None:
     if checkpoint is None:
         return
     flow.scheduled_us = checkpoint.scheduled_us
+    flow.marks = dict(checkpoint.marks)
     flow.known_entries = dict(checkpoint.entries)
     flow.sub_runs = {name: dict(runs) for name, runs in checkpoint.sub_runs.items()}
     state.resumed[checkpoint.run] = event.run
@@ -95,11 +105,67 @@ def sub_run_checkpoint(flow: Flow, part: Part, job: Job) -> Checkpoint | None:
     return checkpoint if checkpoint and checkpoint.job_id == job.id else None
 
 
+def prepare_retry(flow: Flow, graph: Graph, level: int) -> None:
+    """Keep the results of a failed attempt that the next one reuses, and discard the others."""
+    if level >= 5:
+        repeated = _repeats(flow, graph, flow.effective).steps
+        repeated.update(graph.undoing.values())
+        flow.undone = {}
+        for name in repeated:
+            for results in (flow.known, flow.known_entries, flow.marks):
+                results.pop(name, None)
+    else:
+        repeated = former_repeats(level, graph, flow.failed, flow.succeeded)
+    flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in repeated}
+    flow.known |= {name: step for name, step in flow.succeeded.items() if name not in repeated}
+    flow.items = {name: items for name, items in flow.items.items() if name not in repeated}
+    for name, items in flow.items.items():
+        if name not in flow.known:
+            items.left, items.failed = dict.fromkeys(sorted(items.failed | items.left)), {}
+
+
+def _repeats(flow: Flow, graph: Graph, effective: set[str]) -> Repeats:
+    partial = partly_done(flow.sub_runs)
+    return steps_to_repeat(graph, flow.failed, effective, partial=partial, marked=flow.marks)
+
+
+def retry_obstacle(state: State, run: Execution) -> str:
+    """Return why a failed workflow run must not be retried, as the end of its reason, or ""."""
+    flow, workflow = state.flows[run.id], state.dispatched_version(run)
+    if _is_stopped_by_user(flow, workflow):
+        return STOPPED_SUFFIX
+    if flow.stopped:
+        return f"; not retried, because a user stopped step {next(iter(flow.stopped))}"
+    if flow.in_doubt:
+        return f"; not retried, because step {flow.in_doubt} may have had its effect"
+    if state.level < 5 or not workflow.spec.is_workflow:
+        return ""
+    graph = graph_of(workflow)
+    # Compensations start because no retry follows, so they must not change the answer.
+    effective = flow.effective.difference(graph.undoing.values())
+    for name in sorted(_repeats(flow, graph, effective).duplicated):
+        if _is_at_most_once(state, workflow, name):
+            return f"; not retried, because step {name} is at_most_once and would run again"
+    return ""
+
+
+def _is_stopped_by_user(flow: Flow, workflow: Job) -> bool:
+    """Return whether rejections and cancellations by users are all that made a run fail."""
+    if not flow.stopped or flow.open or flow.abort:
+        return False
+    return flow.failed_only_by(flow.stopped, graph_of(workflow))
+
+
 def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     """Record what a retry of the workflow must know about a step that did not succeed."""
     step, part = event.execution, event.execution.part
     assert part is not None
     inner = state.flows.get(step.id) if event.job.spec.is_workflow else None
+    is_cancelled = event.status is Status.CANCELLED and event.reason.startswith(USER_CANCELLATION)
+    if state.level >= 5 and (is_cancelled or (inner and _is_stopped_by_user(inner, event.job))):
+        flow.stopped[part.node] = flow.stopped.get(part.node, 0) + 1
+    elif inner and inner.stopped:
+        flow.stopped.setdefault(part.node, 0)
     if inner is None:
         was_cut_off = event.status is Status.CANCELLED and step.status is Status.RUNNING
         is_ambiguous = was_cut_off or event.status is Status.UNKNOWN
@@ -112,21 +178,24 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     if any(state.job_of(run).spec.retry_policy.max_attempts > 1 for run in enclosing):
         key = NO_ENTRY if part.item < 0 else _keys(flow.items[part.node])[part.item]
         graph, done = graph_of(event.job), _finished_work(inner, step, event.job)
-        succeeded = {*done.steps, *(name for name, outputs in done.entries.items() if outputs)}
-        compensated = [name for name in inner.undone if graph.undoing[name] in succeeded]
-        checkpoint = reusable(done, graph, inner.failed, compensated)
-        flow.sub_runs.setdefault(part.node, {})[key] = checkpoint
-        repeated = output_readers(graph, compensated) & succeeded
-        if any(_is_at_most_once(state, event.job, name) for name in repeated):
+        if state.level >= 5:
+            repeats = _repeats(inner, graph, inner.effective)
+        else:
+            repeats = former_sub_run_repeats(graph, done, inner.failed, inner.undone)
+        flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats.steps)
+        if any(_is_at_most_once(state, event.job, name) for name in repeats.duplicated):
             flow.in_doubt = part.node
 
 
 def _is_at_most_once(state: State, workflow: Job, node: str) -> bool:
-    """Return whether a step, or the job that it runs, sends an `at_most_once` request."""
-    namespace, _, name = job_run_by(workflow.spec, node).partition("/")
-    job = state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
-    spec = job.spec if job else workflow.spec.steps.get(node)
-    return spec is not None and spec.has_at_most_once_request
+    """Return whether a step, or a job that it runs, sends an `at_most_once` request."""
+
+    def find(full_name: str) -> Job | None:
+        namespace, _, name = full_name.partition("/")
+        return state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
+
+    jobs = islice(jobs_within(workflow, node, find), None if state.level >= 5 else 1)
+    return any(job.spec.has_at_most_once_request for job in jobs)
 
 
 def _keys(items: Items) -> list[str]:
@@ -154,4 +223,5 @@ def _finished_work(flow: Flow, run: Execution, workflow: Job) -> Checkpoint:
         steps=steps,
         entries=entries,
         sub_runs=flow.sub_runs,
+        marks=flow.marks,
     )

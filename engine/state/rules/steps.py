@@ -15,7 +15,6 @@ from msgspec import structs
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
-from engine.model.workflows.checkpoint import follow_ups
 from engine.model.workflows.step_output import unavailable
 from engine.model.workflows.workflow import (
     AdjacentStep,
@@ -30,13 +29,12 @@ from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
-from engine.state.rules.resumes import remember_for_retry
+from engine.state.rules.resumes import prepare_retry, remember_for_retry
 from engine.state.state import State
 
 FINAL: Final = frozenset(
     {StepStatus.SUCCESS, StepStatus.FAILED, StepStatus.SKIPPED, StepStatus.CANCELLED}
 )
-_FAILED: Final = frozenset({StepStatus.FAILED, StepStatus.CANCELLED})
 _READY: Final = Step(status=StepStatus.READY)
 _SKIPPED: Final = Step(status=StepStatus.SKIPPED)
 _OVER_RUN_LIMIT: Final = unavailable(
@@ -52,27 +50,11 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     """Start an attempt of a workflow run, from its first steps or those that failed before."""
     flow = state.flows.setdefault(execution.id, Flow())
     graph, at = graph_of(workflow), execution.attempt_started_us
-    failed = flow.failed
     if state.level >= 4:
         flow.keeps_all_outputs = bool(graph.dynamic_readers)
-        ended = flow.steps.items()
-        succeeded = {name for name, step in ended if step.status is StepStatus.SUCCESS}
-        to_repeat = follow_ups(graph, failed, succeeded)
-    else:
-        to_repeat = graph.with_descendants(
-            after.node for name in failed for after in graph.after.get(name, ())
-        )
-    flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in to_repeat}
+    if flow.steps:
+        prepare_retry(flow, graph, state.level)
     flow.abort, flow.injected = None, {}
-    for name, step in flow.steps.items():
-        if step.status is StepStatus.SUCCESS and name not in to_repeat:
-            flow.known[name] = step
-    for name in [*flow.items]:
-        if name in to_repeat:
-            del flow.items[name]
-        elif name not in flow.known:
-            items = flow.items[name]
-            items.left, items.failed = dict.fromkeys(sorted(items.failed | items.left)), {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}
     for name in graph.first:
@@ -95,6 +77,9 @@ def set_step(flow: Flow, graph: Graph, name: str, step: Step) -> None:
     changed = [(name, step)]
     while changed:  # not recursive: a chain may exceed the recursion limit
         name, step = changed.pop()
+        if (mark := flow.marks.get(name)) and step.status is not StepStatus.SKIPPED:
+            step = structs.replace(step, status=StepStatus.SUCCESS, output=mark.output, error="")
+            flow.items.pop(name, None)
         previous = flow.steps.get(name)
         flow.open += (step.status not in FINAL) - (
             previous is not None and previous.status not in FINAL
@@ -191,7 +176,7 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
         return
     graph = graph_of(state.dispatched_version(run))
     status = _STEP_STATUS_BY_RUN_STATUS.get(event.status, StepStatus.FAILED)
-    if status is not StepStatus.SUCCESS and state.level >= 4:
+    if status is not StepStatus.SUCCESS and state.level >= 4 and part.node not in flow.marks:
         remember_for_retry(state, flow, event)
         if event.execution.failed_by:
             flow.injected[part.node] = flow.injected.get(part.node, 0) + 1
@@ -263,30 +248,13 @@ def abandon_step(
         yield StepSettled(job=job, settled=settled, started_us=step.started_us or at, at=at)
 
 
-def unhandled_failures(flow: Flow, graph: Graph) -> list[str]:
-    """Return the failed steps that fail the workflow run, because no edge handles them."""
-    return [
-        name
-        for name, step in flow.steps.items()
-        if step.status in _FAILED and not graph.handles_failure(name)
-    ]
-
-
-def failed_by_injection(flow: Flow, graph: Graph) -> bool:
-    """Return whether a run has unhandled failures, all caused by chaos experiments."""
-    failures = {
-        name: len(flow.items[name].failed) if name in flow.items else 1
-        for name in unhandled_failures(flow, graph)
-    }
-    return bool(failures) and all(flow.injected.get(name) == n for name, n in failures.items())
-
-
-def next_step_to_undo(flow: Flow, graph: Graph) -> str:
+def next_step_to_undo(flow: Flow, graph: Graph, level: int) -> str:
     """Return the latest step that can be undone and has not been yet, or "" if there is none."""
+    effective = flow.effective if level >= 5 else {*flow.succeeded}
     done = [
         (step.ended_us, position, name)
         for position, (name, step) in enumerate(flow.steps.items())
-        if name in graph.undoing and name not in flow.undone and step.status is StepStatus.SUCCESS
+        if name in graph.undoing and name not in flow.undone and name in effective
     ]
     return max(done)[2] if done else ""
 

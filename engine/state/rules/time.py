@@ -17,7 +17,9 @@ from msgspec import structs
 from engine.core.ids import Instant
 from engine.model.pause import Pause
 from engine.model.runs.execution import Execution, Trigger
+from engine.model.workflows.workflow import graph_of
 from engine.state.entry import Entry
+from engine.state.event_batches import EventBatches
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.time import AimJobs, JobsAimed, SetTimeBack, TimeSetBack
 from engine.state.rules.cluster import reject_stale_epoch
@@ -80,6 +82,9 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
     ahead_us = event.from_us - event.to_us
     for execution in state.executions.values():
         state.executions[execution.id] = _shift_execution(execution, event.to_us, ahead_us)
+    if state.level >= 5:
+        _shift_steps(state, event.to_us, ahead_us)
+        _shift_batches(state.batches, event.to_us, ahead_us)
     for pause in state.pauses.values():
         if pause.changed_us > event.to_us:  # it was set by the wrong time, so shift it
             state.pauses[pause.id] = _shift_pause(pause, event.to_us, ahead_us)
@@ -116,6 +121,36 @@ def _shift_execution(execution: Execution, to_us: Instant, ahead_us: int) -> Exe
         earlier = {name: at - ahead_us for name, at in times.items() if at > to_us}
         moved["lease"] = structs.replace(execution.lease, **earlier)
     return structs.replace(execution, **moved) if moved else execution
+
+
+def _shift_steps(state: State, to_us: Instant, ahead_us: int) -> None:
+    """Shift the workflow waits that began at a wrong time, except those until a given time."""
+    for run, flow in state.flows.items():
+        for name in flow.waits:
+            step = flow.steps[name]
+            if step.started_us <= to_us:
+                continue
+            node = graph_of(state.dispatched_version(state.executions[run])).nodes[name]
+            if step.due_us and not node.config.get("until"):
+                flow.waits[name] -= ahead_us
+            flow.steps[name] = structs.replace(
+                step, started_us=step.started_us - ahead_us, due_us=flow.waits[name]
+            )
+
+
+def _shift_batches(batches: EventBatches, to_us: Instant, ahead_us: int) -> None:
+    """Shift event batches, throttles and partial sequences, which keep their remaining time."""
+
+    def moved(at: Instant) -> Instant:
+        return at - ahead_us if at > to_us else at
+
+    for batch in batches.waiting.values():
+        times = {name: moved(getattr(batch, name)) for name in ("first_us", "due_us", "from_us")}
+        batches.waiting[batch.id] = structs.replace(batch, **times)
+    batches.from_us = {key: moved(at) for key, at in batches.from_us.items()}
+    for key, (expires_us, matches) in batches.begun.items():
+        shifted = (match and match._replace(first_us=moved(match.first_us)) for match in matches)
+        batches.begun[key] = moved(expires_us), tuple(shifted)
 
 
 def _shift_pause(pause: Pause, to_us: Instant, ahead_us: int) -> Pause:

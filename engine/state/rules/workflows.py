@@ -39,14 +39,19 @@ from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.deadlocks import resolve_deadlocks
 from engine.state.rules.endings import end_execution, ends_when_disabled
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resumes import flow_prepared_event, reuse_entries, sub_run_checkpoint
+from engine.state.rules.resumes import (
+    flow_prepared_event,
+    retry_obstacle,
+    reuse_entries,
+    sub_run_checkpoint,
+)
 from engine.state.rules.runs import begin_attempt, new_run, replace_runs
+from engine.state.rules.step_marks import apply_mark
 from engine.state.rules.steps import (
     abandon_step,
     next_step_to_undo,
     set_step,
     start_compensation,
-    unhandled_failures,
 )
 from engine.state.state import State
 from engine.state.step_overlap import blockers
@@ -188,11 +193,11 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:
         return
     graph = graph_of(state.dispatched_version(execution))
-    failed = unhandled_failures(flow, graph)
+    failed = flow.unhandled_failures(graph)
     if (
         (failed or flow.abort)
         and _is_last_attempt(state, execution)
-        and next_step_to_undo(flow, graph)
+        and next_step_to_undo(flow, graph, state.level)
     ):
         yield FlowUndone(run=run)
         return
@@ -226,7 +231,7 @@ def _is_last_attempt(state: State, run: Execution) -> bool:
     is_cancelled = flow.abort is not None and flow.abort.outcome is AttemptOutcome.CANCELLED
     is_disabled = state.level >= 4 and not job.enabled and ends_when_disabled(run)
     is_exhausted = run.failures + 1 >= job.spec.retry_policy.max_attempts
-    return is_exhausted or is_cancelled or is_disabled or bool(flow.in_doubt)
+    return is_exhausted or is_cancelled or is_disabled or bool(retry_obstacle(state, run))
 
 
 @decides(AnswerStep)
@@ -307,6 +312,11 @@ def step_settled(state: State, event: StepSettled) -> None:
     """Mark a workflow step as finished or waiting."""
     settled = event.settled
     flow = state.flows[settled.run]
+    if event.mark:
+        apply_mark(state, event, event.mark)
+        return
+    if event.by and settled.status is StepStatus.FAILED and state.level >= 5:
+        flow.stopped[settled.node] = 1
     if settled.status is StepStatus.WAITING:
         step = Step(status=settled.status, started_us=event.started_us, due_us=settled.due_us)
         flow.steps[settled.node] = step
@@ -330,4 +340,4 @@ def undone(state: State, event: FlowUndone) -> None:
         state.flows[event.run],
         graph_of(state.dispatched_version(state.executions[event.run])),
     )
-    start_compensation(flow, graph, next_step_to_undo(flow, graph))
+    start_compensation(flow, graph, next_step_to_undo(flow, graph, state.level))

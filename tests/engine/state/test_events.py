@@ -15,6 +15,7 @@ from engine.state.messages.events import (
 )
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources
+from engine.state.messages.time import SetTimeBack
 from engine.state.messages.workflows import FlowPrepared
 from engine.state.rules import events, sequences
 from tests.engine.state.machine import HTTP, MINUTE, NOW, Machine
@@ -169,3 +170,12 @@ def test_an_event_does_not_join_a_batch_that_is_already_due(machine, batches):
     for mark in (1, 2):
         assert machine.take(mark, debounce_us=SECOND).value == [["+", 1]]
         machine.now += SECOND
+
+
+@pytest.mark.parametrize(("level", "shift"), [(4, 0), (5, MINUTE)])
+def test_a_batch_keeps_its_remaining_time_when_the_time_is_set_back(level, shift):
+    machine = Machine(level)
+    machine.add()
+    machine.take(1, debounce_us=SECOND)
+    machine.lead(SetTimeBack, to_us=NOW - MINUTE)
+    assert machine.state.batches.waiting["evt_1"].due_us == NOW + SECOND - shift

@@ -5,6 +5,7 @@ import pytest
 from engine.model.runs.execution import Status
 from engine.state.features import level_needed_by
 from engine.state.messages.executions import CancelExecution, LostAttempt, RecoverExecutions
+from engine.state.messages.time import SetTimeBack
 from engine.state.messages.workers import EndLeases
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.test_workflows import HTTP, http, names
@@ -193,3 +194,14 @@ def test_the_error_of_a_timed_out_run_names_the_timeout():
     flows = waiting_saga()
     time_out(flows)
     assert "did not finish within its timeout of 1h" in flows.end("exe_1").reason
+
+
+def test_a_delay_keeps_its_length_when_the_time_is_set_back():
+    flows = Flows()
+    delays = {"for": {"duration": "10s"}, "until": {"until": "1970-01-01T02:00:00Z"}}
+    flows.workflow({name: {"type": "delay", "config": config} for name, config in delays.items()})
+    flows.now = 3600 * SECOND
+    run = flows.begin()
+    flows.finish()
+    flows.ok(SetTimeBack(epoch=flows.state.epoch, to_us=SECOND))
+    assert flows.state.flows[run].waits == {"for": 11 * SECOND, "until": 7200 * SECOND}

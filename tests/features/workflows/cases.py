@@ -15,6 +15,8 @@ CASES = {
     "cancel_workflow_run": Case("workflows/$new_workflow_run/cancel"),
     "restart_workflow_run": Case("workflows/$new_failed_workflow_run/restart", {}),
     "approve_step": Case("workflows/$new_workflow_run/nodes/sign/approve", {}),
+    "mark_step_done": Case("workflows/$new_delayed_run/nodes/wait/mark-done", {"note": "done"}),
+    "skip_step": Case("workflows/$new_delayed_run/nodes/wait/skip", {"note": "not needed"}),
     "reject_step": Case("workflows/$new_workflow_run/nodes/sign/reject", {}),
 }
 

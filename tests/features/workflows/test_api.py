@@ -10,6 +10,7 @@ import pytest
 
 from engine.model.jobs.canary import CanaryRule
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
+from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from tests.features.workers.test_api import W1, claim, join, run_report
@@ -54,12 +55,15 @@ class FakeLeader:
     def advance(self) -> bool:
         """Start the runs and steps that are due. Return False if there are none."""
         store, view = self.door.store, self.door.store.view
+        runs = [run.id for run in view.open_executions()]
+        if prepared := plan_preparations(view, runs, epoch=view.epoch, now=store.now_us()):
+            store.apply(prepared)
         if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
             begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
             store.apply(command)
-        return bool(waiting or command)
+        return bool(prepared or waiting or command)
 
     def step(self) -> bool:
         has_advanced, store = self.advance(), self.door.store
@@ -323,6 +327,7 @@ async def test_a_plain_job_accepts_inputs_only_if_it_uses_them(
     created = await response_data(client.post("/api/v1/jobs", json=job), 201)
     path = f"/api/v1/jobs/{created['id']}/trigger"
     run = await response_data(client.post(path, json={"inputs": {"day": "Mon"}}), 202)
+    FakeLeader(door).advance()
     execution = door.store.view.execution(run["id"])
     assert execution is not None
     assert execution.change is not None

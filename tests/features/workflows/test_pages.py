@@ -305,3 +305,16 @@ def test_a_step_that_is_opened_before_its_run_ends_can_resume_the_run(
     press(at, "Save and resume")
     (resumed,) = client.workflows.read_run(stored["id"], run)["resumed_as"]
     assert client.workflows.read_run(stored["id"], resumed["id"])["workflow_version"] == 2
+
+
+@pytest.mark.slow
+def test_a_failed_step_is_skipped_with_a_note(module_pages: Pages, leader: FakeLeader) -> None:
+    workflow = create(module_pages, "skipping")["id"]
+    leader.broken.add("skipping.load")
+    at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
+    assert "Enter a note" in unescaped_texts(press(at, "Skip step"))
+    field(at, "Note for the audit log").set_value("no data")
+    press(at, "Skip step")
+    leader.finish()
+    at = module_pages.open(PAGE, **module_pages.went[-1][1])
+    assert at.info[0].value == "Skipped: no data"

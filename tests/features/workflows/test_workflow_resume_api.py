@@ -141,7 +141,7 @@ async def test_a_cancel_before_a_sub_workflow_continues_keeps_its_progress(
 
 @pytest.mark.parametrize(
     ("broken", "repeated"),
-    [(["pay"], ["reserve", "pay", "ship"]), (["pay", "release"], ["pay", "ship"])],
+    [(["pay"], ["reserve", "mail", "pay", "ship"]), (["pay", "release"], ["pay", "ship"])],
 )
 async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeated):
     nodes = {name: call(name) for name in ("reserve", "mail", "pay", "ship")}
@@ -152,7 +152,7 @@ async def test_a_step_runs_again_if_it_was_compensated(workflows, broken, repeat
 
 
 @pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
-async def test_steps_that_read_a_compensated_output_run_again(workflows, guarantee):
+async def test_steps_after_a_compensated_step_run_again(workflows, guarantee):
     nodes = {
         "mk": call("mk"),
         "undo": call("undo", compensates="mk"),
@@ -168,25 +168,7 @@ async def test_steps_that_read_a_compensated_output_run_again(workflows, guarant
     if is_risky := guarantee == "at_most_once":
         assert "step use is at_most_once and would run again" in await workflows.rejection(run)
     await workflows.resume(run, force=is_risky)
-    assert workflows.called == ["mk", "use2", "next2", "z"]
-
-
-@pytest.mark.slow
-async def test_a_computed_reference_counts_as_reading_every_earlier_step(workflows):
-    nodes = {
-        "early": call("early${{ size(steps) > 9 }}"),
-        "mk": call("mk"),
-        "undo": call("undo", compensates="mk"),
-        "use": call("use${{ steps[item].output }}", each="['mk']"),
-        "look": call("${{ steps[item].status }}${{ '-steps' }}", each="['mk']"),
-        "z": call("z"),
-    }
-    await workflows.create(nodes, "early -> mk", "mk -> use", "use -> look", "look -> z")
-    workflows.responses["mk"] = "1"
-    run = await workflows.start(broken="z")
-    workflows.responses["mk"] = "2"
-    await workflows.resume(run)
-    assert workflows.called == ["mk", "use2", "z"]
+    assert workflows.called == ["mk", "use2", "next2", "mkdir-success", "z"]
 
 
 async def test_a_step_that_only_an_input_names_keeps_its_output(workflows):
@@ -297,6 +279,8 @@ async def test_a_peer_of_the_previous_release_gets_only_the_tables_it_knows(work
         assert ("workflow_records" in tables) is has_records
 
 
+BACKUP = {"mount": call("mount"), "copy": call("copy"), "unmount": call("unmount", undoes="mount")}
+BACKUP_EDGES = "mount -> copy", "copy -> unmount: complete"
 CHECK = {"type": "condition", "config": {"expression": "false"}}
 GUARDED = {"prep": call("prep"), "ok": CHECK, "drop": call("drop")}
 DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab"}
@@ -309,6 +293,8 @@ DELAYS = {name: {"type": "delay", "config": {"duration": "20h"}} for name in "ab
         (GUARDED, ["ok -> prep: false", "prep -> drop", "ok -> drop: true"], ""),
         (DELAYS, ["a -> b"], "but the run times out after 24h"),
         (DELAYS, [], ""),
+        (BACKUP | {"unmount": call("unmount")}, BACKUP_EDGES, "unmount names no step"),
+        (BACKUP, BACKUP_EDGES, ""),
     ],
 )
 async def test_a_surprising_definition_produces_a_warning(workflows, nodes, edges, warning):

@@ -167,7 +167,15 @@ class Data:
 
     async def new_workflow_run(self) -> str:
         """Start a run that waits for approval, and return it as `WORKFLOW/runs/RUN`."""
-        workflow = await self.new_workflow()
+        return await self._start_workflow(await self.new_workflow())
+
+    async def new_delayed_run(self) -> str:
+        nodes = {"wait": {"type": "delay", "config": {"duration": "1h"}}}
+        return await self._start_workflow(
+            await self.create("workflows", WORKFLOW | {"nodes": nodes})
+        )
+
+    async def _start_workflow(self, workflow: str) -> str:
         run = await self.create(f"workflows/{workflow}/trigger")
         self.door.begin(run)
         self._advance_workflows()

@@ -18,7 +18,7 @@ from engine.dispatch.dispatcher import Request
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.execution import Execution, Status
-from engine.model.workflows.workflow import graph_of, is_step
+from engine.model.workflows.workflow import Graph, graph_of, is_step, workflow_id
 from engine.state.messages import Committed, Event, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -29,6 +29,7 @@ from engine.state.messages.executions import (
     FiresSkipped,
 )
 from engine.state.messages.incidents import IncidentChanged
+from engine.state.messages.jobs import JobCreated
 from engine.state.messages.targets import AttemptPutOff
 from tests.simulation.mixes.dispatch import Response
 from tests.simulation.mixes.scenario import (
@@ -154,6 +155,7 @@ class Results(Check):
     """No work is repeated unintentionally, and a success means that all work is done."""
 
     def __init__(self) -> None:
+        self._graphs: dict[str, Graph] = {}
         self._work: dict[str, Work] = {}
         self._done: dict[Work, str] = {}
         """The work that succeeded and was not compensated, with the receipt that it returned."""
@@ -173,6 +175,11 @@ class Results(Check):
             is_compensation = run.part and run.part.node == "undo"
             if is_compensation and event.status in (Status.SUCCESS, Status.UNKNOWN):
                 self._forget((*work[:-2], "a"))
+                # A step after it runs again too, but never if it is at_most_once.
+                for name in self._graphs[workflow_id(run.job_id)].following(["a"]):
+                    self._forget((*work[:-2], name), is_undone=False)
+        if isinstance(event, JobCreated) and event.job.spec.is_workflow:
+            self._graphs[event.job.id] = graph_of(event.job)
 
     def _identify(self, run: Execution) -> Work:
         if run.part:
@@ -183,12 +190,13 @@ class Results(Check):
         self._resumed.add(run.replay_of)
         return self._work[run.replay_of]
 
-    def _forget(self, step: Work) -> None:
-        """A step was compensated, so it must run again with everything inside it."""
+    def _forget(self, step: Work, *, is_undone: bool = True) -> None:
+        """A step must run again with everything inside it."""
         self._done = {
             work: receipt for work, receipt in self._done.items() if work[: len(step)] != step
         }
-        self._maybe_done = {work for work in self._maybe_done if work[: len(step)] != step}
+        if is_undone:
+            self._maybe_done = {work for work in self._maybe_done if work[: len(step)] != step}
 
     def _succeeded(self, work: Work, run: Execution, job: Job) -> None:
         self._done[work] = ""
