@@ -14,6 +14,7 @@ from engine.guard.access import FULL_ACCESS
 from engine.guard.caller import Caller
 from engine.history.export.exporter import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
 from engine.history.retention.policy import ClockStability, Retention, prune
+from engine.scheduler.preparation import plan_preparations
 from engine.state.messages.audit import ErasePerson
 from engine.state.messages.events import ReadyBatch, StartBatches
 from engine.state.messages.redrives import BeginRedrive
@@ -302,6 +303,9 @@ async def test_senders_of_events_and_pings_are_recorded_held_and_erased(cluster,
     store = cluster.door.store
     (batch,) = store.view.event_batches()
     store.apply(StartBatches(epoch=store.view.epoch, batches=(ReadyBatch(batch.id, 2),)))
+    store.apply(
+        plan_preparations(store.view, [batch.id], epoch=store.view.epoch, now=store.now_us())
+    )
     cluster.leader.finish()
     await cluster.door.services.attempts.flush()
     audited = cluster.column("SELECT action FROM audit WHERE actor = 'key:b' ORDER BY ALL")

@@ -54,7 +54,7 @@ def command_job(file):
 
 
 def runs_with(call, text):
-    runs = call("GET", f"{PATH}/executions")["executions"]
+    runs = call("GET", "executions")["executions"]
     return [run for run in runs if text in json.dumps(run)]
 
 
