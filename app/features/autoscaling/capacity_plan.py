@@ -49,6 +49,7 @@ from engine.history.readable import Readable
 from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Concurrency, Job, WindowStart
 from engine.model.kinds.scaler import ScalerSpec
+from engine.model.workflows.workflow import jobs_run_by, step_job
 from engine.state.view import View
 from engine.timing.schedule import Schedule
 
@@ -103,13 +104,27 @@ class AutoscalerScope(NamedTuple):
         )
 
     def jobs(self, view: View) -> list[Job]:
-        """Return the jobs whose runs the autoscaler's workers execute, by namespace and name."""
-        target = normalize_target_name(self.spec.target) if self.spec.target else ""
+        """Return the jobs and workflows that the autoscaler serves, by namespace and name."""
         return [
             job
             for job in view.jobs()
-            if self.spec.covers(job, self.namespace)
-            and (not target or job_target_name(job.spec) == target)
+            if self.spec.covers(job, self.namespace) and self.served_parts(view, job)
+        ]
+
+    def served_parts(self, view: View, job: Job) -> list[JobId]:
+        """Return a job, or the steps of a workflow at any depth, if they call the target."""
+        target = normalize_target_name(self.spec.target) if self.spec.target else ""
+        parts, seen = [job], {job.id}
+        for part in parts:  # the list grows during the loop
+            inline = (step_job(part, name) for name in part.spec.steps)
+            for step in (*inline, *map(view.job, jobs_run_by(part.spec))):
+                if step is not None and step.id not in seen:
+                    seen.add(step.id)
+                    parts.append(step)
+        return [
+            part.id
+            for part in parts
+            if (job_target_name(part.spec) == target if target else not part.spec.is_workflow)
         ]
 
 
@@ -147,7 +162,8 @@ class CapacityForecast:
         begin_us: the first minute of the plan.
         plan: the number of workers for each minute.
         jobs: the index of each job that the workers serve, including disabled jobs.
-        slots: the number of slots that a run of each job needs.
+        slots: the number of slots that a run of each job needs, if all of its runs count.
+        steps: the other jobs, including inline steps, that count when a workflow runs them.
         hours: the runs that start in each hour, by hours since 1970.
         jobs_without_history: the jobs, including other jobs that they wait for, that have upcoming
             runs but no past runs to learn from.
@@ -160,7 +176,8 @@ class CapacityForecast:
     begin_us: Instant
     plan: Plan
     jobs: dict[JobId, int]
-    slots: Floats
+    slots: dict[JobId, float]
+    steps: list[JobId]
     hours: dict[int, HourLoad]
     jobs_without_history: tuple[JobId, ...]
     shifted_jobs: tuple[JobId, ...]
@@ -201,11 +218,15 @@ def forecast_capacity(
     coming = replace(runs, due_s=start_s - begin_us / SECOND_US, profile=profile)
     is_upcoming = start_s >= hour_us / SECOND_US
     took_s = runs.took_s.mean(axis=1)[profile[is_upcoming]]
+    parts = {part for job in served for part in scope.served_parts(view, job)}
+    expected = habits.expected_slots(len(jobs), scope.wait_s)
+    slots = {job.id: float(expected[index]) for index, job in enumerate(served) if job.id in parts}
     return CapacityForecast(
         begin_us=begin_us,
         plan=plan_workers(demand(coming, minutes, scope.wait_s, habits.shares), scope.bounds),
         jobs={job.id: index for index, job in enumerate(served)},
-        slots=habits.expected_slots(len(jobs), scope.wait_s),
+        slots=slots,
+        steps=sorted(parts - slots.keys()),
         hours=_by_hour(served, number[is_upcoming], start_s[is_upcoming], took_s),
         jobs_without_history=tuple(jobs[index].id for index in unlearned),
         shifted_jobs=tuple(jobs[index].id for index in habits.shifted_jobs if index < len(served)),

@@ -7,12 +7,9 @@ nodes therefore agree, and a new leader, or another node that KEDA queries, cont
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
 from typing import Final, NamedTuple
 
-import numpy as np
-
-from analytics.advice.capacity.demand import STEP_S, Floats
+from analytics.advice.capacity.demand import STEP_S
 from analytics.advice.capacity.planning import Strategy
 from analytics.advice.capacity.pool import WorkerCountPolicy, lookback_steps, workers_for
 from app.features.autoscaling.capacity_plan import (
@@ -20,19 +17,17 @@ from app.features.autoscaling.capacity_plan import (
     AutoscalerScope,
     CapacityForecast,
     forecast_capacity,
-    job_indexes,
 )
+from app.features.autoscaling.demand import slot_demand
 from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.ids import Instant
-from engine.history.queries.workload import finished_run_intervals
+from engine.history.queries.workload import finished_attempts
 from engine.history.readable import Readable
 from engine.model.kinds.scaler import ScalerSpec
 from engine.model.resource import SCALER, Resource
-from engine.model.runs.execution import Status, Trigger
 from engine.state.view import View
 
 STEP_US: Final = STEP_S * SECOND_US
-_OPEN: Final = np.iinfo(np.int64).max
 
 
 class Decision(NamedTuple):
@@ -106,7 +101,7 @@ class ScaleDecider:
         """Return whether a plan from an earlier minute lacks a run of one of its new jobs."""
         if not forecast.new_jobs or minute_us <= forecast.computed_us:
             return False
-        runs = finished_run_intervals(self._history, forecast.new_jobs, forecast.computed_us)
+        runs = finished_attempts(self._history, forecast.new_jobs, forecast.computed_us)
         return len(runs) > 0
 
     def decide(self, scaler: Resource, now_us: Instant) -> Decision:
@@ -117,10 +112,7 @@ class ScaleDecider:
         at_us = min(max(now_us, self._view.now_us), now_us + STEP_US)
         count, is_reactive = lookback_steps(bounds), strategy is Strategy.REACTIVE
         moments = [at_us - steps_back * STEP_US for steps_back in reversed(range(count))]
-        wait_us = int(scope.wait_s * SECOND_US)
-        scheduled, unscheduled = self._slot_demand(
-            foreseen, moments, wait_us, is_reactive=is_reactive
-        )
+        scheduled, unscheduled = slot_demand(self._view, self._history, scope, foreseen, moments)
         first = (at_us - foreseen.begin_us) // STEP_US - count + 1
         controller, workers = WorkerCountPolicy(strategy, bounds, foreseen.plan), 0
         for step, (scheduled_slots, other_slots) in enumerate(
@@ -131,48 +123,3 @@ class ScaleDecider:
         return Decision(
             at_us, workers, planned, workers_for(scheduled[-1] + unscheduled[-1], bounds)
         )
-
-    def _slot_demand(
-        self,
-        foreseen: CapacityForecast,
-        moments: Sequence[Instant],
-        wait_us: int,
-        *,
-        is_reactive: bool,
-    ) -> tuple[list[float], list[float]]:
-        """Return the worker slots that scheduled and unscheduled open runs needed over time.
-
-        The `reactive` strategy treats all runs as unscheduled. A run that has been open for longer
-        than it may wait needs a whole slot, whatever its job usually needs.
-        """
-        names = [*foreseen.jobs]
-        over = finished_run_intervals(self._history, names, moments[0])
-        open_runs = self._view.open_executions()
-        # An attempt that was lost since the last moment, as in a failover, is due again by now.
-        due_by_us = max(moments[-1], self._view.now_us)
-        open_now = [
-            (
-                run.started_us or run.due_us,
-                foreseen.jobs[run.job_id],
-                run.trigger is Trigger.SCHEDULE,
-            )
-            for run in open_runs
-            if run.job_id in foreseen.jobs
-            and (
-                run.status is Status.RUNNING or (run.starts_at_due_time and run.due_us <= due_by_us)
-            )
-        ]
-        still = np.array(open_now, dtype=np.int64).reshape(-1, 3)
-        begun = np.append(over.column("since_us").to_numpy(), still[:, 0])
-        end = np.append(over.column("until_us").to_numpy(), np.full(len(still), _OPEN))
-        job = np.append(job_indexes(over, names), still[:, 1])
-        is_known = np.append(over.column("is_known").to_numpy(), still[:, 2]).astype(np.bool_)
-        part: Floats = np.ones(len(job)) if is_reactive else foreseen.slots[job]
-        scheduled, unscheduled = list[float](), list[float]()
-        for moment in moments:
-            is_open = (begun <= moment) & (moment < end)
-            slots = np.where(begun <= moment - wait_us, 1.0, part) * is_open
-            foreknown = 0.0 if is_reactive else float(slots[is_known].sum())
-            scheduled.append(foreknown)
-            unscheduled.append(float(slots.sum()) - foreknown)
-        return scheduled, unscheduled

@@ -60,9 +60,12 @@ def hourly_durations(
     return _table(history, "capacity_calendar_hours", parameters)
 
 
-def finished_run_intervals(history: Readable, jobs: Sequence[JobId], since: Instant) -> pa.Table:
-    """Return the intervals during which the runs that finished since `since` were active."""
-    return _table(history, "capacity_ended", {"jobs": list(jobs), "since": since})
+def finished_attempts(
+    history: Readable, jobs: Sequence[JobId], since: Instant, steps: Sequence[JobId] = ()
+) -> pa.Table:
+    """Return the attempts that ended since `since`: of `jobs`, and of `steps` within workflows."""
+    parameters = {"jobs": list(jobs), "steps": list(steps), "since": since}
+    return _table(history, "capacity_ended", parameters)
 
 
 def runs_in_window(

@@ -7,7 +7,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from app.features.autoscaling import decisions
+from app.features.autoscaling import demand
 from app.features.autoscaling.applier import ScaleApplier
 from app.features.autoscaling.wiring import decider
 from engine.dispatch.dispatcher import WorkerLimits
@@ -73,12 +73,12 @@ async def test_a_run_that_is_recovered_during_a_decision_still_needs_a_worker(
         await client.post("/api/v1/jobs", json=job | {"webhook": {"url": "http://127.0.0.1:9/"}})
         run = (await client.post("/api/v1/jobs/etl/load/trigger")).json()["data"]["id"]
         door.begin(run)
-        view, read_history = door.store.view, decisions.finished_run_intervals
+        view, read_history = door.store.view, demand.finished_attempts
 
         def lose_the_attempt(*arguments):
             door.store.apply(LoseAttempts(epoch=view.epoch, attempts=(LostAttempt(run, 1),)))
             return read_history(*arguments)
 
-        monkeypatch.setattr(decisions, "finished_run_intervals", lose_the_attempt)
+        monkeypatch.setattr(demand, "finished_attempts", lose_the_attempt)
         scaler = view.resource("scaler/etl/workers")
         assert door.context.get(decider).decide(scaler, door.clock.now_us()).workers == 1
