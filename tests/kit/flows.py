@@ -37,6 +37,7 @@ class Flows(Log):
         self.now = SECOND
         self.view = View(self.state, nullcontext())
         self.due = DueWorkflowRuns(self.view)
+        self.subscribers = [self.due.on_committed]
         self.answer = respond
         self.sent: list[tuple[str, str]] = []
         self.take_over()
@@ -47,7 +48,8 @@ class Flows(Log):
 
     def do(self, command: Any, request_id: str = "") -> Any:
         committed = super().do(command, request_id)
-        self.due.on_committed(committed)
+        for subscriber in self.subscribers:
+            subscriber(committed)
         return committed
 
     def workflow(self, nodes: dict[str, Any], *edges: str, **fields: Any) -> str:

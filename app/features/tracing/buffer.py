@@ -14,8 +14,11 @@ from typing import Final, NamedTuple
 from engine.core.ids import ExecutionId
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution, Status
+from engine.model.workflows.workflow import StepStatus
 from engine.state.messages import Committed
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, RetryScheduled
+from engine.state.messages.workflows import StepSettled
+from engine.state.rules.steps import FINAL
 from engine.state.view import View
 
 QUEUE_SIZE_MAX: Final = 10_000
@@ -25,13 +28,15 @@ QUEUE_SIZE_MAX: Final = 10_000
 class TraceRecord(NamedTuple):
     """A finished attempt to trace, and its run if that has finished too.
 
-    `result` is None if the run ended without an attempt in progress.
+    `result` is None if the run ended without an attempt in progress. If `step` is set, the
+    record is that of a step without a run of its own, and `execution` is its workflow run.
     """
 
     job: Job
     execution: Execution
     result: AttemptResult | None
     run: ExecutionEnded | None
+    step: StepSettled | None = None
 
 
 class TraceBuffer:
@@ -85,6 +90,23 @@ class TraceBuffer:
                     self._failures,
                     TraceRecord(attempt.job, attempt.execution, attempt.result, None),
                 )
+            elif type(event) is StepSettled and event.settled.status in FINAL:
+                self._step_ended(event, committed)
+
+    def _step_ended(self, step: StepSettled, committed: Committed) -> None:
+        # The same log entry may have ended the workflow run.
+        ended = (event.execution for event in committed.events if type(event) is ExecutionEnded)
+        run = self._view.execution(step.settled.run) or next(
+            (run for run in ended if run.id == step.settled.run), None
+        )
+        if run is None:
+            return
+        record, root = TraceRecord(step.job, run, None, None, step), run.root or run.id
+        if step.settled.status in (StepStatus.FAILED, StepStatus.CANCELLED):
+            self._enqueue(self._failures, record)
+            _remember(self._parents, run.id, root)
+        elif self._is_sampled is None or self._is_sampled(root):
+            self._enqueue(self._successes, record)
 
     def _run_ended(self, run: ExecutionEnded, attempt: AttemptEnded | None) -> None:
         execution, result = run.execution, run.result

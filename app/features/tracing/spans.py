@@ -5,7 +5,7 @@ claim     |--|                              until the Raft log committed the run
 dispatch     |---|                          until a slot was free for the attempt
 POST             |----------------------|   the attempt, parent of the target's own spans
 
-The runs of a workflow's steps are children of the workflow's run.
+A workflow's steps are children of the workflow's run.
 """
 
 from __future__ import annotations
@@ -28,6 +28,8 @@ from engine.dispatch.http.headers import span_id, trace_id
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status, Trigger
+from engine.model.workflows.workflow import StepStatus
+from engine.state.messages.workflows import StepSettled
 
 log = structlog.get_logger(__name__)
 
@@ -88,6 +90,8 @@ class SpanBatchBuilder:
                 spans, trace, identity, root, result.started_us, result.finished_us, of_call
             )
             _describe(span, call, result)
+        if ended.step is not None:
+            _add_step_span(spans, ended.step, trace, root)
         if ended.run is not None:
             self._add_run_spans(spans, ended, trace, root, of_run)
 
@@ -146,6 +150,21 @@ class SpanBatchBuilder:
                 self._jobs.clear()
             templates = self._jobs[key] = _job_templates(job)
         return templates
+
+
+def _add_step_span(spans: Any, event: StepSettled, trace: bytes, parent: bytes) -> None:
+    """Add the span of a workflow step that has no run of its own, such as a delay."""
+    step, job = event.settled, event.job
+    attributes = {
+        "chronos.workflow.run_id": step.run,
+        "chronos.workflow.step": step.node,
+        "chronos.execution.status": step.status.value,
+    }
+    template = _template(f"{job.namespace}/{job.name}.{step.node}", INTERNAL, attributes)
+    identity = span_id(step.run, f"step/{step.node}/{event.at}")  # a retry repeats the step
+    span = _add_span(spans, trace, identity, parent, event.started_us, event.at, template)
+    if step.status is StepStatus.FAILED:
+        span.status.code, span.status.message = ERROR, step.error[:STATUS_MESSAGE_MAX]
 
 
 def _job_templates(job: Job) -> tuple[SpanDescription, bytes, bytes]:

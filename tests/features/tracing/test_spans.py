@@ -27,7 +27,9 @@ from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.messages.executions import CancelExecution, TriggerJob
 from engine.state.messages.jobs import CreateJobs
+from engine.state.messages.workflows import AnswerStep
 from tests.kit.door import Door, scratch_door
+from tests.kit.flows import Flows
 from tests.kit.jobs import known, new_job, spec
 from tests.kit.sizes import sampled
 from tests.kit.steps import advance, create, create_nightly, start_nightly
@@ -344,3 +346,31 @@ async def test_a_trace_links_to_the_span_of_its_caller(api, way):
     links = [link for span in all_spans(traced) for link in span.links]
     contexts = [f"00-{link.trace_id.hex()}-{link.span_id.hex()}-01" for link in links]
     assert contexts == ([] if way == "invalid" else [CALLER])
+
+
+@pytest.mark.parametrize("is_sampled", [True, False])
+def test_steps_without_a_request_are_part_of_the_trace(is_sampled):
+    flows = Flows()
+    records = TraceBuffer(flows.view, lambda: flows.state.epoch, lambda _: is_sampled)
+    steps = {
+        "wait": {"type": "delay", "config": {"duration": "5s"}},
+        "review": {"type": "approval"},
+        "check": {"type": "condition", "config": {"expression": "1 / 0 > 0"}},
+    }
+    flows.workflow(steps, "wait -> review", "review -> check")
+    flows.subscribers.append(records.on_committed)
+    run = flows.begin()
+    flows.finish()
+    flows.now += 5_000_000
+    flows.finish()
+    flows.ok(AnswerStep(run=run, node="review", is_approved=True))
+    flows.finish()
+    batch = SpanBatchBuilder({}).batch(records.next(100))
+    spans = {span.name: span for span in batch.resource_spans[0].scope_spans[0].spans}
+    root = spans["default/nightly"]
+    children = {name.partition(".")[2]: span for name, span in spans.items() if "." in name}
+    assert children.keys() == (steps.keys() if is_sampled else {"check"})
+    for name, span in children.items():
+        assert (span.trace_id, span.parent_span_id) == (root.trace_id, root.span_id)
+        assert bool(span.status.message) == (name == "check")
+        assert (span.end_time_unix_nano - span.start_time_unix_nano >= 5e9) == (name == "wait")
