@@ -6,19 +6,26 @@ They are computed before the command is proposed, from the current state and the
 from __future__ import annotations
 
 from collections.abc import Iterable
+from typing import Final
 
 from app.writes.level import ClusterLevel
+from app.writes.policies import add_warning
+from engine.core.clock import MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.federation.turns import ASSIGNED_TO
 from engine.model.calendar import Calendar
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import AfterLastRun, Job, JobSpec
 from engine.model.targets.heartbeat import period_of
 from engine.model.validation.reader import one_of
 from engine.raft.store import Store
 from engine.scheduler.planner import skip_through
 from engine.state.messages.executions import Skip
 from engine.timing.parse import schedule_of
+from engine.timing.schedule import Once
+
+REQUEST_DELAY_US_MAX: Final = MINUTE_US
+"""A new one-time job still runs this long after its time, because a request can be delayed."""
 
 
 class FireTimes:
@@ -60,6 +67,34 @@ class FireTimes:
             )
         period_us = period_of(spec, schedule)
         return fire if fire is None or period_us is None else max(fire, now + period_us)
+
+    def overdue(self, spec: JobSpec) -> Instant | None:
+        """Return the past time of a new one-time job if it should still run, or else warn.
+
+        A job that deletes itself, or that regions share, may look new although it has already run.
+        """
+        fire = self._passed(spec)
+        may_have_run = spec.after_last_run is AfterLastRun.DELETE or spec.region_config is not None
+        earliest = self._store.now_us() - max(REQUEST_DELAY_US_MAX, spec.catch_up_us or 0)
+        if fire is not None and fire >= earliest and not may_have_run:
+            return fire
+        self.warn_if_passed(spec)
+        return None
+
+    def warn_if_passed(self, spec: JobSpec) -> None:
+        """Add a warning to the response if the time of a one-time job has passed."""
+        if self._passed(spec) is not None:
+            message = (
+                f"{spec.name}: the time of {spec.schedule} has passed, so the job will not run; "
+                "choose a later time, or trigger the job"
+            )
+            add_warning("job", (spec.namespace, spec.name), "schedule", message)
+
+    def _passed(self, spec: JobSpec) -> Instant | None:
+        schedule = schedule_of(spec.timing._replace(starts_us=None, ends_us=None))
+        if not isinstance(schedule, Once) or spec.calendar:  # a calendar can postpone it
+            return None
+        return schedule.last_before(self._store.now_us() + 1)
 
     def recompute_for_calendar(
         self, observers: Iterable[Job], calendar: Calendar

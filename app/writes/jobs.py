@@ -182,6 +182,8 @@ class Jobs:
             if not dry_run:
                 self._warn_about_missing_jobs([spec])
             keeps = spec.has_same_fire_times(present.spec) and enabled
+            if enabled and not (keeps and present.enabled):
+                self._fires.warn_if_passed(spec)
             version = (if_version or present.version) + 1
             by_calendar = self._fires.calendar_version(spec)
             cause = f"version {version} by {actor}"
@@ -221,6 +223,7 @@ class Jobs:
         if enabled and not job.enabled and not self._was_accepted(request_id):
             self._proposer.check(EnableJob(id=job.id, next_us=None), actor)
             self._policies.check_jobs([(job.spec, True)], job)
+            self._fires.warn_if_passed(job.spec)
 
         def switch() -> EnableJob | DisableJob:
             present = known_job(self._view, job.id)
@@ -425,6 +428,8 @@ class Jobs:
     ) -> NewJob:
         by_calendar = self._fires.calendar_version(spec)
         next_us = self._fires.next(spec, identity.id)
+        if enabled and next_us is None:
+            next_us = self._fires.overdue(spec)
         return NewJob(
             id=identity.id,
             spec=spec,
