@@ -14,7 +14,9 @@ from msgspec import structs
 from pydantic import ValidationError
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.literal_secrets import secret_fields
+from engine.model.credentials.redaction import is_sensitive
+from engine.model.credentials.references import SECRETS
 from engine.model.jobs.job import (
     COMMAND,
     HEARTBEAT,
@@ -25,9 +27,8 @@ from engine.model.jobs.job import (
     JobSpec,
     Target,
 )
-from engine.model.jobs.target_document import TYPES, webhook_document
-from engine.model.runs.inputs import expression_problems, has_run_facts
-from engine.model.runs.public_request import redacted_options
+from engine.model.jobs.target_document import TYPES
+from engine.model.runs.inputs import MARK, expression_problems, has_run_facts
 from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
 from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
@@ -174,6 +175,7 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
             replace(problem, field=problem.field.replace(prefix, "config", 1))
             for problem in error.problems
         ) from None
+    spec = _with_auth_as_header(spec)
     problems = [
         replace(problem, field=f"config.{problem.field}")
         for problem in expression_problems(spec, is_step=True)
@@ -191,20 +193,19 @@ def _read_inline_step(name: str, node: Node, workflow: JobSpec, read: ReadJob) -
     return structs.replace(spec, concurrency=Concurrency.ALLOW, has_expressions=has_run_facts(spec))
 
 
-def _without_key(options: Mapping[str, Any]) -> Document:
-    return {name: value for name, value in options.items() if name != "key"}
-
-
-def secret_fields(spec: JobSpec) -> Iterator[str]:
-    """Yield the request fields that contain a literal secret, ignoring an HTTP body."""
-    if spec.target is not None:
-        # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
-        options = _without_key(spec.target.options)
-        if spec.protocol == "sql":
-            options["parameters"] = _without_key(options.get("parameters", {}))
-        redacted = redacted_options(options)
-        yield from (name for name, value in options.items() if redacted[name] != value)
-        return
-    for name, value in webhook_document(spec.webhook).items():
-        if name != "body" and HIDDEN in str(value):
-            yield name
+def _with_auth_as_header(spec: JobSpec) -> JobSpec:
+    """Move a credential with an expression to its header, where it is evaluated and redacted."""
+    auth, headers = spec.webhook.auth, spec.webhook.headers
+    secrets = [value for name in SECRETS if (value := getattr(auth, name, ""))]
+    if auth is None or not any(MARK in secret for secret in secrets):
+        return spec
+    name, value = auth.header, auth.api_key
+    if auth.type == "bearer":
+        name, value = "Authorization", f"Bearer {auth.token}"
+    is_ambiguous = len(secrets) > 1 or name.lower() in map(str.lower, headers)
+    if auth.type == "basic" or is_ambiguous or not is_sensitive(name):
+        reason = "these credentials cannot contain an expression"
+        hint = "use a single bearer token, or an API key in a header such as X-API-Key"
+        raise InvalidDocument([Problem("config.auth", reason, hint)])
+    webhook = structs.replace(spec.webhook, auth=None, headers={**headers, name: value})
+    return structs.replace(spec, webhook=webhook)

@@ -13,12 +13,12 @@ from engine.core.ids import Instant
 from engine.guard.policy.analysis import always_holds
 from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, job_subject, step_subjects
+from engine.model.credentials.literal_secrets import secret_fields
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import COMMAND_PROTOCOLS, JobSpec
 from engine.model.kinds.policy import Action
 from engine.model.runs.inputs import MARK
 from engine.model.runs.public_request import redacted_options
-from engine.model.workflows.workflow_document import secret_fields
 
 
 @check(
