@@ -207,7 +207,7 @@ def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
             raise _schedule_error(f"expression {number}: {problem.reason}", problem.hint) from None
         start = -_EVER
         if isinstance(part, BoundedSchedule) and has_fixed_start(text):
-            part, start = part.schedule, part.spans[0][0]
+            start, part = part.spans[0][0], part.schedule
         if not isinstance(part, Cron):
             reason = f"expression {number}: {text!r} cannot be combined with other expressions"
             raise _schedule_error(
