@@ -177,6 +177,10 @@ scheduling/workflows:
   before:
     workflow approve: eventually 'sign +waiting' chronosctl workflow status nightly-load
     workflow restart nightly-load RUN --from: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
+    workflow mark-done: |
+      eventually 'sign +waiting' chronosctl workflow status nightly-load
+      chronosctl workflow approve nightly-load $(last '^exe_\w+') sign
+      eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
     workflow restart: eventually '^exe_\w+ failed' chronosctl workflow status nightly-load
 
 security/audit-log:

@@ -102,6 +102,12 @@ class Records:
         """The steps of a workflow; empty for any other job."""
         return self._dispatch(name).get("workflow", {}).get("nodes", {})
 
+    def steps_from(self, name: str, step: str) -> set[str]:
+        """A step of a workflow, and all steps after it."""
+        edges = self._dispatch(name)["workflow"].get("edges", ())
+        later = (edge["target_node"] for edge in edges if edge["source_node"] == step)
+        return {step}.union(*(self.steps_from(name, target) for target in later))
+
     def is_heartbeat(self, name: str) -> bool:
         return self._dispatch(name).get("type") == "heartbeat"
 

@@ -159,8 +159,10 @@ def _repeated_work(records: Records) -> Iterator[Finding]:
         workflow, _, step = run.job_name.partition(".")
         if compensated := records.steps_of(workflow).get(step, {}).get("compensates"):
             if run.status in ("success", "unknown"):
-                prefix = (*work[:-2], compensated)
-                done = {key: by for key, by in done.items() if key[: len(prefix)] != prefix}
+                repeated = {
+                    (*work[:-2], name) for name in records.steps_from(workflow, compensated)
+                }
+                done = {key: by for key, by in done.items() if key[: len(work) - 1] not in repeated}
             continue
         if deliveries and work in done and step != CLEANUP:
             yield Finding("duplicated", f"{_name(run)} repeats {work}, done by {done[work]}")
