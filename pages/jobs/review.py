@@ -23,15 +23,13 @@ def review_notice(console: Console, job: types.Job) -> None:
         "approves it or enables the job.",
         icon=":material/rate_review:",
     )
-    if (
-        console.may("job:enable", job["namespace"])
-        and st.button(f"Approve version {version}", icon=":material/check:")
-        and console.carry_out(
+    may_approve = console.may("job:enable", job["namespace"])
+    if may_approve and st.button(f"Approve version {version}", icon=":material/check:"):
+        approve = console.client.jobs.approve
+        approved = console.carry_out(
             f"approve_{job['id']}",
-            lambda key: console.client.jobs.approve(
-                job["id"], if_match=version, idempotency_key=key
-            ),
+            lambda key: approve(job["id"], if_match=version, idempotency_key=key),
             f"Approved version {version} of {plain(job['name'])}",
         )
-    ):
-        st.rerun()
+        if approved is not None:
+            st.rerun()

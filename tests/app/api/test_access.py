@@ -54,6 +54,7 @@ UNFILTERED_MEMBERS = frozenset(
             "register",
             "locator",
             "residency_violation",
+            "residency_hint",
             "run_elsewhere",
             "is_referenced",
         ),

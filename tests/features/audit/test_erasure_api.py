@@ -19,7 +19,7 @@ from app.node.current_jobs import CurrentJobs
 from engine.core.clock import DAY_US, SystemClock
 from engine.history.retention.policy import ClockStability
 from engine.history.storage.schema import AUDIT, STORED
-from engine.model.erasure import IDENTIFIERS
+from engine.model.erasure import IDENTIFIERS, names_people
 from engine.proof.check import Checker, check
 from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
@@ -59,7 +59,7 @@ def add_row_to_every_table(db):
     for table in STORED:
         values = {"raft_index": "1", "raft_pos": "99", "recorded_at": "TIMESTAMP '2020-01-01'"}
         for column in table.columns:
-            text = f"cancelled by {NAME}" if not column.name.endswith("_by") else NAME
+            text = NAME if names_people(column.name) else f"cancelled by {NAME}"
             if column.type == "VARCHAR":
                 values[column.name] = "'x'" if column.name in IDENTIFIERS else f"'{text}'"
             elif column.type == "JSON" and column.name not in IDENTIFIERS:
