@@ -24,11 +24,15 @@ from engine.history.queries.fire_times import (
     changes_around,
     fire_time_decisions,
 )
+from engine.history.queries.outcomes import fire_time_outcomes
 from engine.history.readable import Readable
 from engine.model.jobs.document import document_timing
 from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
+from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Reason
 from engine.scheduler.backlog import runs_backlog_serially
 from engine.state.view import View
 from engine.timing.parse import schedule_of
@@ -76,6 +80,7 @@ class FireTimeExplanation:
         execution_id: the ID of the run, if there is one.
         facts: the supporting records, in chronological order.
         before_us, after_us: the neighboring fire times, according to the schedule at that time.
+        outcome: the outcome of the fire time, with its repeats; None if it has none.
     """
 
     at_us: Instant
@@ -85,6 +90,7 @@ class FireTimeExplanation:
     facts: tuple[Fact, ...] = ()
     before_us: Instant | None = None
     after_us: Instant | None = None
+    outcome: Outcome | None = None
 
 
 @dataclass(slots=True)
@@ -150,11 +156,33 @@ def explain_fire_time(
         or _explain_future(case)
         or _explain_unrecorded(case)
     )
+    explanation = _with_outcome(explanation, case, history)
     job = view.job(job_id)
     if job is None or job.enabled or explanation.verdict is Verdict.DISABLED:
         return explanation
     summary = f"{explanation.summary}. The job is disabled now, so its schedule starts no runs"
     return replace(explanation, summary=summary)
+
+
+def _with_outcome(
+    explanation: FireTimeExplanation, case: _Evidence, history: Readable
+) -> FireTimeExplanation:
+    """Add the outcome of the fire time, and the repeat that decided it."""
+    job_id, at_us = case.job_id, case.at_us
+    work = fire_time_key(job_id, at_us)
+    if any(run.full_context.work == work for run in case.view.open_executions(job_id)):
+        return replace(explanation, outcome=Outcome.OPEN)
+    for decided in fire_time_outcomes(history, [job_id], at_us, at_us + 1)[job_id]:
+        summary = explanation.summary
+        if decided.trigger == Trigger.BACKFILL:
+            summary += f"; a backfill ran it later: {decided.status}"
+        elif decided.trigger == Trigger.REPLAY:
+            summary += f"; repeated as {decided.run}: {decided.status}"
+            summary += f" ({decided.reason})" if decided.reason else ""
+        elif not explanation.execution_id:  # an instant between two skipped fire times
+            break
+        return replace(explanation, summary=summary, outcome=decided.outcome)
+    return explanation
 
 
 def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
@@ -182,8 +210,6 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
         if decision.fires > 1:
             span = f"{rfc3339(decision.scheduled_us)} to {rfc3339(decision.until_us)}"
             message += f" (one of {decision.fires:,} fire times, {span})"
-        if by_backfill:
-            message += f"; a backfill ran it later: {by_backfill[0].status}"
         is_superseded = decision.reason.startswith("superseded:")
         verdict = Verdict.SUPERSEDED if is_superseded else Verdict.SKIPPED
         return case.explanation(verdict, message, decision.id)
@@ -226,7 +252,9 @@ def _describe_unfinished(execution: Execution) -> str:
     if execution.status is Status.RUNNING:
         started = rfc3339(execution.attempt_started_us)
         return f"Running: attempt {execution.attempt} on {execution.node} since {started}"
-    if execution.awaits or execution.after:
+    if execution.wait_reason is Reason.PREPARATION:
+        return "Waits for its inputs and request to be evaluated"
+    if execution.wait_reason in (Reason.TARGET, Reason.DEPENDENCY):
         return f"Waits for {execution.waited}, until {rfc3339(execution.due_us)} at the latest"
     if execution.waits_for:
         return f"Waits for {execution.waits_for}"

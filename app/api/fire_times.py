@@ -118,6 +118,7 @@ def why_document(explanation: FireTimeExplanation) -> Document:
     return {
         "at": rfc3339(explanation.at_us),
         "verdict": explanation.verdict.value,
+        "outcome": explanation.outcome,
         "words": explanation.summary,
         "execution_id": explanation.execution_id,
         "facts": [{"at": rfc3339(fact.at_us), "words": fact.summary} for fact in explanation.facts],

@@ -27,6 +27,7 @@ from engine.model.runs.inputs import takes_values
 from engine.model.runs.trace_context import valid_traceparent
 from engine.model.validation.reader import one_of
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
+from engine.model.workflows.workflow import is_step
 from engine.scheduler.preparation import request_of
 from engine.scheduler.run_values import completed_context
 from engine.state.messages.executions import CancelExecution, MarkRunDone, TriggerJob
@@ -209,6 +210,11 @@ class Executions:
         if finished is None or finished["status"] == Status.SUCCESS:
             message = f"run {execution_id} has {'succeeded' if finished else 'not ended'}"
             raise Refused("CONFLICT", f"{message}, so it cannot be marked as done")
+        if (fires := finished["fires"]) > 1:
+            message = (
+                f"{execution_id} stands for {fires:,} fire times; mark a single run, or backfill"
+            )
+            raise Refused("CONFLICT", message)
         assert repeat.repeats is not None
         command = MarkRunDone(
             job_id=job.id,
@@ -227,6 +233,10 @@ class Executions:
         """Return the command that repeats a run, and the job version that it runs."""
         job_id, version, context = await asyncio.to_thread(self._original, run)
         job = self._view.requested_version(known_job(self._view, job_id), version)
+        if is_step(job.id):
+            raise Refused(
+                "NOT_FOUND", f"{job.name} is a step, not a job; resume its workflow's run"
+            )
         return job, TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),

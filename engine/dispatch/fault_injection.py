@@ -185,7 +185,7 @@ class FaultInjector:
         return ended
 
     def _note_affected(self, fault: Fault, request: Request) -> None:
-        if request.execution.scheduled_us in fault.period:
+        if request.execution.requested_us in fault.period:
             self.affected[fault.experiment] = fault.period.start
 
     def _fault_of(self, request: Request, *, is_slow: bool) -> Fault | None:

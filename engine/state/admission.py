@@ -222,7 +222,7 @@ def _pause(state: State, job: Job, run: Execution, at: Instant) -> Obstacle | No
     """Return the pause that holds a run. A user may start a run by hand during a pause."""
     pauses = [*state.pauses.values()]
     if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
-        requested_us = run.planned_us or run.scheduled_us
+        requested_us = run.requested_us
         pauses = [pause for pause in pauses if max(pause.from_us, pause.changed_us) > requested_us]
     for covered in (job, *map(state.job_of, state.lineage(run)[1:2])) if pauses else ():
         if pause := pause_of(pauses, covered, at):

@@ -124,7 +124,13 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
             ":material/stop_circle:",
         )
         return
-    if is_heartbeat_run(execution) or not console.may("execution:replay", namespace):
+    if not console.may("execution:replay", namespace):
+        return
+    if execution.get("outcome") in ("failed", "missed") and st.button(
+        "Mark as done", icon=":material/done:", key="mark_done"
+    ):
+        _confirm_done(console, identity)
+    if is_heartbeat_run(execution):
         return
     if takes_change(execution) and st.button(
         "Rerun with changes", icon=":material/edit:", key="again_changed"
@@ -134,11 +140,27 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
         _confirm_again(console, execution)
 
 
+@st.dialog("Mark the run as done?")
+def _confirm_done(console: Console, identity: str) -> None:
+    st.caption("Nothing is sent. Backfills, redrives and alerts treat the run as a success.")
+    note = st.text_input("Note for the audit log", key="done_note")
+    if st.button("Mark as done", type="primary", key="really_done"):
+        record = console.carry_out(
+            f"done_{identity}",
+            lambda key: console.client.executions.mark_done(
+                identity, {"note": note}, idempotency_key=key
+            ),
+            "Run marked as done",
+        )
+        if record is not None:
+            console.go("execution", id=record["id"])
+
+
 @st.dialog("Run it again?")
 def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
     identity = execution["id"]
     st.markdown(f"**{plain(execution['job_name'] or execution['job_id'])}**")
-    st.caption("The job runs once more now, using its current definition.")
+    st.caption("The job's current definition runs now, with this run's fire time and inputs.")
     if st.button("Run", type="primary", icon=":material/replay:", key="really_again"):
         replay = console.carry_out(
             f"replay_{identity}",
@@ -206,7 +228,13 @@ def _details(console: Console, execution: types.ExecutionDetail) -> None:
             "Job version": str(execution.get("job_version") or "–"),
             "Node": plain(execution["node_id"]) or "–",
         }
+        if context := execution.get("context"):
+            people = {"Started by": context["initiator"], "Repeated by": context["requested_by"]}
+            facts |= {label: plain(name) for label, name in people.items() if name}
         st.table(facts, border="horizontal", alt="Details of the run")
+    if context and context["inputs"]:
+        with card("Inputs", key="run_inputs"):
+            st.code(json.dumps(context["inputs"], indent=2, ensure_ascii=False), language="json")
 
 
 def _recent_runs(console: Console, execution: types.ExecutionDetail) -> None:

@@ -97,7 +97,7 @@ class DueRuns:
             open_runs += [
                 OpenRun(job, run.scheduled_us, run.id)
                 for run in self._view.open_executions(job.id)
-                if self._since <= run.scheduled_us < self._until and not run.backfill
+                if self._since <= run.scheduled_us < self._until and not run.is_repeat
             ]
             if next_us is not None and next_us < self._until:
                 open_runs += self._undecided_runs(job, next_us)

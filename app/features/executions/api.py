@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
+import orjson
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -45,6 +46,7 @@ from app.features.executions.schemas import (
     Executions,
     Output,
     Progress,
+    RunContext,
     RunInputs,
     StepOf,
 )
@@ -56,11 +58,13 @@ from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import NotReady, Problem
 from engine.history.queries.job_patterns import usual_duration_ms
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import run_of
 from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Document
 from engine.model.runs.change import differences
 from engine.model.runs.execution import Status
+from engine.model.runs.public_request import redacted_options
 from engine.model.runs.trace_context import TRACEPARENT
 
 if TYPE_CHECKING:
@@ -225,7 +229,7 @@ async def _with_related_runs(services: Services, execution: ExecutionDetail) -> 
         if replay.replay_of == identity and replay.id not in ended
     ]
     request_changes: list[FieldChanged] = []
-    if change is not None:
+    if change is not None and execution["trigger"] not in ("schedule", "backfill"):
         original = await load_execution(services, execution["replay_of"])
         request_changes = request_differences(services, execution, original)
     step_of = await _step_of(services, execution)
@@ -236,7 +240,22 @@ async def _with_related_runs(services: Services, execution: ExecutionDetail) -> 
         "differences": request_changes,
         "trace_url": trace,
         "step_of": step_of,
+        "context": await _context(services, identity),
         "progress": await _progress(services, identity),
+    }
+
+
+async def _context(services: Services, identity: str) -> RunContext | None:
+    run = services.view.execution(identity)
+    finished = {} if run else await run_in_threadpool(contexts_of, services.history, [identity])
+    context = run.full_context if run else finished.get(identity)
+    return context and {
+        "cause": context.cause.value,
+        "initiator": context.initiator,
+        "inputs": redacted_options(context.inputs),
+        "events": [orjson.loads(event).get("id", "") for event in context.events],
+        "first_run": context.first_run,
+        "requested_by": context.requested_by,
     }
 
 

@@ -209,6 +209,18 @@ def cancel(context: typer.Context, identity: RunArgument) -> None:
     write(f"{execution['id']} {execution['status']}")
 
 
+@app.command("mark-done")
+def mark_done(
+    context: typer.Context,
+    identity: RunArgument,
+    note: Annotated[str, typer.Option(help="Why the run is done, for the audit log.")],
+) -> None:
+    """Mark a failed or missed run as done, so that nothing repeats it or alerts on it."""
+    with connected(context) as client:
+        record = client.executions.mark_done(identity, {"note": note})
+    write(f"{identity} is marked as done by {record['id']}")
+
+
 @app.command("rerun")
 @execution_app.command()
 def replay(
@@ -222,7 +234,7 @@ def replay(
     assignments: Options = None,
     dry_run: DryRun = False,
 ) -> None:
-    """Run the job of a finished run again, optionally with changes for this run only."""
+    """Repeat a run with its fire time and inputs, optionally with a changed request."""
     with connected(context) as client:
         change = change_of(url, method, headers, body, timeout, assignments)
         job = client.executions.read(identity)["job_id"]

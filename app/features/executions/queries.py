@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 POLL_S: Final = 0.02
 HISTORY_WAIT_S: Final = 5.0
 _OPEN: Final = "open"
-_order: Final = attrgetter("scheduled_us", "id")
+_order: Final = attrgetter("requested_us", "id")
 
 
 async def page_of_job(
@@ -97,9 +97,9 @@ async def page_of_runs(
     if statuses is not None:
         runs = [run for run in runs if run.status in statuses]
     if since_us is not None:
-        runs = [run for run in runs if run.scheduled_us >= since_us]
+        runs = [run for run in runs if run.requested_us >= since_us]
     if until_us is not None:
-        runs = [run for run in runs if run.scheduled_us < until_us]
+        runs = [run for run in runs if run.requested_us < until_us]
     if namespace is not None or words:
         runs = [run for run in runs if _matches(run, view.job(run.job_id), namespace, words)]
     total_open = len(runs)

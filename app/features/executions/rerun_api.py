@@ -1,4 +1,4 @@
-"""REST routes that replay a finished run, either unchanged or with a modified request."""
+"""REST routes that repair a finished run: by running it again, or by marking it as done."""
 
 from __future__ import annotations
 
@@ -6,15 +6,20 @@ from typing import Any, Final, cast
 
 from starlette.requests import Request
 
-from app.api.body import body_of, read_object
+from app.api.body import body_of, read_model, read_object
 from app.api.deps import Key, actor_of, find_job, services_of
-from app.api.envelope import errors, optional_body
+from app.api.envelope import errors, json_body, optional_body
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.executions.api import request_differences
 from app.features.executions.queries import find_execution, find_job_execution
 from app.features.executions.rerun_schemas import ReplayRequest
-from app.features.executions.schemas import CalledRequest, ExecutionDetail, Replayed
+from app.features.executions.schemas import (
+    CalledRequest,
+    ExecutionDetail,
+    MarkDoneRequest,
+    Replayed,
+)
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.public_request import public_request
@@ -57,6 +62,27 @@ async def replay_execution(
     """
     original = await find_execution(services_of(request), execution_id)
     return await _replay(request, original, key, dry_run=dry_run)
+
+
+@router.post(
+    "/executions/{execution_id}/mark-done",
+    responses=errors(400, 404, 409, 503),
+    openapi_extra=json_body(MarkDoneRequest),
+)
+async def mark_execution_done(
+    request: Request, execution_id: str, key: Key
+) -> Reply[ExecutionDetail]:
+    """Declare the work of an unsuccessful run to be done, without sending anything.
+
+    The run keeps its status. The response is a new run that succeeded without an attempt.
+    """
+    services = services_of(request)
+    await find_execution(services, execution_id)
+    body = await read_model(request, MarkDoneRequest)
+    identity = await services.gate.executions.mark_done(
+        execution_id, note=body.note, actor=actor_of(request), request_id=key
+    )
+    return answer(await find_execution(services, identity))
 
 
 async def _replay(

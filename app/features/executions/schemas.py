@@ -87,6 +87,10 @@ class Execution(ResponseModel):
     completed_at: str | None
     status: Status
     reason: str
+    reason_code: NotRequired[str]
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
+    """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
     status_code: int
     response: str
@@ -127,10 +131,36 @@ class Progress(ResponseModel):
     """Estimated end time, based on the run's progress so far and the job's typical duration."""
 
 
+class RunContext(ResponseModel):
+    """What a run has in common with its repeats, and who asked for this repeat."""
+
+    cause: str
+    """The trigger of the first run."""
+    initiator: str
+    """The user or API key that started the first run. Empty for a schedule."""
+    inputs: dict[str, Any]
+    """The input values, with secrets redacted."""
+    events: list[str]
+    """The IDs of the events that started the first run."""
+    first_run: str
+    """The run that this run repeats, directly or through other repeats."""
+    requested_by: str
+    """The user or API key that asked for this repeat."""
+
+
+class MarkDoneRequest(ApiModel):
+    """A declaration that the work of an unsuccessful run is done."""
+
+    note: str = Field(
+        max_length=500, pattern=r"\S", description="Why the run is done. The audit log records it."
+    )
+
+
 class ExecutionDetail(Execution):
     """A run with its attempts and their recorded steps."""
 
     attempts_detail: list[AttemptDetail]
+    context: NotRequired[RunContext | None]
     attempts_missing: NotRequired[Annotated[str, Field(default="")]]
     """The reason why some of the run's attempts cannot be read, if any."""
     differences: NotRequired[Annotated[list[FieldChanged], Field(default=[])]]

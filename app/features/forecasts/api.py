@@ -204,7 +204,7 @@ def _without_idle_hours(
     """
     dependencies = job.spec.dependencies
     delay_us = max(job.spec.window_us, dependencies.timeout_us if dependencies else 0)
-    first_us = min([hour_us, *(run.scheduled_us for run in view.open_executions(job.id))])
+    first_us = min([hour_us, *(run.requested_us for run in view.open_executions(job.id))])
 
     def is_idle(point: ForecastPoint) -> bool:
         at_us = from_datetime(datetime.fromisoformat(point["at"]))

@@ -382,6 +382,8 @@ class Why(ResponseModel):
     words: str
     """A summary in plain English."""
     execution_id: str
+    outcome: NotRequired[str | None]
+    """The outcome of the fire time with its repeats: open, succeeded, failed, missed or skipped."""
     facts: list[WhyFact]
     before: str | None
     after: str | None

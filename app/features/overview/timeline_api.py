@@ -257,12 +257,12 @@ def _open_runs(
 
 
 def _start_time(execution: Execution) -> Instant:
-    return execution.started_us or execution.scheduled_us
+    return execution.started_us or execution.requested_us
 
 
 def _open_mark(execution: Execution, job: Job) -> Mark:
     begun = execution.started_us or None
-    late = None if begun is None else (begun - execution.scheduled_us) / 1000
+    late = None if begun is None else (begun - execution.requested_us) / 1000
     status = execution.status.value
     return {
         "kind": "open",

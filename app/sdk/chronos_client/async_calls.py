@@ -1162,6 +1162,25 @@ class AsyncExecutions(AsyncAsking):
         )
         return result
 
+    async def mark_done(
+        self,
+        execution_id: str,
+        document: types.MarkDoneRequest,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.ExecutionDetail:
+        """Declare the work of an unsuccessful run to be done, without sending anything.
+
+        The run keeps its status. The response is a new run that succeeded without an attempt.
+        """
+        result: types.ExecutionDetail = await self._asks(
+            "POST",
+            f"/api/v1/executions/{execution_id}/mark-done",
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
     async def read_output(
         self, execution_id: str, *, after: str | None = None, wait: str | None = None
     ) -> types.Output:

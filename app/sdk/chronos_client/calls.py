@@ -1144,6 +1144,25 @@ class Executions(Asking):
         )
         return result
 
+    def mark_done(
+        self,
+        execution_id: str,
+        document: types.MarkDoneRequest,
+        *,
+        idempotency_key: str | None = None,
+    ) -> types.ExecutionDetail:
+        """Declare the work of an unsuccessful run to be done, without sending anything.
+
+        The run keeps its status. The response is a new run that succeeded without an attempt.
+        """
+        result: types.ExecutionDetail = self._asks(
+            "POST",
+            f"/api/v1/executions/{execution_id}/mark-done",
+            document=document,
+            key=idempotency_key,
+        )
+        return result
+
     def read_output(
         self, execution_id: str, *, after: str | None = None, wait: str | None = None
     ) -> types.Output:

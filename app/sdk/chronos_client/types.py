@@ -1286,6 +1286,10 @@ class CancelledExecution(TypedDict):
     completed_at: str | None
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
+    reason_code: NotRequired[str]
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
+    """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
     status_code: int
     response: str
@@ -3083,6 +3087,10 @@ class Execution(TypedDict):
     completed_at: str | None
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
+    reason_code: NotRequired[str]
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
+    """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
     status_code: int
     response: str
@@ -3135,6 +3143,10 @@ class ExecutionDetail(TypedDict):
     completed_at: str | None
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     reason: str
+    reason_code: NotRequired[str]
+    """Why the run waits, or was skipped or cancelled, as a fixed word such as `pause`."""
+    outcome: NotRequired[Literal["open", "succeeded", "failed", "missed", "skipped"]]
+    """`skipped` follows from a user's decision. `missed` work did not run for another reason."""
     attempts: int
     status_code: int
     response: str
@@ -3149,6 +3161,7 @@ class ExecutionDetail(TypedDict):
     replay_count: int
     injected: NotRequired[Injected | None]
     attempts_detail: list[AttemptDetail]
+    context: NotRequired[RunContext | None]
     attempts_missing: NotRequired[str]
     """The reason why some of the run's attempts cannot be read, if any."""
     differences: NotRequired[list[FieldChanged]]
@@ -4995,6 +5008,13 @@ Mark = TypedDict(
 
 Several finished runs may be merged into one mark.
 """
+
+
+class MarkDoneRequest(TypedDict):
+    """A declaration that the work of an unsuccessful run is done."""
+
+    note: str
+    """Why the run is done. The audit log records it."""
 
 
 class Missed(TypedDict):
@@ -7836,6 +7856,23 @@ class RuleRequestPatch(TypedDict):
     enabled: NotRequired[bool | None]
 
 
+class RunContext(TypedDict):
+    """What a run has in common with its repeats, and who asked for this repeat."""
+
+    cause: str
+    """The trigger of the first run."""
+    initiator: str
+    """The user or API key that started the first run. Empty for a schedule."""
+    inputs: dict[str, Any]
+    """The input values, with secrets redacted."""
+    events: list[str]
+    """The IDs of the events that started the first run."""
+    first_run: str
+    """The run that this run repeats, directly or through other repeats."""
+    requested_by: str
+    """The user or API key that asked for this repeat."""
+
+
 class RunInputs(TypedDict):
     """Input values for a run."""
 
@@ -10116,6 +10153,10 @@ class Why(TypedDict):
     words: str
     """Former name of `summary`."""
     execution_id: str
+    outcome: NotRequired[str | None]
+    """The outcome of the fire time with its repeats: open, succeeded, failed, missed or
+    skipped.
+    """
     facts: list[WhyFact]
     before: str | None
     after: str | None

@@ -27,6 +27,7 @@ from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
+from engine.model.runs.outcome import outcome_of, reason_of
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
 
 if TYPE_CHECKING:
@@ -444,6 +445,8 @@ def _document(
         "completed_at": rfc3339(completed),
         "status": row[7],
         "reason": row[8],
+        "reason_code": reason_of(row[8]).value if row[7] in ("skipped", "cancelled") else "",
+        "outcome": outcome_of(row[7], row[8]).value,
         "attempts": row[15],
         "status_code": row[16],
         "response": row[17],

@@ -438,6 +438,8 @@ def execution_document(execution: Execution, job: Job | None) -> Document:
         "completed_at": None,
         "status": execution.status.value,
         "reason": _pending_reason(execution),
+        "reason_code": str(execution.wait_reason or ""),
+        "outcome": "open",
         "attempts": execution.attempt,
         "status_code": 0,
         "response": execution.said,

@@ -25,7 +25,8 @@ def opening_steps(execution: Execution) -> str:
 
     They record why the attempt is made, how long it had been due, the node and the job's version.
     """
-    due_us = min(0, execution.scheduled_us - execution.attempt_started_us)
+    requested_us = execution.planned_us if execution.replay_of else 0
+    due_us = min(0, (requested_us or execution.scheduled_us) - execution.attempt_started_us)
     return _opening(
         due_us,
         execution.trigger,

@@ -225,6 +225,11 @@ class Execution(Record, frozen=True, kw_only=True):
         return self.context or first_context(self.trigger, self.job_id, self.id, self.scheduled_us)
 
     @property
+    def requested_us(self) -> Instant:
+        """When the run was asked for: its fire time, unless it repeats an earlier run."""
+        return (self.trigger is Trigger.REPLAY and self.planned_us) or self.scheduled_us
+
+    @property
     def is_repeat(self) -> bool:
         """Whether the run does earlier work: it is a rerun, redrive, resume or backfill."""
         return self.trigger in (Trigger.REPLAY, Trigger.BACKFILL)
