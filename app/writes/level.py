@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Collection
+from typing import Final
 
 from app.writes.refused import Refused
 from engine.state.messages import Command
 from engine.state.view import View
+
+REGISTRATION_POLL_S: Final = 0.05
+REGISTRATION_POLLS_MAX: Final = 100
 
 
 class ClusterLevel:
@@ -59,17 +64,24 @@ class ClusterLevel:
         """Whether all nodes record which job versions need approval."""
         return self._level >= 5
 
-    def check(self, command: Command) -> None:
+    async def check(self, command: Command) -> None:
         """Check that all nodes support a command.
+
+        The nodes of a new cluster register just after its first election, so this waits for them.
 
         Raises:
             Refused: some nodes must be upgraded first. The message names them.
         """
         level, feature = command.required_level()
-        if level > self._level:
-            old = self._view.older_than(level, self._members)
-            message = f"{feature}: {', '.join(old)} must be upgraded first"
-            raise Refused("CONFLICT", message)
+        polls = 0
+        while level > self._level:
+            older = self._view.older_than(level, self._members)
+            if any(node.node in older for node in self._view.nodes()):
+                raise Refused("CONFLICT", f"{feature}: {', '.join(older)} must be upgraded first")
+            if (polls := polls + 1) > REGISTRATION_POLLS_MAX:
+                message = f"{feature}: {', '.join(older)} must join the cluster first"
+                raise Refused("CONFLICT", message)
+            await asyncio.sleep(REGISTRATION_POLL_S)
 
     @property
     def _level(self) -> int:

@@ -74,7 +74,7 @@ class Proposer:
             raise Refused("CONFLICT", _STANDBY_MESSAGE)
         if isinstance(command, TriggerJob | StartBackfill):
             self._check_runs(command)
-        self._level.check(command)
+        await self._level.check(command)
         if self._make_key is not None and _gives_tokens(command):
             await self._make_key()
         return await self._store.propose(command, actor=actor, request_id=request_id)

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
 
 from app.features.pauses.writes import PauseWrites
 from app.node.keyring import Keyring
+from app.writes import level
 from app.writes.gate import Gate
+from app.writes.refused import Refused
 from engine.core.clock import SystemClock
+from engine.core.version import LEVEL
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.raft.replica import Replica
 from engine.state.messages import Command, Result
+from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import DeleteJob, EnableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
 from tests.kit.door import LogStore
@@ -45,7 +52,7 @@ def store(kind: type[LogStore]) -> LogStore:
     return kind(replica, SystemClock())
 
 
-def gate(own: LogStore) -> Gate:
+def gate(own: LogStore, members=()) -> Gate:
     return Gate(
         own,
         SystemClock(),
@@ -53,6 +60,7 @@ def gate(own: LogStore) -> Gate:
         find_execution=lambda _id: None,
         find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
         keyring=Keyring(Path("none")),
+        members=members,
     )
 
 
@@ -84,3 +92,27 @@ async def test_pause_not_yet_replicated_to_this_node_can_be_ended() -> None:
     ).id == "pau_1"
     (ended,) = lagging.view.pauses()
     assert ended.until_us is not None
+
+
+def register(log: LogStore, name: str) -> None:
+    log.apply(
+        RegisterNode(
+            node=name, raft_address=f"{name}:7000", http_address="", version="", level=LEVEL
+        )
+    )
+
+
+async def test_first_write_to_a_new_cluster_waits_for_its_nodes_to_register(monkeypatch) -> None:
+    log = store(LogStore)
+    register(log, "n1")
+    jobs, document = gate(log, ("n1:7000", "n2:7000")).jobs, JOB | {"concurrency": "queue"}
+    monkeypatch.setattr(level, "REGISTRATION_POLL_S", 0)
+    with pytest.raises(Refused, match="n2:7000 must join the cluster first"):
+        await jobs.create([document], actor="a", request_id="1")
+
+    async def register_meanwhile(_seconds):
+        register(log, "n2")
+
+    monkeypatch.setattr(level, "asyncio", SimpleNamespace(sleep=register_meanwhile))
+    await jobs.create([document], actor="a", request_id="2")
+    assert log.view.job("default/a")
