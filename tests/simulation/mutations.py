@@ -35,7 +35,7 @@ from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
 from engine.scheduler.time_correction import LogTimeCorrector
-from engine.state import machine, slots, view
+from engine.state import admission, machine, slots, view
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import LoseAttempts, RecoverExecutions, StartExecutions
@@ -188,7 +188,11 @@ def _wrong_time(stack: contextlib.ExitStack) -> None:
 
 
 def _no_places(stack: contextlib.ExitStack) -> None:
-    _swap(stack, executions, "is_bounded", lambda _state, _job: False)
+    _swap(stack, admission, "is_bounded", lambda _state, _job: False)
+
+
+def _no_turns(stack: contextlib.ExitStack) -> None:
+    _swap(stack, admission, "_waits_for_turn", lambda *_: False)
 
 
 def _endless_line(stack: contextlib.ExitStack) -> None:
@@ -400,6 +404,7 @@ MUTANTS = (
         signs=("ahead of the time", "jobs wait for"),
     ),
     Mutant("places", "a run begins whether it has its permits or not", _no_places),
+    Mutant("turn", "a fire time overlaps a backfill", _no_turns, signs=("starts before",)),
     Mutant("in-line", "nobody looks whether a place is free again", _endless_line),
     Mutant("cancel", "what is cancelled and waits is sent", _queued_cancelled),
     Mutant("worker", "a worker that died keeps what it ran", _kept_by_the_dead),

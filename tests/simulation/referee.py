@@ -77,6 +77,8 @@ class Run:
     """The semaphores whose permits the run holds, once it has begun."""
     is_stopping: bool = False
     """Whether it was cancelled, and its command is being terminated."""
+    behind: list[str] = field(default_factory=list)
+    """The runs that must end before this one starts, unless the job is edited."""
 
 
 @dataclass
@@ -414,13 +416,16 @@ class Referee:
         job = self.jobs[execution.job_id]
         fresh = execution.id not in self.runs and execution.id not in self.over
         ensure(fresh, f"{execution.id} of {job.name} runs twice")
+        behind: list[str] = []
         may_queue = job.spec.concurrency is Concurrency.QUEUE and not running
         if job.spec.concurrency is not Concurrency.ALLOW and not may_queue:
             others = [key for key, run in self.runs.items() if run.execution.job_id == job.id]
             if job.spec.concurrency is Concurrency.REPLACE and not running:
                 others = [key for key in others if not self.runs[key].is_stopping]
-            ensure(not others, f"{job.name}: {execution.id} overlaps {others}")
-        self.runs[execution.id] = Run(execution, running)
+            if not running:  # a backfill does other work, so the new run waits for its turn
+                behind = [key for key in others if self.runs[key].execution.backfill]
+            ensure(others == behind, f"{job.name}: {execution.id} overlaps {others}")
+        self.runs[execution.id] = Run(execution, running, behind=behind)
 
     def leased(self, event: AttemptLeased, _: Committed) -> None:
         self.runs[event.execution.id].is_stopping = bool(event.execution.stop_reason)
@@ -458,6 +463,9 @@ class Referee:
         version = self.jobs[execution.job_id].version
         ensure(execution.job_version == version, f"{execution.id} is not sent by version {version}")
         self._has_waited(execution)
+        ahead = [key for key in run.behind if key in self.runs]
+        is_edited, run.behind = run.execution.job_version != version, []
+        ensure(is_edited or not ahead, f"{execution.id} starts before {ahead} ends")
         # Retries and offers to workers may predate an edit of the policy.
         is_first_start = run.semaphores is None and not worker
         if is_first_start and self.jobs[execution.job_id].spec.concurrency is Concurrency.QUEUE:
