@@ -10,6 +10,9 @@ from typing import Final, TypeVar
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
 
+AUTOMATIC_PAUSE: Final = "pause_after_failures"
+"""The `by` of a pause that the state machine added because its job kept failing."""
+
 _NEVER: Final = 1 << 62
 
 

@@ -108,7 +108,7 @@ def plan(
     new_backlogs: dict[JobId, Backlog | None] = {}
     later: list[tuple[Instant, JobId, Instant]] = []
     errors: list[tuple[JobId, Exception]] = []
-    pauses = view.pauses()
+    has_pauses = bool(view.pauses())
     has_regions = regions is not None and not view.locator.is_unconstrained
     for job_id in jobs:
         job, first = view.job(job_id), view.next_us(job_id)
@@ -116,6 +116,7 @@ def plan(
             continue
         try:
             denials = policies.denials(job, first, now) if policies is not None else ()
+            pauses = view.pauses_for(job) if has_pauses else ()
             is_restricted = pauses or denials or has_regions or job_id in lines
             if not is_restricted and (fire := _single_fire(view, job, first, now, since)):
                 fires.append(fire)

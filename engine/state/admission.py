@@ -31,6 +31,7 @@ from engine.model.runs.outcome import OVERRUN_SUFFIX
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.broadcast import required_labels
 from engine.state.dependencies import check_dependencies
+from engine.state.pause_index import pauses_for
 from engine.state.run_queue import competing_runs, runs_ahead
 from engine.state.slots import acquire_slots, apply_rate_quota, capacity_for, is_bounded
 from engine.state.state import State
@@ -70,7 +71,7 @@ def starts_at_once(state: State, job: Job, fire_us: Instant) -> bool:
 def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:
     return any(
         (pause.holds(since_us) or pause.holds(state.now)) and pause.scope.covers(job)
-        for pause in state.pauses.values()
+        for pause in pauses_for(state, job.id)
     )
 
 
@@ -78,7 +79,7 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
     """Return why a fire time does not get its new `run`, or None if it does."""
     fire_us = run.scheduled_us
     # The leader may have proposed the claim before it saw the pause.
-    if pause := pause_of(state.pauses.values(), job, fire_us):
+    if pause := pause_of(pauses_for(state, job.id), job, fire_us):
         return Obstacle(Reason.PAUSE, describe_pause(pause))
     is_rare = state.level >= 5 and (next_us is None or next_us - fire_us >= RARE_US)
     if overlap := _overlap(state, job, run, is_rare=is_rare):
@@ -220,11 +221,11 @@ def needs_preparation(job: Job, run: Execution) -> bool:
 
 def _pause(state: State, job: Job, run: Execution, at: Instant) -> Obstacle | None:
     """Return the pause that holds a run. A user may start a run by hand during a pause."""
-    pauses = [*state.pauses.values()]
-    if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
-        requested_us = run.requested_us
-        pauses = [pause for pause in pauses if max(pause.from_us, pause.changed_us) > requested_us]
-    for covered in (job, *map(state.job_of, state.lineage(run)[1:2])) if pauses else ():
+    for covered in (job, *map(state.job_of, state.lineage(run)[1:2])) if state.pauses else ():
+        pauses = pauses_for(state, covered.id)
+        if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
+            since_us = run.requested_us
+            pauses = [pause for pause in pauses if max(pause.from_us, pause.changed_us) > since_us]
         if pause := pause_of(pauses, covered, at):
             return Obstacle(Reason.PAUSE, f"the end of a pause ({describe_pause(pause)})")
     return None

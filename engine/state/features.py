@@ -35,6 +35,7 @@ _FIELD_LEVELS: Final = {
     "written": 3,
     "steps": 3,
     "anomaly_sensitivity": 4,
+    "pause_after_failures": 5,
     "inputs": 5,
     "schedule_inputs": 5,
 }

@@ -16,6 +16,7 @@ from engine.core.ids import Instant
 from engine.state.entry import Entry
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
 from engine.state.rules.audit import ensure_pseudonym
+from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
 from engine.state.rules.slots import release_workflow_slots
@@ -67,6 +68,10 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     result: Result = OUTDATED
     if not is_outdated(state, entry):
         result = _decide(state, entry, context, events)
+    if state.failed_jobs:  # checked here, because many commands can end a run
+        for event in pause_failed_jobs(state, context):
+            EVOLVES[type(event)](state, event)
+            events.append(event)
     if entry.request_id:
         _remember(state, entry, result)
     committed = _committed(index, state.now, entry, tuple(events), result, person)

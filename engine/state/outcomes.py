@@ -80,6 +80,8 @@ def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outco
         return structs.replace(result, failures=0, loss=loss if remains else UNSET)
     if outcome is Outcome.FAILED:
         result = structs.replace(result, failures=result.failures + 1)
+        if state.level >= 5 and state.jobs[run.job_id].spec.pause_after_failures:
+            state.failed_jobs.append(run.job_id)
     elif outcome is Outcome.SKIPPED or not run.full_context.cause.has_fire_time:
         return result
     if state.level < 5:

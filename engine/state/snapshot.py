@@ -24,6 +24,7 @@ from engine.core.ids import Instant, JobId
 from engine.model.jobs.health import LastRun
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import Job
+from engine.state.pause_index import index_pauses
 from engine.state.referrers import index_steps
 from engine.state.state import State, full_name
 
@@ -56,16 +57,17 @@ _rows = msgspec.json.Decoder(list[_JobRow])
 
 def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
     """Yield the canonical snapshot lines of a state, for nodes at log format level `level`."""
+    state = replace(state, by_name={}, run_by={}, pauses_by_job={})
     if level < LEVEL_OF_FORMAT:
         parts = {
             state_field.name: getattr(state, state_field.name) for state_field in fields(state)
         }
         names = {full_name(job.namespace, job.name): key for key, job in state.jobs.items()}
-        parts |= {"format": 1, "by_name": {}, "run_by": {}}
+        parts["format"] = 1
         yield _encoder.encode(_Format1State(**parts, names=names)) + b"\n"
         return
     form = WITH_RESOURCES if state.resources else FORMAT
-    head = replace(state, format=form, jobs={}, by_name={}, run_by={}, next_us={}, last_runs={})
+    head = replace(state, format=form, jobs={}, next_us={}, last_runs={})
     yield _encoder.encode(head) + b"\n"
     next_us, last_runs = state.next_us.get, state.last_runs.get
     rows = (_JobRow(job, next_us(key), last_runs(key)) for key, job in state.jobs.items())
@@ -104,6 +106,7 @@ def decode_state(lines: Iterable[bytes]) -> State:
             state.next_us[key] = moments.setdefault(fire_us, fire_us)
         if row.last is not None:
             state.last_runs[key] = row.last
+    index_pauses(state)
     return state
 
 

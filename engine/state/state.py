@@ -100,6 +100,8 @@ class State:
         by_name: the job ids of each namespace, by job name. Rebuilt when a snapshot is read.
         run_by: workflows by the `namespace/name` of each job that their steps run. Rebuilt when a
             snapshot is read.
+        pauses_by_job: see `pause_index.py`. Rebuilt when a snapshot is read.
+        failed_jobs: the jobs with `pause_after_failures` that failed in the current log entry.
         former: earlier versions of jobs, while open runs or `canaries` still use them.
         imports: the log index of the latest import for each label.
         imports_floor: the largest log index among dropped labels, which is used in their place.
@@ -148,6 +150,8 @@ class State:
     executions: dict[ExecutionId, Execution] = field(default_factory=dict)
     open_by_job: dict[JobId, list[ExecutionId]] = field(default_factory=dict)
     pauses: dict[str, Pause] = field(default_factory=dict)
+    pauses_by_job: dict[JobId, list[str]] = field(default_factory=dict)
+    failed_jobs: list[JobId] = field(default_factory=list)
     backfills: dict[str, Backfill] = field(default_factory=dict)
     redrives: dict[str, Redrive] = field(default_factory=dict)
     calendars: dict[str, Calendar] = field(default_factory=dict)

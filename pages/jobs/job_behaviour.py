@@ -8,17 +8,17 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.target import show_field_error
-from engine.model.jobs.document import ATTEMPTS_MAX
+from engine.model.jobs.document import ATTEMPTS_MAX, FAILURES_MAX
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Sensitivity
 from pages.jobs.dependencies import dependencies
-from pages.jobs.job_defaults import needs_attention
+from pages.jobs.job_defaults import NEW_JOB, needs_attention
 from pages.jobs.natural_language import described_job
 from pages.jobs.regions import region_config
 
 BEHAVIOUR = (
     *("concurrency", "guarantee", "missed_run_policy", "catch_up_window", "timeout"),
     *("retry_policy", "semaphores", "on_full", "dependencies", "after_last_run"),
-    *("region_config", "anomaly_sensitivity"),
+    *("region_config", "anomaly_sensitivity", "pause_after_failures"),
 )
 GUARANTEES = {
     "at_least_once": "send again",
@@ -127,7 +127,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
         )
         show_field_error(draft, "retry_policy")
         shared = _semaphore_fields(draft)
-        sensitivity = _sensitivity_field(draft)
+        monitoring = _monitoring_fields(draft)
         awaited = dependencies(draft)
         regions = region_config(draft)
     return {
@@ -140,7 +140,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
         "catch_up_window": catch_up or None,
         "timeout": timeout,
         "after_last_run": after_last_run,
-        **sensitivity,
+        **monitoring,
         "retry_policy": {
             "max_attempts": attempts,
             "initial_interval": initial,
@@ -150,18 +150,33 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     }
 
 
-def _sensitivity_field(draft: Draft) -> dict[str, str]:
-    """Draw the field for anomaly sensitivity, which a job's document omits by default."""
+def _monitoring_fields(draft: Draft) -> dict[str, Any]:
+    """Draw the fields for anomalies and automatic pauses, which documents omit by default."""
+    row = st.columns(2)
     levels = [level.value for level in Sensitivity]
-    level = st.columns(4)[0].selectbox(
+    level = row[0].selectbox(
         "Anomaly sensitivity",
         levels,
         levels.index(draft.base.get("anomaly_sensitivity", "normal")),
         **draft.field("anomaly_sensitivity"),
         help="How readily unusual durations and failures of this job are reported as anomalies.",
     )
-    is_set = level != Sensitivity.NORMAL or "anomaly_sensitivity" in draft.base
-    return {"anomaly_sensitivity": level} if is_set else {}
+    with row[1]:
+        limit = st.number_input(
+            "Pause after consecutive failures",
+            0,
+            FAILURES_MAX,
+            draft.base.get("pause_after_failures", 0),
+            **draft.field("pause_after_failures"),
+            help="The job stays paused until you resume it. With 0, failures never pause it.",
+        )
+        show_field_error(draft, "pause_after_failures")
+    values = {"anomaly_sensitivity": level, "pause_after_failures": limit}
+    return {
+        name: value
+        for name, value in values.items()
+        if value != NEW_JOB[name] or name in draft.base
+    }
 
 
 def _semaphore_fields(draft: Draft) -> dict[str, Any]:

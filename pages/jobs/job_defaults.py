@@ -36,6 +36,7 @@ NEW_JOB: dict[str, Any] = {
     "semaphores": [],
     "on_full": "wait",
     "after_last_run": "keep",
+    "pause_after_failures": 0,
     "anomaly_sensitivity": "normal",
     "dependencies": None,
     "region_config": None,

@@ -149,6 +149,8 @@ class JobDocument(ResponseModel):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Annotated[Literal["keep", "delete"], Field(default="keep")]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[
         Annotated[Literal["off", "low", "normal", "high"], Field(default="normal")]
     ]

@@ -68,11 +68,13 @@ NO_RETRIES = RetryPolicy(max_attempts=1)
 CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
 ATTEMPTS_MAX = 200
 SEMAPHORES_MAX = 20
+FAILURES_MAX = 100_000
 MULTIPLIER_MAX = 10.0
 
 READ_ONLY = ("id", "version", "created_at", "updated_at", "updated_by", "next_run", "last_run")
 _READ_ONLY_EXTRA = (
     "last_status",
+    "health",
     "generation",
     "paused",
     "ping",
@@ -165,6 +167,7 @@ def parse_job(
         on_full=reader.choice("on_full", WhenFull, WhenFull.WAIT),
         after_last_run=reader.choice("after_last_run", AfterLastRun, AfterLastRun.KEEP),
         anomaly_sensitivity=_sensitivity(reader),
+        pause_after_failures=reader.number("pause_after_failures", 0, 0, FAILURES_MAX, int),
         dependencies=read_dependencies(reader, namespace, name),
         region_config=read_region_config(reader),
     )
@@ -178,6 +181,9 @@ def parse_job(
         spec = structs.replace(spec, has_expressions=True)
     if spec.dependencies and spec.runs_elsewhere:
         reader.add_problem(FIELD, "a job that runs elsewhere cannot wait for others", "remove it")
+    if spec.pause_after_failures and spec.runs_elsewhere:
+        reason = "a pause cannot stop a job that runs elsewhere"
+        reader.add_problem("pause_after_failures", reason, "remove it")
     enabled = reader.flag("enabled", stored.enabled if stored else False)
     reader.close(ignored=(*READ_ONLY, *_READ_ONLY_EXTRA))
     if problems:
@@ -408,6 +414,7 @@ def job_document(
         ),
         **({"inputs": [*map(input_document, spec.inputs)]} if spec.inputs else {}),
         **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
+        **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

@@ -89,6 +89,7 @@ FIELDS: Final = (
     _field("region_config"),
     _field("inputs"),
     _field("schedule_inputs"),
+    _field("pause_after_failures"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)

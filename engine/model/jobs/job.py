@@ -227,6 +227,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         has_expressions: whether every run evaluates the request's expressions. A version that an
             earlier release stored sends them as text, unless its run has inputs or events.
         schedule_inputs: input values by the schedule expression that they apply to.
+        pause_after_failures: how many consecutive failed runs pause the job; 0 means never.
     """
 
     name: str
@@ -265,6 +266,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     has_expressions: bool = False
     inputs: tuple[Input, ...] = ()
     schedule_inputs: dict[str, dict[str, Any]] = field(default_factory=dict)
+    pause_after_failures: int = 0
 
     @property
     def declared_inputs(self) -> tuple[Input, ...]:

@@ -9,7 +9,7 @@ from engine.guard.review import Review, with_review
 from engine.model.jobs.canary import Canary, first_unsupported_difference
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.pause import Scope, ScopeKind
+from engine.model.pause import ScopeKind
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import CanaryBegan
 from engine.state.messages.jobs import (
@@ -24,6 +24,7 @@ from engine.state.messages.jobs import (
     JobUpdated,
     UpdateJob,
 )
+from engine.state.pause_index import pauses_for, remove_pause
 from engine.state.referrers import index_steps, unindex_steps
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
@@ -412,9 +413,9 @@ def deleted(state: State, event: JobDeleted) -> None:
     state.ran.pop(job.id, None)
     if state.canaries.pop(job.id, None):
         del state.former[job.id]
-    job_scope = Scope(ScopeKind.JOB, job.id)
-    for pause in [candidate for candidate in state.pauses.values() if candidate.scope == job_scope]:
-        del state.pauses[pause.id]
+    for pause in pauses_for(state, job.id):
+        if pause.scope.kind is ScopeKind.JOB:
+            remove_pause(state, pause.id)
     for finding in [
         candidate for candidate in state.findings.values() if candidate.job_id == job.id
     ]:

@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from engine.model.pause import ScopeKind
+from engine.core.ids import pause_id
+from engine.model.pause import AUTOMATIC_PAUSE, Pause, Scope, ScopeKind
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.pauses import JobsPaused, JobsResumed, PauseJobs, ResumeJobs
+from engine.state.pause_index import add_pause, pauses_for, remove_pause
 from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
 PAUSES_MAX: Final = 1_000
+"""The most pauses that users may create. Automatic pauses do not count."""
 PAUSE_RETENTION_US: Final = 40 * 24 * 3600 * 1_000_000
 """How long a pause is stored after it ends.
 
@@ -26,7 +30,8 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     scope = command.pause.scope
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
         return job_not_found(scope.value)
-    if len(state.pauses) >= PAUSES_MAX and not _expired_ids(state):
+    count = sum(stored.by != AUTOMATIC_PAUSE for stored in state.pauses.values())
+    if count >= PAUSES_MAX and not _expired_ids(state):
         message = f"there are {PAUSES_MAX} pauses, which is the most"
         return Rejected(code="CONFLICT", message=message, field="scope", hint="end one")
     new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
@@ -34,12 +39,38 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     return Accepted(value=command.pause.id)
 
 
+def pause_failed_jobs(state: State, context: Context) -> Iterator[JobsPaused]:
+    """Pause the jobs that have reached their `pause_after_failures` in this log entry."""
+    job_ids, state.failed_jobs = state.failed_jobs, []
+    expired = _expired_ids(state)
+    for job in filter(None, map(state.jobs.get, job_ids)):
+        failures = state.last_runs[job.id].failures
+        is_paused = any(
+            stored.by == AUTOMATIC_PAUSE and stored.until_us is None
+            for stored in pauses_for(state, job.id)
+        )
+        if is_paused or not 0 < job.spec.pause_after_failures <= failures:
+            continue
+        runs = f"{failures} consecutive runs" if failures > 1 else "a run"
+        new_pause = Pause(
+            id=pause_id(f"{job.id}@{context.index}"),
+            scope=Scope(ScopeKind.JOB, job.id),
+            from_us=context.at,
+            until_us=None,
+            note=f"{runs} failed; fix the cause, then resume the job",
+            by=AUTOMATIC_PAUSE,
+            changed_us=context.at,
+        )
+        yield JobsPaused(pause=new_pause, forgotten=expired)
+        expired = ()
+
+
 @evolves(JobsPaused)
 def paused(state: State, event: JobsPaused) -> None:
     """Store a new pause and remove expired ones."""
     for identity in event.forgotten:
-        del state.pauses[identity]
-    state.pauses[event.pause.id] = event.pause
+        remove_pause(state, identity)
+    add_pause(state, event.pause)
 
 
 @decides(ResumeJobs)
@@ -59,7 +90,7 @@ def resume(state: State, command: ResumeJobs, context: Context) -> Decision:
 def resumed(state: State, event: JobsResumed) -> None:
     """Store a pause's end time. Fire times that fell within the pause are still skipped."""
     if event.pause.until_us is not None and event.pause.until_us <= event.pause.from_us:
-        del state.pauses[event.pause.id]
+        remove_pause(state, event.pause.id)
     else:
         state.pauses[event.pause.id] = event.pause
 

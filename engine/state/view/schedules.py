@@ -19,6 +19,7 @@ from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.admission import find_obstacle
 from engine.state.messages.executions import Begin, StartExecutions
+from engine.state.pause_index import pauses_for
 from engine.state.view.regions import RegionView
 from engine.state.view.runs import RunView
 from engine.timing.closures import Closures
@@ -121,11 +122,16 @@ class ScheduleView(RegionView, RunView):
         with self._lock:
             return list(self._state.pauses.values())
 
+    def pauses_for(self, job: Job) -> list[Pause]:
+        """Return the stored pauses that cover a job, including ended and future ones."""
+        with self._lock:
+            return [pause for pause in pauses_for(self._state, job.id) if pause.scope.covers(job)]
+
     def pause_at(self, job: Job, instant: Instant) -> Pause | None:
         """Return the pause that covers a job's fire time; if several do, the one that ends last."""
         if not self._state.pauses:
             return None
-        return pause_of(self.pauses(), job, instant)
+        return pause_of(self.pauses_for(job), job, instant)
 
     def denial_at(self, job: Job, instant: Instant) -> Denial | None:
         """Return the policy denial that covers a job's fire time; of several, the last to end."""
@@ -190,7 +196,7 @@ class ScheduleView(RegionView, RunView):
 
     def holds_between(self, job: Job, first: Instant, last: Instant) -> list[Pause]:
         """Return the pauses and policy denials that block a job at some time in a period."""
-        holds = [pause for pause in self.pauses() if pause.scope.covers(job)]
+        holds = self.pauses_for(job)
         if self._policies:
             holds += self._policies.denials(job, first, last)
         return [hold for hold in holds if hold.holds(first) or first < hold.from_us <= last]

@@ -85,6 +85,7 @@ def _convert_dag(name: str, exported: Document, options: ImportOptions) -> Itera
     catches_up = dag.get("catchup", is_airflow_2) is True
     is_paused, notes = _paused_state(row, dag)
     bounds = _bounds(dag, tasks)
+    failure_limit = dag.get("max_consecutive_failed_dag_runs")
     for number, timetable in enumerate(timetables, 1):
         is_manual = timetable.schedule == MANUALLY
         concurrency, overlap = _concurrency(dag, graph, runs_every_time=catches_up or is_manual)
@@ -100,6 +101,7 @@ def _convert_dag(name: str, exported: Document, options: ImportOptions) -> Itera
             "missed_run_policy": "execute_all" if catches_up else "execute_one",
             "timeout": f"{int(timeout)}s" if timeout else NO_TIMEOUT,
             **({} if is_manual else bounds),
+            **({"pause_after_failures": failure_limit} if failure_limit else {}),
             **graph.workflow,
         }
         yield SourceJob(
@@ -158,7 +160,6 @@ def _dag_differences(dag: SourceFields, graph: TaskGraph) -> Iterator[str]:
         "rerun_with_latest_version",
         because="they concern how Airflow loads and renders the tasks that it runs",
     )
-    dag.accept("max_consecutive_failed_dag_runs", 0)
     for name in ("fail_fast", "fail_stop", "has_on_success_callback", "has_on_failure_callback"):
         dag.accept(name, False)
     if dag.whole("params"):
