@@ -68,7 +68,7 @@ def test_automatic_pauses_leave_the_limit_to_users(machine, monkeypatch):
 def test_the_index_of_pauses_is_the_same_after_a_snapshot(machine):
     machine.add()
     later = machine.now + SECOND
-    ids = [machine.pause(later, scope=scope) for scope in ("all", "job:job_a", "tag:a:b")]
+    ids = [machine.pause(later, scope=scope) for scope in ("all", "job:job_a", "namespace:default")]
     assert [pause.id for pause in machine.view.pauses_for(machine.view.job("job_a"))] == ids
     for command in (ResumeJobs(id=ids[0]), DeleteJob(id="job_a"), ResumeJobs(id=ids[2])):
         machine.ok(command)
