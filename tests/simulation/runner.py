@@ -12,6 +12,7 @@ from typing import NamedTuple
 from tests.simulation import handoffs, merging, owning, placing, world
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
+from tests.simulation.repairs import world as repairs
 
 CHUNK = 50
 
@@ -37,6 +38,7 @@ def raft_broken_by(seed: int) -> str | None:
 WORLDS: dict[str, Callable[[int], str | None]] = {
     "cluster": world.broken_by,
     "mixes": mixes.broken_by,
+    "repairs": repairs.broken_by,
     "raft": raft_broken_by,
     "placing": placing.broken_by,
     "owning": owning.broken_by,

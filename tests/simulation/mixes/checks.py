@@ -334,22 +334,17 @@ class Alerting(Check):
         )
 
 
-class Observer:
-    """Replacement for `Referee` that passes each log entry and request to the checks.
+class LogObserver:
+    """Replacement for `Referee` that records the log and compares the states of the nodes.
 
     Attributes:
         facts: the log.
-        resumable: the outermost workflow runs that did not succeed.
         seen: counts events and outcomes by name, so that a test can check their coverage.
     """
 
-    def __init__(self, scenario: Scenario, now_us: Callable[[], Instant]):
-        self.isolation, self.waits, self.alerting = Isolation(), Waits(), Alerting()
-        self._checks = (self.isolation, self.waits, Limits(scenario), Results(), self.alerting)
-        self._now_us = now_us
+    def __init__(self) -> None:
         self._digests: dict[int, int] = {}
         self.facts: list[Committed] = []
-        self.resumable: list[str] = []
         self.seen = Counter[str]()
 
     def hears(self, _node: Any, committed: Committed) -> None:
@@ -358,10 +353,7 @@ class Observer:
         self.facts.append(committed)
         result = committed.result
         ensure(not isinstance(result, Rejected) or result.code != "STORE_ERROR", result)
-        for event in committed.events:
-            self._note(event)
-            for check in self._checks:
-                check.on_event(event, committed.at)
+        self._on_entry(committed)
 
     def compares(self, node: Any, index: int) -> None:
         if index % DIGEST_INTERVAL == 0:
@@ -369,6 +361,30 @@ class Observer:
             ensure(
                 self._digests.setdefault(index, digest) == digest, f"{node.id} differs at {index}"
             )
+
+    def _on_entry(self, entry: Committed) -> None:
+        raise NotImplementedError
+
+
+class Observer(LogObserver):
+    """Passes each log entry and request to the checks.
+
+    Attributes:
+        resumable: the outermost workflow runs that did not succeed.
+    """
+
+    def __init__(self, scenario: Scenario, now_us: Callable[[], Instant]):
+        super().__init__()
+        self.isolation, self.waits, self.alerting = Isolation(), Waits(), Alerting()
+        self._checks = (self.isolation, self.waits, Limits(scenario), Results(), self.alerting)
+        self._now_us = now_us
+        self.resumable: list[str] = []
+
+    def _on_entry(self, entry: Committed) -> None:
+        for event in entry.events:
+            self._note(event)
+            for check in self._checks:
+                check.on_event(event, entry.at)
 
     def on_request(self, request: Request, response: Response) -> None:
         for check in self._checks:

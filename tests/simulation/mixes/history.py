@@ -1,10 +1,11 @@
-"""An in-memory stand-in for the DuckDB queries of the resume planner and the notifier.
+"""An in-memory history. The rows come from the real projection, and the real code reads them.
 
-The rows come from the real projection, and the real code reads them.
+For speed, lookups by ID are answered in Python. Other queries run in DuckDB.
 """
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from contextlib import nullcontext
 from types import SimpleNamespace
 from typing import Any
@@ -13,22 +14,33 @@ from engine.core.clock import rfc3339
 from engine.history.queries.recent_failures import PastFailure
 from engine.history.storage.rows import empty_rows, project
 from engine.history.storage.schema import STORED
+from engine.history.storage.sqlfiles import sql
 from engine.state.messages import Committed
+from tests.simulation.database import run_query
 
 _COLUMNS = {table.name: table.names for table in STORED}
 
 
 class MemoryHistory:
-    """Serves as both the `Readable` and the `Queries` of a `ResumePlanner`."""
+    """Serves as both the `Readable` and the `Queries` of a `ResumePlanner`.
 
-    def __init__(self, log: list[Committed]):
-        self._log = log
+    `upto` returns the last log entry that it has. With `is_all_sql`, lookups use DuckDB too.
+    """
+
+    def __init__(
+        self,
+        log: list[Committed],
+        upto: Callable[[], int] | None = None,
+        *,
+        is_all_sql: bool = False,
+    ):
+        self._log, self._upto, self._is_all_sql = log, upto or log.__len__, is_all_sql
         self._projected = 0
         self._rows = empty_rows()
 
     def execution(self, execution_id: str) -> dict[str, Any] | None:
         for row in self._select("executions", "id", execution_id):
-            return row | {"scheduled_time": rfc3339(row["scheduled_time"])}
+            return row | {name: rfc3339(row[name]) for name in ("scheduled_time", "completed_at")}
         return None
 
     def replays_of(self, execution_id: str, most: int) -> list[dict[str, Any]]:
@@ -50,17 +62,25 @@ class MemoryHistory:
     def cursor(self) -> nullcontext[MemoryHistory]:
         return nullcontext(self)
 
-    def execute(self, query: str, parameters: dict[str, str]) -> SimpleNamespace:
-        if "run_contexts" in query:
+    def execute(self, query: str, parameters: dict[str, str]) -> Any:
+        rows = None if self._is_all_sql else self._look_up(query, parameters)
+        if rows is None:
+            return run_query(self._current_rows(), query, parameters)
+        return SimpleNamespace(fetchall=lambda: rows, fetchone=lambda: rows[0])
+
+    def _look_up(self, query: str, parameters: dict[str, str]) -> list[Any] | None:
+        rows = None
+        if query == sql("run_contexts"):
             runs = (self._select("executions", "id", run) for run in parameters["ids"])
             rows = [self._context(found[0]) for found in runs if found]
-        elif "workflow_records" in query:
+        elif "FROM workflow_records WHERE run_id" in query:
             records = self._select("workflow_records", "run_id", parameters["run"])
             rows = [(record["step"], record["data"]) for record in records]
-        else:
-            assert "FROM workflow_steps" in query, query
+        elif query == sql("usual_duration"):  # only previews show it
+            rows = [(None,)]
+        elif query == sql("workflow_steps"):
             rows = [*map(self._step, self._select("workflow_steps", "run_id", parameters["run"]))]
-        return SimpleNamespace(fetchall=lambda: rows)
+        return rows
 
     def _context(self, run: dict[str, Any]) -> tuple[Any, ...]:
         (context,) = self._select("run_contexts", "execution_id", run["id"]) or [{}]
@@ -73,13 +93,16 @@ class MemoryHistory:
         output = step["output"] or run["response"]
         return *map(step.get, names), output, step["error"], step["changed_by"], run["attempts"]
 
+    def _current_rows(self) -> dict[str, list[Any]]:
+        for committed in self._log[self._projected : self._upto()]:
+            project(committed, self._rows)
+            self._projected = committed.index
+        return self._rows
+
     def _select(
         self, table: str, column: str = "id", value: str | None = None
     ) -> list[dict[str, Any]]:
-        for committed in self._log[self._projected :]:
-            project(committed, self._rows)
-        self._projected = len(self._log)
         names = _COLUMNS[table]
         index = names.index(column)
-        rows = (row for row in self._rows[table] if value in (None, row[index]))
+        rows = (row for row in self._current_rows()[table] if value in (None, row[index]))
         return [dict(zip(names, row, strict=True)) for row in rows]

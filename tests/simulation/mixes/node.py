@@ -21,6 +21,7 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.scheduler.events import EventRuns
 from tests.simulation.mixes.checks import LONG_WAIT_US
 from tests.simulation.mixes.dispatch import Response, VirtualWorker
+from tests.simulation.mixes.history import MemoryHistory
 from tests.simulation.node import SimNode
 
 
@@ -71,9 +72,13 @@ class MixNode(SimNode):
             self._world.fails(error)
         return response
 
+    def _make_history(self) -> MemoryHistory:
+        return self._world.history
+
     def _make_gate(self, *_defaults: Any) -> Gate:
-        gate = super()._make_gate(self._world.history.execution, PlainKeyring(Path("none")))
-        gate.executions._find_contexts = partial(contexts_of, self._world.history)
+        self.history = self._make_history()
+        gate = super()._make_gate(self.history.execution, PlainKeyring(Path("none")))
+        gate.executions._find_contexts = partial(contexts_of, self.history)
         return gate
 
     def _past_failures(self, since_us: int, through: int) -> list[PastFailure] | None:

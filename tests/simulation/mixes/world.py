@@ -39,7 +39,6 @@ class MixWorld(World):
     FAULT_INTERVAL_S = (0.1, 1.5)
 
     def __init__(self, seed: int):
-        self.scenario = generate(random.Random(f"scenario {seed}"))
         super().__init__(seed)
         self.has_node_faults = self.count > 1 or self.random.random() < 0.25
         self.endpoints = Endpoints(self.loop, self.random, FAILURES_S)
@@ -47,6 +46,7 @@ class MixWorld(World):
         self.flush_s = 1.0
 
     def _make_referee(self) -> Observer:
+        self.scenario = generate(random.Random(f"scenario {self.seed}"))
         return Observer(self.scenario, lambda: self.now_us)
 
     def _make_node(self, number: int) -> MixNode:
@@ -79,30 +79,39 @@ class MixWorld(World):
         """Clocks stay exact here; the `cluster` simulation covers their faults."""
 
     async def _story(self) -> None:
+        harm = await self._start_cluster()
+        user = User(self, "alice")
+        await user.set_up()
+        start_us = self.now_us
+        self._spawn(user.send_pings())
+        await self._inject_faults(user, harm, FAILURES_S)
+        await self._drain()
+        if not self.has_node_faults:
+            self.referee.isolation.check_bystander(start_us, self.now_us)
+            self.referee.waits.check_alarms()
+
+    async def _start_cluster(self) -> FaultRates:
+        """Start the nodes without faults, and return the seed's fault rates for later."""
         harm, self.group.harm = self.group.harm, FaultRates()
         for node in self.group.nodes:
             node.start()
         self.group.elect(self.group.nodes[0])
         await asyncio.sleep(0.1)  # the nodes register their log format level
-        user = User(self, "alice")
-        await user.set_up()
-        start_us = self.now_us
-        self._spawn(user.send_pings())
+        return harm
+
+    async def _inject_faults(self, user: User, harm: FaultRates, seconds: float) -> None:
+        """Let a user act under faults for some time, and then heal everything."""
         actions = self._spawn(user.live())
         if self.has_node_faults:
             self.group.harm = harm
             self._spawn(self._vote())
             faults = self._spawn(self._hurt())
-        await self._wait(FAILURES_S)
+        await self._wait(seconds)
         self.hostile = False
         if self.has_node_faults:
             faults.cancel()
             self._heal()
         await self._watch(actions)
-        await self._drain()
-        if not self.has_node_faults:
-            self.referee.isolation.check_bystander(start_us, self.now_us)
-            self.referee.waits.check_alarms()
 
     def _spawn(self, work: object) -> asyncio.Task[None]:
         task = self.loop.create_task(work)
