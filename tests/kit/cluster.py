@@ -13,6 +13,7 @@ import subprocess
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -90,11 +91,15 @@ class Arrival:
 
 
 class Target:
-    """An HTTP server that records each request and responds 200 after `takes_s` seconds."""
+    """An HTTP server that records each request and responds after `takes_s` seconds.
+
+    It responds 500 to as many requests for a path as `failures` says, and 200 otherwise.
+    """
 
     def __init__(self, port: int = 0, host: str = "127.0.0.1") -> None:
         arrivals = self.arrivals = []  # type: list[Arrival]
         self.takes_s = 0.0
+        self.failures = Counter[str]()
         target = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -113,7 +118,10 @@ class Target:
                     )
                 )
                 time.sleep(target.takes_s)
-                self.send_response(200)
+                path = self.path.partition("?")[0]
+                fails = target.failures[path] > 0
+                target.failures[path] -= fails
+                self.send_response(500 if fails else 200)
                 self.send_header("Content-Length", "2")
                 self.end_headers()
                 self.wfile.write(b"ok")
@@ -160,6 +168,8 @@ class Node:
     flags: tuple[str, ...] = ()
     settings: dict[str, Any] = field(default_factory=dict)
     """Overrides for the `cluster.raft` settings."""
+    source: Path = ROOT
+    """The source tree that the node runs from."""
 
     @property
     def url(self) -> str:
@@ -182,11 +192,11 @@ class Node:
             config.write_text(json.dumps({"cluster": {"raft": self.settings}}))
             command += ["--config", str(config)]
         with (self.data_dir / "node.log").open("ab") as log:
-            if self.forks and module in FORKABLE:
+            if self.forks and module in FORKABLE and self.source == ROOT:
                 self.process = self.forks.start(module, command, log, **self.environment)
             else:
                 command = [sys.executable, "-m", module, *command]
-                self.process = subprocess.Popen(command, cwd=ROOT, stdout=log, stderr=log)
+                self.process = subprocess.Popen(command, cwd=self.source, stdout=log, stderr=log)
         return self
 
     def kill(self) -> None:
