@@ -127,6 +127,8 @@ def test_an_execution_has_the_public_shape_with_attempts_and_steps(filled: Queri
         "completed_at": "2026-11-25T12:00:12.120500Z",
         "status": "failed",
         "reason": "attempts used up",
+        "reason_code": "",
+        "outcome": "failed",
         "attempts": 1,
         "status_code": 500,
         "response": "späte Antwort",

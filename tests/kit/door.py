@@ -52,6 +52,7 @@ from engine.history.sandbox.pool import SqlSandbox
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
 from engine.raft.replica import Replica, Sink
+from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.regions import RegionRouter
 from engine.state.entry import Entry, encode
 from engine.state.messages import Accepted, Command, Result
@@ -244,6 +245,15 @@ class Door:
         assert execution is not None
         begin = Begin(execution_id, execution.attempt)
         self.store.apply(StartExecutions(epoch=self.store.view.epoch, begins=(begin,)))
+        self.prepare()
+
+    def prepare(self) -> bool:
+        """Prepare and admit the runs that wait for their values. Return whether there were any."""
+        view = self.store.view
+        runs = [run.id for run in view.open_executions()]
+        if command := plan_preparations(view, runs, epoch=view.epoch, now=self.store.now_us()):
+            self.store.apply(command)
+        return command is not None
 
     def finish(
         self,

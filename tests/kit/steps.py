@@ -46,7 +46,7 @@ def advance(door):
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         elif command := due.plan(store.now_us(), epoch=view.epoch, policies=policies or None):
             store.apply(command)
-        else:
+        elif not door.prepare():
             break
     requests = (Request(execution=run, job=view.sent_by(run)) for run in view.open_executions())
     sent = (request for request in requests if request.job.spec.has_target)

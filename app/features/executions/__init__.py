@@ -8,7 +8,11 @@ FEATURE = Feature(
         Routes("api:router"),
         Routes(
             "rerun_api:router",
-            under=("/api/v1/jobs/*/executions/*/replay", "/api/v1/executions/*/replay"),
+            under=(
+                "/api/v1/jobs/*/executions/*/replay",
+                "/api/v1/executions/*/replay",
+                "/api/v1/executions/*/mark-done",
+            ),
         ),
     ),
     commands=(

@@ -56,8 +56,8 @@ def _reject_start(state: State, job: Job) -> Rejected | None:
     """Reject a request whose run would have to wait, where its user is better told at once."""
     open_ids, field = state.open_by_job.get(job.id, ()), "concurrency"
     if job.needs_review:
-        message, field = f"version {job.version} of {job.name} has not been approved", "version"
-        hint = "ask another user to approve it"
+        message = f"version {job.version} of {job.name} has not been approved"
+        field, hint = "version", "ask another user to approve it"
     elif open_ids and job.spec.concurrency is Concurrency.FORBID:
         message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for that run to end, cancel it, or set concurrency to allow"
@@ -96,7 +96,8 @@ def mark_done(state: State, command: MarkRunDone, context: Context) -> Decision:
         return job_not_found(command.job_id)
     if outcome := recent_outcome(state, job.id, command.repeats.work, command.ended_us):
         progress = "is being repeated" if outcome is Outcome.OPEN else "is already done"
-        message, hint = f"run {command.run} {progress}", "check the job's latest runs"
+        message = f"run {command.run} {progress}"
+        hint = "check the job's latest runs"
         return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
     job = state.stable_version(job)
     run_context = command.repeats.for_repeat(command.run, str(context.actor))

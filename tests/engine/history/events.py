@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from msgspec import structs
+
 from engine.model.finding import Finding
 from engine.model.jobs.job import Job, JobSpec, Webhook, WebhookAuth
 from engine.model.resource import Resource
@@ -239,6 +241,12 @@ def undelivered() -> EventsUndelivered:
     return EventsUndelivered(events=(lost,))
 
 
+def with_context(attempt: AttemptEnded, end: ExecutionEnded) -> tuple[AttemptEnded, ExecutionEnded]:
+    """Give a run inputs."""
+    run = structs.replace(end.execution, context=end.execution.full_context.with_inputs({"n": 1}))
+    return attempt, structs.replace(end, execution=run)
+
+
 def story() -> list[Committed]:
     """Return twelve entries that produce every kind of row."""
     job, second_job = make_job(1), make_job(2)
@@ -260,7 +268,7 @@ def story() -> list[Committed]:
         committed(2, "CreateJobs", JobCreated(job=job, next_us=NOON), target="job_1"),
         committed(3, "CreateJobs", JobCreated(job=second_job, next_us=NOON), target="job_2"),
         begun(4),
-        committed(5, "RecordExecutions", *ended(5, job=job)),
+        committed(5, "RecordExecutions", *with_context(*ended(5, job=job))),
         # mixed keyword types
         committed(
             6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=second_job, **failed)

@@ -21,8 +21,8 @@ QUERIES = {
     for file in files("engine.history").joinpath("sql").iterdir()
     if file.name.endswith(".sql")
 }
-NOT_QUERIES = {"take_back_skips", "no_executions", "no_injections", "steps"}
-"""An update by the history's writer, and three views of the exported files."""
+NOT_QUERIES = {"take_back_skips", "no_executions", "no_injections", "steps", "work"}
+"""An update by the history's writer, three views of the exported files, and a fragment."""
 TEMPORARY_TABLES = ("profile_clocks", "report_runs")
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",

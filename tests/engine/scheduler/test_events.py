@@ -106,7 +106,8 @@ def test_batches_are_split_between_the_versions_of_a_canary(leader):
     assert leader.view.canary("job_a").runs == 6
 
 
-def test_a_batch_is_prepared_for_the_kind_of_its_job(leader):
+def test_a_batch_is_prepared_for_the_kind_of_its_job_during_an_upgrade(leader):
+    leader.ok(RegisterNode(node="n2", raft_address="", http_address="", version="", level=4))
     leader.add("templated", **TEMPLATED)
     leader.add("external", **HEARTBEAT)
     leader.add("deleted")
@@ -183,7 +184,8 @@ def test_a_batch_that_does_not_apply_becomes_a_failed_run(leader, injector):
     assert (leader.end("evt_1").status, injector.reported) == ("failed", [("run", "evt_1")])
 
 
-def test_a_policy_can_forbid_the_request_that_an_event_asks_for(leader):
+def test_a_policy_can_forbid_the_request_that_an_event_asks_for_during_an_upgrade(leader):
+    leader.ok(RegisterNode(node="n2", raft_address="", http_address="", version="", level=4))
     leader.add(**TEMPLATED)
     leader.deny(
         rules=[{"condition": {"field": "webhook.body", "operator": "not_equals", "value": "drop"}}]

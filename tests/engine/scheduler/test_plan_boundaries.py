@@ -9,8 +9,6 @@ from types import SimpleNamespace
 import pytest
 
 from engine.federation.turns import RunElsewhere
-from engine.guard.policy.cache import PolicyCache
-from engine.guard.policy.runs import RunPolicies
 from engine.scheduler.backfills import plan_backfills
 from engine.scheduler.backlog import Backlog, backlog_after_run
 from engine.scheduler.planner import plan
@@ -270,15 +268,10 @@ def test_a_redrive_catches_up_two_seconds_without_overlapping_runs(leader, now, 
     leader.redrive(names="aabbb")
     leader.backfill()
     leader.deny(tags=["team:other"])
-    options = {
-        "epoch": 1,
-        "now": at(now),
-        "policies": RunPolicies(PolicyCache(leader.view.resources, int)),
-    }
     assert [
-        run for command in plan_redrives(leader.view, **options) for run in command.runs
+        run for command in plan_redrives(leader.view, epoch=1, now=at(now)) for run in command.runs
     ] == runs
-    assert plan_backfills(leader.view, **options)[0]
+    assert plan_backfills(leader.view, epoch=1, now=at(now))[0]
 
 
 def test_a_backlog_can_skip_the_last_fire_time_of_a_schedule(leader):

@@ -59,6 +59,7 @@ def test_every_field_of_a_job_has_a_level() -> None:
         "window_start",
         "on_closed",
         "has_escapes",
+        "has_expressions",
     }
 
 

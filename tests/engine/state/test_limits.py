@@ -114,8 +114,9 @@ def test_a_pause_makes_room_forty_days_after_its_end(machine, limit):
     assert [*machine.state.pauses] == ["second"]
 
 
-def test_a_queue_holds_a_limited_number_of_waiting_runs(machine, limit):
-    limit("executions.QUEUED_RUNS_MAX", 1)
+def test_a_queue_holds_a_limited_number_of_waiting_runs(machine, limit, monkeypatch):
+    limit("requested_runs.QUEUED_RUNS_MAX", 1)
+    monkeypatch.setattr("engine.state.admission.QUEUED_RUNS_MAX", 1)
     for name, policy in (("scheduled", "queue"), ("manual", "queue"), ("free", "allow")):
         machine.add(name, concurrency=policy)
     for number in range(3):
@@ -131,7 +132,7 @@ def test_a_queue_holds_a_limited_number_of_waiting_runs(machine, limit):
 
 
 def test_a_trigger_needs_a_history_that_reaches_the_remembered_requests(limit):
-    limit("executions.REQUESTS_MAX", 2)
+    limit("requested_runs.REQUESTS_MAX", 2)
     machine = Machine(3)
     machine.add()
     machine.trigger()

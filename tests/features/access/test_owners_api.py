@@ -423,8 +423,10 @@ async def test_event_values_are_checked_against_policies(teams):
     await teams.post("triggers", INPUT_SOURCES["triggers"][1])
     await teams.post("events", [EVENT, EVENT | {"id": "2", "data": {"path": "orders"}}])
     denied, allowed = teams.start_batches()
-    assert "stay out of /admin" in denied.error
-    assert allowed.change.url == f"{URL}/orders"
+    teams.door.prepare()
+    assert teams.door.history.wait_for(teams.door.store.index, 60)
+    assert "stay out of /admin" in (await teams.ok("GET", f"executions/{denied.id}"))["reason"]
+    assert teams.view.execution(allowed.id).change.url == f"{URL}/orders"
 
 
 # ---- permissions of single writes -----------------------------------------------------------

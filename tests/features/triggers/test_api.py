@@ -54,6 +54,7 @@ def start_due_batches(door: Door) -> None:
     door.store.apply(
         StartBatches(epoch=view.epoch, batches=prepare_batches(view, due.pop_startable(now), now))
     )
+    door.prepare()
 
 
 @pytest.fixture
@@ -132,7 +133,7 @@ async def test_the_response_explains_why_an_event_started_nothing(
         "default/lost": "there is no job default/gone",
     }
     start_due_batches(door)
-    for name, state in (("paid", "pending"), ("large", "left")):
+    for name, state in (("paid", "running"), ("large", "left")):
         response = await shop.get(f"/api/v1/triggers/{name}/-/events")
         (event,) = response.json()["data"]["events"]
         assert (event["id"], event["state"]) == ("e1", state)

@@ -10,7 +10,6 @@ import pytest
 
 from engine.model.jobs.canary import CanaryRule
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
-from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.steps_due import DueWorkflowRuns
 from engine.state.messages.executions import Begin, RecordExecutions, StartExecutions
 from tests.features.workers.test_api import W1, claim, join, run_report
@@ -55,15 +54,13 @@ class FakeLeader:
     def advance(self) -> bool:
         """Start the runs and steps that are due. Return False if there are none."""
         store, view = self.door.store, self.door.store.view
-        runs = [run.id for run in view.open_executions()]
-        if prepared := plan_preparations(view, runs, epoch=view.epoch, now=store.now_us()):
-            store.apply(prepared)
+        prepared = self.door.prepare()
         if waiting := [run for run in view.open_executions() if run.starts_at_due_time]:
             begins = tuple(Begin(run.id, run.attempt) for run in waiting)
             store.apply(StartExecutions(epoch=view.epoch, begins=begins))
         if command := self.due.plan(store.now_us(), epoch=view.epoch, policies=None):
             store.apply(command)
-        return bool(prepared or waiting or command)
+        return bool(self.door.prepare() or prepared or waiting or command)
 
     def step(self) -> bool:
         has_advanced, store = self.advance(), self.door.store

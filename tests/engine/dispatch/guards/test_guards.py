@@ -344,7 +344,7 @@ def test_a_run_is_skipped_after_the_maximum_wait(leader: Leader) -> None:
     leader.until(lambda: run in leader.ended)
     ended = leader.ended[run]
     assert (ended.status, ended.execution.attempt, leader.web.seen[DOWN]) == ("skipped", 1, 0)
-    assert ended.reason.startswith("not sent: it could wait until ")
+    assert ended.reason.startswith("not sent, because a user opened the circuit: it could wait")
 
 
 def test_a_rate_limit_delays_runs_without_losing_any(leader: Leader) -> None:
