@@ -24,9 +24,9 @@ Each region adds its own multiple of this to the job's generation.
 """
 _PRIME: Final = (1 << 29) - 3
 _VERSION_BITS: Final = 32
+"""Number of low bits of an edit fingerprint that hold the version and the enabled flag."""
 UNREVIEWED_BIT: Final = 1 << 61
 """The bit of an edit fingerprint that is set for a job that needs review."""
-"""Number of low bits of an edit fingerprint that hold the version and the enabled flag."""
 
 SETTLED: Final = "settled"
 """Conflict state: the rule of the document's placement resolved it automatically."""

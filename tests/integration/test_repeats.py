@@ -189,3 +189,18 @@ def test_a_repeat_does_the_same_work(servers, kind, start, repeat):
     assert case.call("GET", f"dead-letters?job=default/{case.name}")["total"] == 0
     with pytest.raises(AssertionError, match="no fire time"):
         case.call("POST", f"{case.path}/backfill", {"from": PAST["from"]})
+
+
+@pytest.mark.parametrize("start", [schedule, manual])
+def test_a_failed_rerun_does_not_make_finished_work_a_dead_letter(servers, start):
+    def failing_rerun(case):
+        run = case.ended("success")["id"]
+        case.sink.failures[f"/{case.name}/charge"] = 1
+        case.call("POST", f"executions/{run}/replay")
+
+    case = Case(servers, "job", start, failing_rerun)
+    case.sink.failures.clear()
+    start(case)
+    failing_rerun(case)
+    case.ended("failed")
+    assert case.call("GET", f"dead-letters?job=default/{case.name}")["total"] == 0
