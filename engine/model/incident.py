@@ -19,10 +19,12 @@ from engine.core.value import Record, Value
 
 TRACKING_LEVEL: Final = 4
 """The log format level that added `affected`, `namespace`, `job_name`, updates and reminders."""
+OUTCOME_LEVEL: Final = 5
+"""The log format level from which incidents follow `LastRun.loss`."""
 
 
 class AlertKind(StrEnum):
-    """The type of problem that an alert reports."""
+    """The type of problem, or other news, that an alert reports."""
 
     FAILED = "failed"
     MISSED = "missed"
@@ -33,6 +35,8 @@ class AlertKind(StrEnum):
     FORECAST = "forecast"
     ALARM = "alarm"
     EXPERIMENT = "experiment"
+    SUCCEEDED = "succeeded"
+    APPROVAL = "approval"
 
 
 class NotificationReason(StrEnum):
@@ -76,6 +80,10 @@ class AffectedJob(Value, frozen=True, kw_only=True):
         notified: the keys of the channels that were notified about the job.
         workflows: the workflows that ran it as a step when it failed; their alert rules also report
             it.
+        name: the job's `namespace/name` when it failed. With `tags`, it lets alert rules select a
+            job that has since been changed or deleted.
+        losses: the job's `Loss.count` at the time; 0 if the state recorded no loss, as for a step.
+        work: the key of the work whose repair makes up for the failure.
     """
 
     fire_us: Instant
@@ -86,6 +94,10 @@ class AffectedJob(Value, frozen=True, kw_only=True):
     runs_disabled: bool = False
     notified: tuple[str, ...] = ()
     workflows: tuple[JobId, ...] = ()
+    name: str = ""
+    tags: dict[str, str] = field(default_factory=dict)
+    losses: int = 0
+    work: str = ""
 
 
 class Incident(Record, frozen=True, kw_only=True):

@@ -12,14 +12,18 @@ from typing import Final
 from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.health import LastRun, Loss
+from engine.model.jobs.health import LastRun, Loss, LostWork
+from engine.model.jobs.job import AfterLastRun
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.outcome import Outcome, is_decisive, outcome_of
+from engine.model.runs.outcome import Outcome, is_decisive, outcome_of, reason_of
+from engine.model.runs.reason import Reason
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.state import State
 
 REPAIRS_MAX: Final = 1_000
 """How many repairs are remembered while no backfill or redrive may need the older ones."""
+UNREPAIRED_MAX: Final = 7
+"""How many of a job's losses are stored separately. Older ones are merged into a range."""
 
 _SUCCESS: Final = Status.SUCCESS
 
@@ -36,11 +40,22 @@ def record_skip(state: State, event: FiresSkipped) -> None:
     """Update a job's latest result with fire times that did not run."""
     last = state.last_runs.get(event.job.id)
     result = _following(last, event.last_us, Status.SKIPPED, is_injected=bool(event.experiment))
-    outcome = outcome_of(Status.SKIPPED, event.reason)
+    outcome = outcome_of_skip(event)
     if outcome.is_loss and state.level >= 5 and not event.experiment:
         loss = Loss(outcome=outcome, fire_us=event.last_us, run=event.id, count=event.fires)
-        result = _with_loss(result, loss)
+        result = _with_loss(state, result, loss, event.first_us)
     state.last_runs[event.job.id] = result
+
+
+def outcome_of_skip(event: FiresSkipped) -> Outcome:
+    """Return what skipped fire times mean for their job.
+
+    A pause is meant to be temporary, so a job that would delete itself afterwards has missed them.
+    """
+    is_final = event.next_us is None and event.job.spec.after_last_run is AfterLastRun.DELETE
+    if is_final and reason_of(event.reason) in (Reason.PAUSE, Reason.POLICY):
+        return Outcome.MISSED
+    return outcome_of(Status.SKIPPED, event.reason)
 
 
 def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> None:
@@ -52,8 +67,14 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
         state.last_runs[run.job_id] = LastRun(run.scheduled_us, _SUCCESS)
         return
     outcome = outcome_of(event.status, event.reason)
+    was_repaired = run.is_repeat and run.full_context.work in state.repairs
     if state.level >= 5 and (run.is_repeat or run.part):
         _record_repair(state, run, outcome)
+    is_repair = run.is_repeat and outcome is Outcome.SUCCEEDED and not is_injected
+    if is_repair and last and last.loss and last.loss.unrepaired and (run.context or run.backfill):
+        if not was_repaired:
+            state.last_runs[run.job_id] = _repaired(last, last.loss, run.scheduled_us)
+        return
     if run.is_repeat and not _concerns_latest_result(last, run, outcome):
         return
     result = _following(last, run.scheduled_us, event.status, is_injected=is_injected)
@@ -74,10 +95,10 @@ def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outco
     """Return a job's latest result with the failures and the loss that a run's outcome leaves."""
     run, loss = event.execution, result.loss
     if outcome is Outcome.SUCCEEDED:
-        # The success of a long run does not make up for the fire time that it displaced.
-        is_missed = loss and loss.outcome is Outcome.MISSED and run.trigger is Trigger.SCHEDULE
-        remains = is_missed and loss and run.scheduled_us < loss.fire_us <= state.now
-        return structs.replace(result, failures=0, loss=loss if remains else UNSET)
+        # The success of a long run does not make up for the fire times that were lost meanwhile.
+        lost = loss.unrepaired if loss and run.trigger is Trigger.SCHEDULE else ()
+        later = [work for work in lost if run.scheduled_us < work.last_us <= state.now]
+        return _with_only(result, later)
     if outcome is Outcome.FAILED:
         result = structs.replace(result, failures=result.failures + 1)
         if state.level >= 5 and state.jobs[run.job_id].spec.pause_after_failures:
@@ -94,12 +115,61 @@ def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outco
         run=run.id,
         while_disabled=is_unattended and is_disabled,
     )
-    return _with_loss(result, loss)
+    needs_repair = run.full_context.cause not in (Trigger.MANUAL, Trigger.WORKFLOW, Trigger.REPLAY)
+    is_listed = run.is_repeat and result.loss and result.loss.fire_us == run.scheduled_us
+    first_us = run.scheduled_us if needs_repair and not is_listed else None
+    return _with_loss(state, result, loss, first_us)
 
 
-def _with_loss(result: LastRun, loss: Loss) -> LastRun:
+def _with_loss(state: State, result: LastRun, loss: Loss, first_us: Instant | None) -> LastRun:
+    """Add a loss to a result. `first_us` is its first fire time, if it needs its own repair."""
     count = loss.count + (result.loss.count if result.loss else 0)
-    return structs.replace(result, loss=structs.replace(loss, count=count))
+    lost = [*result.loss.unrepaired] if result.loss else []
+    if first_us is not None:
+        work = LostWork(
+            outcome=loss.outcome,
+            first_us=first_us,
+            last_us=loss.fire_us,
+            run=loss.run,
+            fires=loss.count,
+        )
+        lost = sorted([*lost, work], key=lambda work: work.last_us)
+    if len(lost) > UNREPAIRED_MAX:
+        oldest, second = lost[:2]
+        since_us = min(oldest.first_us, second.first_us)
+        lost[:2] = [structs.replace(second, first_us=since_us, fires=oldest.fires + second.fires)]
+    loss = structs.replace(loss, count=count, recorded_us=state.now, unrepaired=tuple(lost))
+    return structs.replace(result, loss=loss)
+
+
+def _repaired(last: LastRun, loss: Loss, fire_us: Instant) -> LastRun:
+    """Return a job's latest result after a repair, which makes up for its own fire time only."""
+    lost = [*loss.unrepaired]
+    for position, work in enumerate(lost):
+        if work.first_us <= fire_us <= work.last_us:
+            lost[position] = structs.replace(work, fires=work.fires - 1)
+            remaining = [work for work in lost if work.fires]
+            return (
+                _with_only(last, remaining) if remaining else LastRun(last.scheduled_us, _SUCCESS)
+            )
+    return last
+
+
+def _with_only(result: LastRun, lost: list[LostWork]) -> LastRun:
+    """Return a job's latest result after a success that leaves only some of its losses."""
+    if not (result.loss and lost):
+        return structs.replace(result, failures=0, loss=UNSET)
+    latest = lost[-1]
+    loss = structs.replace(
+        result.loss,
+        outcome=latest.outcome,
+        fire_us=latest.last_us,
+        run=latest.run,
+        count=sum(work.fires for work in lost),
+        unrepaired=tuple(lost),
+    )
+    failures = sum(work.fires for work in lost if work.outcome is Outcome.FAILED)
+    return structs.replace(result, failures=min(failures, result.failures), loss=loss)
 
 
 def _concerns_latest_result(last: LastRun | None, repeat: Execution, outcome: Outcome) -> bool:

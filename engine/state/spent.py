@@ -2,18 +2,26 @@
 
 from __future__ import annotations
 
+from typing import Final
+
+from engine.core.clock import DAY_US
+from engine.core.ids import Instant
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.runs.backfill import BackfillState
 from engine.state.state import State
 from engine.timing.parse import is_reboot
 
+REPAIR_PERIOD_US: Final = 7 * DAY_US
+"""How long a job is kept after a loss, so that a user can repeat the run."""
 
-def is_spent(state: State, job: Job) -> bool:
+
+def is_spent(state: State, job: Job, at: Instant) -> bool:
     """Return whether a job is due for deletion: it ran, has no open run and will not fire again."""
     return (
         job.spec.after_last_run is AfterLastRun.DELETE
         and job.enabled
-        and job.id in state.last_runs
+        and (last := state.last_runs.get(job.id)) is not None
+        and not (last.loss and at - last.loss.recorded_us < REPAIR_PERIOD_US)
         and state.next_us.get(job.id) is None
         and not is_reboot(job.spec.schedule)
         and not state.open_by_job.get(job.id)

@@ -131,6 +131,7 @@ class State:
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
         repairs: when recent repeats succeeded, by the key of their work.
+        alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
     """
 
     format: int = 2
@@ -196,6 +197,7 @@ class State:
     cluster_started_us: Instant = 0
     ownerships: dict[str, Ownership] = field(default_factory=dict)
     repairs: dict[str, Instant] = field(default_factory=dict)
+    alerted_index: int = 0
 
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.

@@ -34,13 +34,15 @@ ALERT_TYPES: Final = {
     "forecast": "Deadlines at risk",
     "alarm": "Cluster alarms",
     "experiment": "Chaos experiments",
+    "succeeded": "Successful runs",
+    "approval": "Waiting approvals",
 }
 _FIELDS: Final[dict[str, dict[str, Any]]] = {
     "channels": {"x-placeholder": "All channels"},
     "jobs": {"x-placeholder": "All jobs. Example: etl/*"},
     "tags": {"x-placeholder": "Any tags. Example: team:data"},
     "on": {"x-label": "Alert on", "x-option-labels": ALERT_TYPES},
-    "after": {"x-label": "Consecutive failures before an alert"},
+    "after": {"x-label": "Consecutive failed or missed runs before an alert"},
     "done_by": {"x-label": "Daily deadline", "x-placeholder": "03:00"},
     "timezone": {"x-label": "Time zone"},
     "longer_than": {"x-label": "Maximum duration", "x-placeholder": "30m"},

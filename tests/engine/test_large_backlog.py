@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from app.features.executions.queries import page_of_runs
-from app.features.notifications.alerts import ongoing_alerts
+from app.features.notifications.conditions import ongoing_alerts
 from app.node import health
 from engine.core.clock import SECOND_US, SystemClock
 from engine.core.version import LEVEL

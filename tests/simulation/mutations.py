@@ -20,7 +20,7 @@ from unittest import mock
 
 from msgspec.structs import replace
 
-from app.features.notifications import alerts, planning, routing
+from app.features.notifications import collector, planning, routing
 from app.features.workflows import resume
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
@@ -312,7 +312,7 @@ def _no_incident_updates(stack: contextlib.ExitStack) -> None:
 
 
 def _snapshot_hides_failures(stack: contextlib.ExitStack) -> None:
-    _swap(stack, alerts.AlertCollector, "recall", lambda *_: None)
+    _swap(stack, collector.AlertCollector, "recall", lambda *_: None)
 
 
 def _resume_without(field: str) -> Patch:

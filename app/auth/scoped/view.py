@@ -267,8 +267,8 @@ class VisibleView(View):
     def reboot_jobs(self) -> tuple[JobId, ...]:
         return tuple(filter(self._can_see_job, self._unscoped.reboot_jobs()))
 
-    def spent_jobs(self) -> list[Job]:
-        return [job for job in self._unscoped.spent_jobs() if self._can_see_job(job.id)]
+    def spent_jobs(self, at: Instant) -> list[Job]:
+        return [job for job in self._unscoped.spent_jobs(at) if self._can_see_job(job.id)]
 
     def unmet_dependencies(self, job: Job, fire_us: Instant) -> str:
         if not all(map(self._can_see_runs, (job.id, *job.spec.depends_on))):

@@ -39,7 +39,7 @@ class FinishedJobCleaner:
     async def delete_finished(self) -> None:
         """Delete the jobs whose last run is over, unless something still refers to them."""
         view = self._store.view
-        for job in await asyncio.to_thread(view.spent_jobs):
+        for job in await asyncio.to_thread(view.spent_jobs, self._store.now_us()):
             is_deletable = False
             with contained("job", job.id):
                 # If another region runs the job, its last run may still be in progress there.

@@ -14,6 +14,7 @@ from app.api.envelope import errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
+from app.features.notifications.alerts import job_in
 from app.features.notifications.schemas import Incident as IncidentShape
 from app.features.notifications.schemas import Incidents, Sent, SentMessage, UnsavedChannel
 from app.features.notifications.sending import Sender, Undelivered, incident_document
@@ -23,7 +24,7 @@ from app.features.notifications.writes import IncidentWrites
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.incident import Incident, Message
+from engine.model.incident import AlertKind, Incident, Message
 from engine.model.kinds import KINDS
 from engine.state.view import View
 
@@ -66,7 +67,8 @@ async def list_incidents(
     matching = [
         incident
         for incident in reversed(view.incidents())
-        if (states is None or incident.state in states)
+        if incident.kind is not AlertKind.SUCCEEDED
+        and (states is None or incident.state in states)
         and (not job_id or (job is not None and job.id in incident.jobs))
         and (not namespace or _concerns(view, incident, namespace))
     ]
@@ -155,7 +157,7 @@ async def _send_test(request: Request, via: Sender, namespace: str, ref: str) ->
 
 def _concerns(view: View, incident: Incident, namespace: str) -> bool:
     """Return whether an incident involves a job in a namespace, or the cluster as a whole."""
-    jobs = map(view.job, incident.jobs)
+    jobs = (job_in(view, incident, key) for key in incident.jobs)
     return not incident.jobs or any(job and job.namespace == namespace for job in jobs)
 
 
@@ -167,7 +169,7 @@ def _incident_by_id(request: Request, identity: str) -> IncidentShape:
 
 
 def _incident_response(view: View, incident: Incident) -> IncidentShape:
-    job_pairs = ((key, view.job(key)) for key in incident.jobs[:JOBS_SHOWN])
+    job_pairs = ((key, job_in(view, incident, key)) for key in incident.jobs[:JOBS_SHOWN])
     jobs = [f"{job.namespace}/{job.name}" if job else key for key, job in job_pairs]
     messages = [_message_document(message) for message in incident.messages]
     recovered = [

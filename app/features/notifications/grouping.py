@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import count, takewhile
 from typing import Final
 
-from app.features.notifications.alerts import Alert, AlertGroup
+from app.features.notifications.alerts import Alert, AlertGroup, job_in
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
@@ -43,7 +43,9 @@ def job_name_of(view: View, incident: Incident) -> str:
     if incident.job_name or not incident.jobs or is_shared(incident):
         return incident.job_name
     first = incident.jobs[0]
-    job = view.job(first) if incident.jobs_total == 1 or first in incident.key else None
+    job = (
+        job_in(view, incident, first) if incident.jobs_total == 1 or first in incident.key else None
+    )
     return f"{job.namespace}/{job.name}" if job else ""
 
 

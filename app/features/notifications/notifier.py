@@ -12,9 +12,11 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
 import structlog
-from msgspec import structs
+from msgspec import UNSET, structs
 
-from app.features.notifications.alerts import FRESH_US, Alert, AlertCollector, Tally, ongoing_alerts
+from app.features.notifications.alerts import FRESH_US, Alert
+from app.features.notifications.collector import AlertCollector
+from app.features.notifications.conditions import Tally, ongoing_alerts
 from app.features.notifications.planning import plan
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.sending import Undelivered
@@ -23,7 +25,8 @@ from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant, JobId
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.incident import Incident, Message
+from engine.history.readable import Readable
+from engine.model.incident import OUTCOME_LEVEL, Incident, Message
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
 from engine.state.messages.incidents import RecordIncidents
@@ -56,6 +59,7 @@ class Notifier:
         foreseen: returns the alerts for forecast delays, or None if not evaluated yet.
         spent: returns the alerts for cost budgets, or None if not evaluated yet.
         past_failures: `recent_failures` of this node's history; called in a thread.
+        history: this node's history, for deadlines.
     """
 
     def __init__(
@@ -71,7 +75,8 @@ class Notifier:
         tallies: Callable[[Instant], Mapping[JobId, Tally]] = lambda _: {},
         foreseen: Callable[[], Sequence[Alert] | None] = tuple,
         spent: Callable[[], Sequence[Alert] | None] = tuple,
-        past_failures: Callable[[Instant, int], Sequence[PastFailure] | None] = lambda *_: (),
+        past_failures: Callable[[Instant, int, int], Sequence[PastFailure] | None] = lambda *_: (),
+        history: Readable | None = None,
     ):
         self._node = node
         self._store = store
@@ -84,6 +89,7 @@ class Notifier:
         self._forecast_alerts = foreseen
         self._budget_alerts = spent
         self._past_failures = past_failures
+        self._history = history
         self._recalled_through = 0
         self._collector = AlertCollector(store.view)
         self.on_committed = self._collector.on_committed
@@ -92,6 +98,8 @@ class Notifier:
 
     def _reset(self) -> None:
         self._number = 0
+        self._inherited_index: int | None = None
+        """The log index up to which earlier leaders recorded alerts; 0 if that is unknown."""
         self._planned_us: Instant = 0
         """When the previous round began; 0 if the next alerts may have been reported before."""
         self._ongoing_alerts: list[Alert] = []
@@ -122,25 +130,31 @@ class Notifier:
             pool.shutdown(wait=False, cancel_futures=self._failed_epoch is None)
 
     async def _round(self, pool: ThreadPoolExecutor) -> None:
-        await self._recall_skipped_entries()
-        view, now, epoch = self._store.view, self._clock.now_us(), self._epoch()
-        number, alerts = self._collector.after(self._number, now)
-        if not epoch or self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
+        view, epoch = self._store.view, self._epoch()
+        if not epoch:
+            return
+        if self._inherited_index is None:
+            self._inherited_index = view.alerted_index
+        await self._recall_skipped_entries(self._inherited_index)
+        now, alerted_index = self._clock.now_us(), self._collected_index()
+        number, alerts = self._collector.after(self._number, now, self._inherited_index)
+        if self._level() < RecordIncidents.LEVEL or not view.resources("channel"):
             self._number = number
             return
-        # A failure that was still being committed during the previous round has an earlier time
-        # than the recoveries recorded in that round, but it is new.
-        alerts = [
-            alert._replace(observed_at=max(alert.observed_at, self._planned_us + 1))
-            for alert in alerts
-        ]
+        alerts = self._as_news(alerts, now)
         rules = rules_of(view)
         if now >= self._next_evaluation_us:
             external_alerts = self._forecast_alerts(), self._budget_alerts()
             self._ongoing_alerts = await asyncio.to_thread(
                 lambda: list(
                     ongoing_alerts(
-                        view, rules, self._alarms, self._tallies(rules, now), now, *external_alerts
+                        view,
+                        rules,
+                        self._alarms,
+                        self._tallies(rules, now),
+                        now,
+                        *external_alerts,
+                        history=self._history,
                     )
                 )
             )
@@ -153,10 +167,12 @@ class Notifier:
         }
         changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now, level=self._level())
         news |= {incident.id: incident for incident in changed}
-        if news:
+        if news or (alerted_index and not view.alerted_index):
             sent = self._sent.copy()
             incidents = tuple(_updated(current, sent) for current in news.values())
-            command = RecordIncidents(epoch=epoch, incidents=incidents)
+            command = RecordIncidents(
+                epoch=epoch, incidents=incidents, alerted_index=alerted_index or UNSET
+            )
             _, rejected = await propose_batch(self._store, command, actor=self._node)
             for incident, error in rejected:
                 report_item_failure("incident", incident.key, error)
@@ -171,7 +187,30 @@ class Notifier:
                     self._sending.add(message.id)
                     pool.submit(self._deliver, incident, message)
 
-    async def _recall_skipped_entries(self) -> None:
+    def _collected_index(self) -> int:
+        """Return the log index up to which all alerts are collected, or 0 to store none."""
+        index = self._collector.index
+        is_complete = self._collector.skipped_through == self._recalled_through
+        return index if is_complete and self._level() >= OUTCOME_LEVEL else 0
+
+    def _as_news(self, alerts: list[Alert], now: Instant) -> list[Alert]:
+        """Date alerts after the recorded recoveries, and drop those from before the first channel.
+
+        A failure that was still being committed during the previous round has an earlier time than
+        the recoveries recorded in that round, but it is new.
+        """
+        channels = self._store.view.resources("channel")
+        since_us = min([now - FRESH_US, *(channel.created_us for channel in channels)])
+        earliest_us = (
+            now if self._inherited_index and not self._planned_us else self._planned_us + 1
+        )
+        return [
+            alert._replace(observed_at=max(alert.observed_at, earliest_us))
+            for alert in alerts
+            if alert.observed_at >= since_us
+        ]
+
+    async def _recall_skipped_entries(self, after: int) -> None:
         """Read from the history any unreported failures whose log entries were compacted away."""
         through = self._collector.skipped_through
         if through == self._recalled_through:
@@ -179,13 +218,13 @@ class Notifier:
         failures: Sequence[PastFailure] | None = ()
         with contained("history query", "recent failures"):
             if self._store.view.resources("channel"):
-                since_us = self._clock.now_us() - FRESH_US
-                failures = await asyncio.to_thread(self._past_failures, since_us, through)
-            if failures is not None:
-                self._collector.recall(failures)
-                self._recalled_through = through
+                since_us = 0 if after else self._clock.now_us() - FRESH_US
+                failures = await asyncio.to_thread(self._past_failures, since_us, through, after)
             if failures:
+                self._collector.recall(failures)
                 self._planned_us = 0
+            if failures is not None:
+                self._recalled_through = through
 
     def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
         """Return cached 30-day run counts, refreshed only if an alert rule has an SLO."""

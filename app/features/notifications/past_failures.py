@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import orjson
+
+from app.features.notifications.alerts import recorded_job
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.jobs.job import Job
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
     AttemptOutcome,
@@ -13,19 +15,26 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.view import View
 
 
-def failure_event(failure: PastFailure, job: Job) -> ExecutionEnded | FiresSkipped:
-    """Rebuild the event for a past failure, using the job's current definition."""
+def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSkipped | None:
+    """Rebuild the event for a past failure, using the job's current definition if there is one."""
+    job = view.job(failure.job_id) or recorded_job(
+        failure.job_id, failure.name, orjson.loads(failure.tags)
+    )
+    if failure.trigger == Trigger.WORKFLOW and not job.enabled:
+        return None  # whether a user watched a step of a disabled job is no longer known
     fire_us, ended_us = failure.scheduled_us, failure.recorded_us
-    if failure.status == Status.SKIPPED:
+    if failure.status == Status.SKIPPED and failure.trigger == Trigger.SCHEDULE:
         return FiresSkipped(
             id=failure.execution_id,
             job=job,
             first_us=fire_us,
             last_us=fire_us,
             fires=1,
-            next_us=None,
+            next_us=view.next_us(job.id),
+            experiment=failure.experiment,
             reason=failure.reason,
         )
     run = Execution(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from typing import Final
 
 from msgspec import structs
@@ -24,7 +24,7 @@ from app.features.notifications.tracking import (
 )
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, incident_id
-from engine.model.incident import TRACKING_LEVEL, AlertKind, Incident
+from engine.model.incident import OUTCOME_LEVEL, AlertKind, Incident
 from engine.state.view import View
 
 GROUP_WAIT_US: Final = 2_000_000
@@ -40,7 +40,7 @@ def plan(
     now: Instant,
     *,
     incidents: Iterable[Incident] | None = None,
-    level: int = TRACKING_LEVEL,
+    level: int = OUTCOME_LEVEL,
 ) -> list[Incident]:
     """Return the incidents that are new or have changed, with the messages to send.
 
@@ -57,21 +57,31 @@ def plan(
         incident.key: incident for incident in existing
     }  # the latest incident for each cause
     causes: dict[str, list[Alert]] = defaultdict(list)
-    for alert in Grouper(view, latest_by_key, now).assign(alerts):
+    problems = [alert for alert in alerts if alert.kind is not AlertKind.SUCCEEDED]
+    for alert in Grouper(view, latest_by_key, now).assign(problems):
         causes[alert.key].append(alert)
-    changed = []
+    changed: list[Incident] = []
+    if successes := [
+        alert
+        for alert in alerts
+        if alert.kind is AlertKind.SUCCEEDED and alert.key not in latest_by_key
+    ]:
+        from app.features.notifications.successes import success_records  # not at start-up
+
+        changed += success_records(view, rules, successes, now)
+    thresholds = {1, *(rule.spec.after for rule in rules)}
     for key in latest_by_key | causes:
         before, key_alerts = latest_by_key.get(key), causes.get(key, [])
         try:
-            incident = _with_alerts(before and upgraded(view, before), key_alerts, now)
+            incident = _with_alerts(before and upgraded(view, before), key_alerts, thresholds, now)
             incident = _advance(view, incident, rules, key_alerts, now)
             if incident is not before and incident.messages:
                 incident = structs.replace(incident, job_name=job_name_of(view, incident))
         except Exception as error:
             report_item_failure("incident", key, error)
             continue
-        if incident is not before and level < TRACKING_LEVEL:
-            incident = downgraded(incident)
+        if incident is not before and level < OUTCOME_LEVEL:
+            incident = downgraded(incident, level)
         if incident != before:
             changed.append(incident)
     return changed
@@ -82,7 +92,9 @@ def _advance(
 ) -> Incident:
     """Add the messages that are due to an incident, and resolve it if it is over."""
     if not incident.is_open:
-        is_recent = now - incident.resolved_us < ENDED_US
+        is_recent = (
+            now - incident.resolved_us < ENDED_US and incident.kind is not AlertKind.SUCCEEDED
+        )
         return with_messages(view, incident, rules, now) if is_recent else incident
     if now - incident.opened_us < GROUP_WAIT_US:
         return incident
@@ -101,7 +113,9 @@ def _is_over(incident: Incident, now: Instant) -> bool:
     return all(job.recovered_us for job in incident.affected.values())
 
 
-def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -> Incident:
+def _with_alerts(
+    existing: Incident | None, alerts: list[Alert], thresholds: Collection[int], now: Instant
+) -> Incident:
     """Return an incident updated with alerts, or the same object if they add nothing."""
     if existing is not None and not existing.is_open:
         alerts = [
@@ -121,7 +135,7 @@ def _with_alerts(existing: Incident | None, alerts: list[Alert], now: Instant) -
     jobs = (*dict.fromkeys((*incident.jobs, *(alert.job_id for alert in alerts if alert.job_id))),)
     last_us = max(alert.at for alert in alerts)
     if incident.kind in TRACKED_KINDS:
-        incident = with_failures(incident, alerts, now)
+        incident = with_failures(incident, alerts, thresholds, now)
         last_us = max(last_us, incident.last_us)
     if (
         incident is existing

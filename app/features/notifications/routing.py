@@ -8,6 +8,7 @@ from typing import Final
 
 from msgspec import structs
 
+from app.features.notifications.alerts import PAUSE_TOPIC, job_in, recorded_job
 from app.features.notifications.grouping import is_shared
 from app.features.notifications.rules import Rule
 from app.features.notifications.tracking import RECURRENCE_WINDOW_US
@@ -45,9 +46,7 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
     for rule in rules:
         with contained("alert rule", rule.key):
             if (jobs := _reported_jobs(view, rule, incident, now)) is not None:
-                channels = _on_call(view, rule, rule.spec.channels, now) or _default_channels(
-                    view, incident
-                )
+                channels = _channels(view, rule, rule.spec.channels, incident, now)
                 matches.append((rule, channels, jobs))
                 for channel in channels:
                     audience[channel] |= dict.fromkeys(jobs)
@@ -59,7 +58,7 @@ def with_messages(view: View, incident: Incident, rules: Sequence[Rule], now: In
             if jobs and not failing:
                 continue
             if spec.escalate_after and outbox.age(channels) >= parse_duration(spec.escalate_after):
-                for channel in _on_call(view, rule, spec.escalate_to, now):
+                for channel in _channels(view, rule, spec.escalate_to, incident, now):
                     outbox.add(channel, NotificationReason.ESCALATED, failing)
             for channel in channels if spec.remind_every else ():
                 outbox.remind(channel, failing, parse_duration(spec.remind_every))
@@ -78,7 +77,8 @@ class Router:
         for rule, named in self._rules:
             if kind in rule.spec.on and rule.applies_to(job, kind):
                 for channel in named or _channels_for(self._channels, (job.namespace,)):
-                    yield rule.spec, channel
+                    if rule.may_notify(channel, job.namespace):
+                        yield rule.spec, channel
 
 
 class _Outbox:
@@ -177,42 +177,57 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
         return None if spec.jobs or spec.tags else []
     jobs = []
     for job_id in incident.jobs:
-        job, recovered_us = view.job(job_id), incident.recovered_us(job_id)
+        job, recovered_us = job_in(view, incident, job_id), incident.recovered_us(job_id)
         if job is None or (recovered_us and now - recovered_us >= RECURRENCE_WINDOW_US):
             continue
         if job.namespace != incident.namespace and is_shared(incident):
             continue
-        affected = incident.affected.get(job_id)
+        candidates = [job]
         # A rule without selectors applies to the job itself, unless it yields to another rule.
-        outer = affected.workflows if affected and (spec.jobs or spec.tags) else ()
-        workflows = (workflow for workflow in map(view.job, outer) if workflow)
-        candidates = (
-            job,
-            *(workflow for workflow in workflows if workflow.namespace == job.namespace),
-        )
-        if any(_is_reported(view, rule, candidate, kind) for candidate in candidates):
+        if (affected := incident.affected.get(job_id)) and (spec.jobs or spec.tags):
+            workflows = filter(None, map(view.job, affected.workflows))
+            candidates += [outer for outer in workflows if outer.namespace == job.namespace]
+            if affected.name and not affected.notified:  # it may have been edited since
+                candidates.append(recorded_job(job_id, affected.name, affected.tags))
+        if any(
+            rule.applies_to(candidate, kind) and _has_reached(view, incident, candidate, spec.after)
+            for candidate in candidates
+        ):
             jobs.append(job_id)
     return jobs or None
 
 
-def _is_reported(view: View, rule: Rule, job: Job, kind: AlertKind) -> bool:
-    """Return whether an alert rule applies to a job and its failure threshold is reached."""
-    if kind is AlertKind.FAILED and rule.spec.after > 1:
-        last = view.last_run(workflow_id(job.id))
-        if last is None or last.failures < rule.spec.after:
-            return False
-    return rule.applies_to(job, kind)
+def _has_reached(view: View, incident: Incident, job: Job, threshold: int) -> bool:
+    """Return whether a job has had the consecutive losses that an alert rule waits for."""
+    if threshold == 1 or incident.key.startswith(PAUSE_TOPIC):
+        return True
+    affected, last = incident.affected.get(job.id), view.last_run(workflow_id(job.id))
+    recorded = affected.losses if affected else 0
+    if not recorded and incident.kind is not AlertKind.FAILED:
+        return True
+    # Failures from below level 5 are not part of the loss.
+    current = max(last.failures, last.loss.count if last.loss else 0) if last else 0
+    return max(recorded, current) >= threshold
 
 
-def _default_channels(view: View, incident: Incident) -> list[str]:
-    """Return the fallback notification channels for an alert rule that names none.
+def _channels(
+    view: View, rule: Rule, names: tuple[str, ...], incident: Incident, now: Instant
+) -> list[str]:
+    """Return those of a rule's channels that may be notified about an incident.
 
-    They are those in the `default` namespace and in the namespace of the incident's jobs.
+    Without `names`, they are the channels in `default` and in the namespace of the incident's jobs.
     """
     namespaces = {incident.namespace}
     if not is_shared(incident):
-        namespaces = {job.namespace for job in map(view.job, incident.jobs) if job is not None}
-    return _channels_for(view.resources("channel"), namespaces)
+        jobs = (job_in(view, incident, job_id) for job_id in incident.jobs)
+        namespaces = {job.namespace for job in jobs if job} or {""}
+    if not names:
+        return _channels_for(view.resources("channel"), namespaces)
+    return [
+        channel
+        for channel in _on_call(view, rule, names, now)
+        if any(rule.may_notify(channel, namespace) for namespace in namespaces)
+    ]
 
 
 def _channels_for(channels: Iterable[Resource], namespaces: Collection[str]) -> list[str]:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
 from engine.core.clock import DAY_US
@@ -10,7 +12,9 @@ from engine.core.ids import Instant
 from engine.model.demo import is_demo_job, is_demo_resource
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
-from engine.model.kinds.rule import RuleSpec, minute_of
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
+from engine.model.kinds.rota import RotaSpec
+from engine.model.kinds.rule import RuleSpec, channel_keys, minute_of
 from engine.model.resource import key_of
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
@@ -30,22 +34,40 @@ class Rule(NamedTuple):
         overrides: the rules that take precedence over it; see `applies_to`.
         is_demo: the demo company created the rule.
         demo_namespaces: the namespaces of the demo company, if it is loaded.
+        recipients: the keys of the channels that it names, also through on-call schedules.
     """
 
     key: str
     namespace: str
     spec: RuleSpec
-    overrides: tuple[RuleSpec, ...] = ()
+    overrides: tuple[Rule, ...] = ()
     is_demo: bool = False
     demo_namespaces: frozenset[str] = frozenset()
+    recipients: tuple[str, ...] = ()
+
+    def may_notify(self, channel: str, namespace: str) -> bool:
+        """Return whether a channel may be notified about a namespace, or the cluster if it is "".
+
+        A channel outside `default` is limited to its own namespace, unless the rule explicitly asks
+        for more: with a namespace in `jobs`, or for the cluster with `on`.
+        """
+        if channel.split("/")[1] in (GLOBAL_CHANNEL_NAMESPACE, namespace):
+            return True
+        if not namespace:
+            return not self.spec.has_default_alerts
+        return any(fnmatchcase(namespace, text.rpartition("/")[0]) for text in self.spec.jobs)
 
     def covers(self, job: Job) -> bool:
-        """Return whether the alert rule selects a job.
+        """Return whether the alert rule selects a job, and may notify a channel about it.
 
         The demo company's failures are fictional, so only its own rules select its jobs.
         """
         is_fictional = job.namespace in self.demo_namespaces and is_demo_job(job)
-        return (self.is_demo or not is_fictional) and self.spec.covers(job)
+        if (is_fictional and not self.is_demo) or not self.spec.covers(job):
+            return False
+        return not self.spec.channels or any(
+            self.may_notify(channel, job.namespace) for channel in self.recipients
+        )
 
     def applies_to(self, job: Job, kind: AlertKind) -> bool:
         """Return whether the alert rule reports this kind of alert for a job.
@@ -54,7 +76,7 @@ class Rule(NamedTuple):
         alert that they report. A deadline for a job therefore does not silence its failures.
         """
         return self.covers(job) and not any(
-            _reports(override, kind) and override.covers(job) for override in self.overrides
+            _reports(override.spec, kind) and override.covers(job) for override in self.overrides
         )
 
 
@@ -78,15 +100,31 @@ def rules_of(view: View) -> list[Rule]:
             continue
         with contained("alert rule", rule.key):
             spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
+            recipients = tuple(_recipients(view, spec, rule.namespace))
             written.append(
-                Rule(rule.key, rule.namespace, spec, is_demo=is_demo, demo_namespaces=demo)
+                Rule(
+                    rule.key,
+                    rule.namespace,
+                    spec,
+                    is_demo=is_demo,
+                    demo_namespaces=demo,
+                    recipients=recipients,
+                )
             )
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT for rule in written):
         return [*enabled, Rule(DEFAULT, "default", RuleSpec(), demo_namespaces=demo)]
-    other_specs = (rule.spec for rule in enabled if rule.key != DEFAULT)
-    specific = tuple(spec for spec in other_specs if spec.jobs or spec.tags)
+    others = (rule for rule in enabled if rule.key != DEFAULT)
+    specific = tuple(rule for rule in others if rule.spec.jobs or rule.spec.tags)
     return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]
+
+
+def _recipients(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:
+    for key in channel_keys(spec.channels, namespace):
+        if (rota := view.resource(key)) and rota.kind == "rota":
+            yield from RotaSpec.model_validate(rota.body).named(rota.namespace)
+        else:
+            yield key
 
 
 def deadlines(spec: RuleSpec, now: Instant) -> tuple[Instant, Instant, Instant]:

@@ -13,6 +13,7 @@ import structlog
 from msgspec import structs
 
 from app.features.notifications.acknowledgement_links import acknowledgement_path
+from app.features.notifications.alerts import job_in
 from app.features.notifications.excerpts import output_tail, printable
 from app.features.notifications.grouping import job_name_of
 from app.node.keyring import Keyring
@@ -104,7 +105,7 @@ class NotificationContent(NamedTuple):
 
     @property
     def is_about_incident(self) -> bool:
-        """False for a mention and for the message of a `notification` job."""
+        """False for a mention, a success and the message of a `notification` job."""
         return "opened_at" in self.document
 
     @property
@@ -264,6 +265,8 @@ class Sender:
 
     def note(self, incident: Incident, message: Message) -> NotificationContent:
         """Render a message of an incident. Blocks while it reads the history."""
+        if incident.kind is AlertKind.SUCCEEDED:
+            return self._success_note(incident, message)
         names = self._names(incident, message)
         jobs = list(names.values())[:JOBS_SHOWN]
         omitted = incident.jobs_total - len(jobs)
@@ -322,6 +325,33 @@ class Sender:
             links=(link, *(word for line in help_lines for word in line.split() if "://" in word)),
         )
 
+    def _success_note(self, record: Incident, message: Message) -> NotificationContent:
+        run = record.execution_id
+        output = output_tail(_optional(self._output, run) or "")
+        link = self._page("execution", id=run) or self._resource(f"executions/{run}")
+        text = f"{record.cause}\n{link}".rstrip()
+        document = {
+            "event": "run.succeeded",
+            "message_id": message.id,
+            "title": record.title,
+            "job": record.job_name,
+            "execution_id": run,
+            "scheduled_time": rfc3339(record.last_us),
+            "link": link,
+            "output": output,
+        }
+        return NotificationContent(
+            id=message.id,
+            thread=record.id,
+            news=message.news,
+            title=record.title,
+            text=f"{text}{OUTPUT_HEADING}{output}" if output else text,
+            link=link,
+            document=document,
+            output=output,
+            links=(link,),
+        )
+
     def _troubleshooting_lines(
         self, incident: Incident, run: ExecutionId, answer: str
     ) -> Iterator[str]:
@@ -331,8 +361,9 @@ class Sender:
             yield f"Last successful run: {_to_the_second(success_us)}"
         if run and self._console:
             yield f"The run: {self._page('execution', id=run)}"
-            yield f"Step by step: {self._page('replay', id=run)}"
-            yield f"Run it again: {self._page('again', id=run)}"
+            if incident.kind is not AlertKind.APPROVAL:
+                yield f"Step by step: {self._page('replay', id=run)}"
+                yield f"Run it again: {self._page('again', id=run)}"
         elif run and (resource := self._resource(f"executions/{run}")):
             yield f"The run: {resource}"
         if run and incident.kind is AlertKind.FAILED and (trace := self._trace(run)):
@@ -354,7 +385,7 @@ class Sender:
         If the jobs are in several namespaces, a channel gets only those of its own.
         """
         namespace = message.channel.split("/")[1]
-        jobs = {key: self._view.job(key) for key in (*message.jobs, *incident.jobs)}
+        jobs = {key: job_in(self._view, incident, key) for key in (*message.jobs, *incident.jobs)}
         if (
             len({job.namespace for job in jobs.values() if job}) > 1
             and namespace != GLOBAL_CHANNEL_NAMESPACE

@@ -7,11 +7,19 @@ from typing import Final
 
 from msgspec import structs
 
-from app.features.notifications.alerts import FRESH_US, Alert
+from app.features.notifications.alerts import FRESH_US, PAUSE_TOPIC, Alert
 from app.features.notifications.grouping import is_shared
 from engine.core.ids import Instant, JobId
-from engine.model.incident import AffectedJob, AlertKind, Incident, NotificationReason
+from engine.model.incident import (
+    TRACKING_LEVEL,
+    AffectedJob,
+    AlertKind,
+    Incident,
+    NotificationReason,
+)
+from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
 from engine.model.workflows.workflow import graph_of, is_step, workflow_id
 from engine.state.view import View
 
@@ -23,12 +31,17 @@ RECORD_INTERVAL_US: Final = 60_000_000
 CAUSE_MAX: Final = 300
 
 
-def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> Incident:
-    """Mark the alerts' jobs as failing in an incident. Return it as is if they already are."""
+def with_failures(
+    incident: Incident, alerts: Sequence[Alert], thresholds: Collection[int], now: Instant
+) -> Incident:
+    """Mark the alerts' jobs as failing in an incident. Return it as is if they already are.
+
+    `thresholds` are the numbers of losses at which alert rules apply.
+    """
     changes, members = {}, set(incident.jobs)
     for alert in alerts:
         old = incident.affected.get(alert.job_id) if alert.job_id in members else None
-        if old is not None and not _is_change(old, alert):
+        if old is not None and not _is_change(old, alert, thresholds):
             continue
         job = AffectedJob(
             fire_us=alert.at,
@@ -37,6 +50,10 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
             execution_id=alert.execution_id,
             runs_disabled=alert.runs_disabled,
             workflows=alert.workflows,
+            name=f"{alert.namespace}/{alert.job.name}" if alert.job else "",
+            tags=dict(alert.job.spec.tags) if alert.job else {},
+            losses=alert.losses,
+            work=alert.work,
         )
         step = incident.affected.get(alert.failed_step.job_id) if alert.failed_step else None
         if step is not None and step.joined_us >= alert.at:  # this run's failure was announced
@@ -56,10 +73,13 @@ def with_failures(incident: Incident, alerts: Sequence[Alert], now: Instant) -> 
     return structs.replace(incident, affected=affected, namespace=alerts[-1].namespace)
 
 
-def _is_change(job: AffectedJob, alert: Alert) -> bool:
+def _is_change(job: AffectedJob, alert: Alert, thresholds: Collection[int]) -> bool:
     if job.recovered_us:
         return alert.observed_at > job.recovered_us
     if not set(alert.workflows).issubset(job.workflows):
+        return True
+    has_moved = job.name and not job.name.startswith(f"{alert.namespace}/")
+    if has_moved or any(job.losses < threshold <= alert.losses for threshold in thresholds):
         return True
     # Whether a step has recovered depends on the exact run in which it failed.
     interval_us = 1 if is_step(alert.job_id) else RECORD_INTERVAL_US
@@ -81,19 +101,36 @@ def with_recoveries(
 
 
 def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
-    """Return whether a job has succeeded since it failed, or was deleted, disabled or moved."""
+    """Return whether a job's loss is cleared, or the job was deleted, disabled or moved."""
     job, failure = view.job(job_id), incident.affected[job_id]
     if job is None or not (job.enabled or failure.runs_disabled):
         return True
     if job.namespace != incident.namespace and is_shared(incident):
         return True
-    last = view.last_run(workflow_id(job_id))  # steps have no record of their own
-    if last is not None and incident.kind is not AlertKind.EXPERIMENT:
-        last = last.real
+    if incident.key.startswith(PAUSE_TOPIC):
+        return True  # its alert lasts as long as the pause
+    latest = view.last_run(workflow_id(job_id))  # steps have no record of their own
+    last = latest.real if latest and incident.kind is not AlertKind.EXPERIMENT else latest
     # The region that has handled a later run reports the job's failures from now on.
     if last and last.scheduled_us > failure.fire_us and view.locator.other_runners(job):
         return True
-    if last is None or last.status is not Status.SUCCESS or _is_workflow_open(view, failure):
+    if _is_workflow_open(view, failure):
+        return False
+    if failure.losses:
+        return not (latest and latest.loss)
+    return _has_succeeded_since(view, job_id, failure, last)
+
+
+def _has_succeeded_since(
+    view: View, job_id: JobId, failure: AffectedJob, last: LastRun | None
+) -> bool:
+    """Return whether a job has recovered from a problem for which the state records no loss.
+
+    Those are steps, repeats of older work, experiments, rollbacks, and all losses below level 5.
+    """
+    if view.recent_outcome(job_id, failure.work, failure.fire_us) is Outcome.SUCCEEDED:
+        return True
+    if last is None or last.status is not Status.SUCCESS:
         return False
     if last.scheduled_us == failure.fire_us and is_step(job_id):
         # The run in which the step failed succeeded: it retried the step, or handled the failure.
@@ -144,8 +181,14 @@ def upgraded(view: View, incident: Incident) -> Incident:
     return structs.replace(incident, affected=affected)
 
 
-def downgraded(incident: Incident) -> Incident:
+def downgraded(incident: Incident, level: int) -> Incident:
     """Remove the fields and messages that older releases cannot read from an incident."""
+    if level >= TRACKING_LEVEL:
+        affected = {
+            job_id: structs.replace(job, name="", tags={}, losses=0, work="")
+            for job_id, job in incident.affected.items()
+        }
+        return structs.replace(incident, affected=affected)
     messages = tuple(
         structs.replace(message, jobs=())
         for message in incident.messages

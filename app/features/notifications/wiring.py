@@ -72,6 +72,7 @@ def notifier(node: NodeContext) -> Notifier:
         foreseen=lambda: feeds.forecasts(),  # noqa: PLW0108  # set later
         spent=lambda: feeds.budgets(),  # noqa: PLW0108  # set later
         past_failures=partial(recent_failures, node.history),
+        history=node.history,
     )
     node.replication.replica.subscribe(task.on_committed, contain_errors=True)
     return task

@@ -59,6 +59,15 @@ def fire_time_outcomes(
     }
 
 
+def latest_successes(
+    history: Readable, jobs: Collection[JobId], since_us: Instant
+) -> dict[JobId, Instant]:
+    """Return each job's latest fire time or request after `since_us` whose work has succeeded."""
+    with history.cursor() as db:
+        rows = db.execute(sql("latest_successes"), {"jobs": [*jobs], "since": since_us})
+        return dict(rows.fetchall())
+
+
 def _deciding(runs: list[FireTimeOutcome]) -> Iterator[FireTimeOutcome]:
     """Yield the run that decides each fire time, and what repeats have left of skipped ranges."""
     single: dict[Instant, FireTimeOutcome] = {}

@@ -10,7 +10,7 @@ from engine.history.storage.sqlfiles import sql
 
 
 class PastFailure(NamedTuple):
-    """A failed run, or a missed fire time if its status is `skipped`."""
+    """A run or fire time without success. `name` is `namespace/name`, and `tags` is JSON."""
 
     job_id: JobId
     execution_id: ExecutionId
@@ -22,15 +22,21 @@ class PastFailure(NamedTuple):
     error: str
     status_code: int
     experiment: str = ""
+    name: str = ""
+    tags: str = "{}"
 
 
-def recent_failures(history: Readable, since_us: Instant, through: int) -> list[PastFailure] | None:
-    """Return the failures from `since_us` up to the log entry `through`, oldest first.
+def recent_failures(
+    history: Readable, since_us: Instant, through: int, after: int = 0
+) -> list[PastFailure] | None:
+    """Return the failures from `since_us` in the log entries (after, through], oldest first.
 
-    Return None while the history does not have that entry.
+    Return None while the history does not have those entries.
     """
     if history.watermark < through:
         return None
     with history.cursor() as db:
-        rows = db.execute(sql("recent_failures"), {"since": since_us, "through": through})
+        rows = db.execute(
+            sql("recent_failures"), {"since": since_us, "after": after, "through": through}
+        )
         return [PastFailure(*row) for row in rows.fetchall()]

@@ -1,6 +1,6 @@
--- The latest failed run and the latest missed fire time of each job, from the instant $since to the
--- log entry $through. Backfills and imported runs are left out. Injected failures are listed
--- separately, with their experiment.
+-- Each job's latest unsuccessful run of each outcome and trigger, after the instant $since and the log entry
+-- $after, up to the entry $through. Imported runs are left out. Injected failures are listed separately, with
+-- their experiment.
 SELECT
     job_id,
     id,
@@ -11,14 +11,15 @@ SELECT
     reason,
     error,
     status_code,
-    coalesce(experiment, '')
+    coalesce(experiment, ''),
+    namespace || '/' || job_name,
+    coalesce(tags, '{}')
 FROM executions LEFT JOIN (
     SELECT execution_id AS id, experiment FROM injections WHERE attempt IS NULL AND effect = 'failure'
 ) USING (id)
-WHERE recorded_at >= make_timestamp($since) AND raft_index <= $through
-    AND job_version > 0 AND trigger <> 'backfill'
-    AND (status IN ('failed', 'unknown') OR (status = 'skipped' AND reason LIKE 'missed%'))
+WHERE recorded_at >= make_timestamp($since) AND raft_index > $after AND raft_index <= $through
+    AND job_version > 0 AND status <> 'success'
 QUALIFY row_number() OVER (
-    PARTITION BY job_id, status = 'skipped', experiment IS NULL ORDER BY raft_index DESC, raft_pos DESC
+    PARTITION BY job_id, {outcome}, trigger, experiment IS NULL ORDER BY raft_index DESC, raft_pos DESC
 ) = 1
 ORDER BY raft_index, raft_pos

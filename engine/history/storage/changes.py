@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any, TypeAlias
 
 from engine.core.ids import Instant
-from engine.model.incident import Incident, Message
+from engine.model.incident import AlertKind, Incident, Message
 from engine.model.resource import as_written
 from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
@@ -44,6 +44,8 @@ def incident_changes(event: IncidentChanged, at: Instant) -> list[Values]:
     now, before = event.incident, event.before
     is_back = before is not None and now.openings > before.openings
     previous = before if before is not None and not is_back else None
+    if now.kind is AlertKind.SUCCEEDED:  # only its deliveries are recorded
+        previous = now
     rows = []
     if previous is None:
         rows.append(_values(event, "reopened" if is_back else "opened", at))

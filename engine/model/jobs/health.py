@@ -29,12 +29,24 @@ class Health(StrEnum):
         return self in (Health.FAILING, Health.MISSED)
 
 
+class LostWork(Value, frozen=True, kw_only=True):
+    """A lost run, or `fires` lost fire times from `first_us` to `last_us`."""
+
+    outcome: Outcome
+    first_us: Instant
+    last_us: Instant
+    run: ExecutionId
+    fires: int = 1
+
+
 class Loss(Value, frozen=True, kw_only=True):
     """A job's latest failed or missed fire time, until it is repaired or a later one succeeds.
 
     Attributes:
         count: the number of consecutive fire times and other runs that were lost.
         while_disabled: the job was disabled, and an event or a workflow started it.
+        recorded_us: when the latest loss happened.
+        unrepaired: the fire times and events among the losses that no repeat has made up for.
     """
 
     outcome: Outcome
@@ -42,6 +54,8 @@ class Loss(Value, frozen=True, kw_only=True):
     run: ExecutionId
     count: int = 1
     while_disabled: bool = False
+    recorded_us: Instant = 0
+    unrepaired: tuple[LostWork, ...] = ()
 
 
 class LastRun(Struct, frozen=True, gc=False):

@@ -27,7 +27,12 @@ from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 
 _TIME: Final = re.compile(r"\s*([01]?\d|2[0-3]):([0-5]\d)\s*")
-_OPT_IN_ALERTS: Final = (AlertKind.FINDING, AlertKind.FORECAST)
+_OPT_IN_ALERTS: Final = (
+    AlertKind.FINDING,
+    AlertKind.FORECAST,
+    AlertKind.SUCCEEDED,
+    AlertKind.APPROVAL,
+)
 """The alert types that are reported only if a rule lists them explicitly."""
 _DEFAULT_ALERTS: Final = tuple(
     alert_kind for alert_kind in AlertKind if alert_kind not in _OPT_IN_ALERTS
@@ -42,7 +47,8 @@ class RuleSpec(Spec):
         tuple[AlertKind, ...],
         Field(
             description=(
-                "The types of alerts to report. `finding` (anomalies) and `forecast` are "
+                "The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` "
+                "(successful runs, with their output) and `approval` (waiting approvals) are "
                 "reported only if listed. `not_done` uses done_by, `long` uses longer_than, "
                 "and `budget` uses objective. `experiment` is for failures that a chaos "
                 "experiment injected."
@@ -54,7 +60,9 @@ class RuleSpec(Spec):
     after: Annotated[
         int,
         Field(
-            ge=1, le=1_000, description="The number of consecutive failures that raises an alert."
+            ge=1,
+            le=1_000,
+            description="The number of consecutive failed or missed runs that raises an alert.",
         ),
     ] = 1
     done_by: Annotated[
@@ -174,6 +182,11 @@ class RuleSpec(Spec):
             or any(not NAME.fullmatch(job_namespace) for job_namespace in namespaces)
         )
         return ("",) if is_open else tuple(sorted(namespaces))
+
+    @property
+    def has_default_alerts(self) -> bool:
+        """Whether the alert rule reports the same types of alerts as one without `on`."""
+        return set(self.on) == set(_DEFAULT_ALERTS)
 
     def covers(self, job: Job) -> bool:
         """Return whether the alert rule applies to a job."""

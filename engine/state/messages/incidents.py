@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from msgspec import UNSET, UnsetType
+
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.incident import Incident
 from engine.model.jobs.job import Document
@@ -12,7 +14,10 @@ from engine.state.messages import Command, Event
 
 
 class RecordIncidents(Command, frozen=True, kw_only=True):
-    """Record incidents and their notifications, as seen by the leader of `epoch`."""
+    """Record incidents and their notifications, as seen by the leader of `epoch`.
+
+    They cover the alerts of all log entries up to `alerted_index`.
+    """
 
     LEVEL = 3
     FEATURE = "notifications"
@@ -20,6 +25,11 @@ class RecordIncidents(Command, frozen=True, kw_only=True):
 
     epoch: int
     incidents: tuple[Incident, ...]
+    alerted_index: int | UnsetType = UNSET
+
+    def required_level(self) -> tuple[int, str]:
+        """Return the required log format level."""
+        return 5 if self.alerted_index else self.LEVEL, self.FEATURE
 
 
 class AnswerIncident(Command, frozen=True, kw_only=True):
@@ -65,3 +75,9 @@ class IncidentsForgotten(Event, frozen=True, kw_only=True):
     """Incidents that were resolved long ago were removed from the state."""
 
     ids: tuple[str, ...]
+
+
+class AlertsRecorded(Event, frozen=True, kw_only=True):
+    """The alerts of all log entries up to `index` were recorded. A new leader continues there."""
+
+    index: int

@@ -77,6 +77,11 @@ class ApplyResources(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
+        alerts = {
+            on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
+        }
+        if alerts & {AlertKind.SUCCEEDED, AlertKind.APPROVAL}:
+            return 5, "an alert rule for successes or approvals"
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body or name in draft.sealed:

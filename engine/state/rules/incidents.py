@@ -7,10 +7,11 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import Instant
-from engine.model.incident import Incident
+from engine.model.incident import AlertKind, Incident
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.incidents import (
+    AlertsRecorded,
     AnswerIncident,
     IncidentChanged,
     IncidentsForgotten,
@@ -40,6 +41,8 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
             yield _change(state, context, incident, stored)
     if old := _expired_ids(state, state.expiry_cutoff(INCIDENT_RETENTION_US)):
         yield IncidentsForgotten(ids=old)
+    if command.alerted_index and context.level >= 5:
+        yield AlertsRecorded(index=command.alerted_index)
     return Accepted(value=changed)
 
 
@@ -66,16 +69,22 @@ def _merged(stored: Incident, reported: Incident) -> Incident:
 def _expired_ids(state: State, before: Instant) -> tuple[str, ...]:
     """Return the incidents resolved before `before`, plus the oldest beyond the limit."""
     over = sorted(
-        (incident.resolved_us, incident.id)
+        (not _is_sent_success(incident), incident.resolved_us, incident.id)
         for incident in state.incidents.values()
         if not incident.is_open
     )
     surplus = len(state.incidents) - INCIDENTS_MAX
     return tuple(
         identity
-        for position, (ended, identity) in enumerate(over)
+        for position, (_, ended, identity) in enumerate(over)
         if position < surplus or ended < before
     )
+
+
+def _is_sent_success(incident: Incident) -> bool:
+    """Return whether a record only held the messages about a success. Such records expire first."""
+    is_success = incident.kind is AlertKind.SUCCEEDED
+    return is_success and all(message.due_us is None for message in incident.messages)
 
 
 @decides(AnswerIncident)
@@ -122,3 +131,9 @@ def forgotten(state: State, event: IncidentsForgotten) -> None:
     """Remove long-resolved incidents from the state."""
     for identity in event.ids:
         del state.incidents[identity]
+
+
+@evolves(AlertsRecorded)
+def alerts_recorded(state: State, event: AlertsRecorded) -> None:
+    """Store the log index at which a new leader continues to raise alerts."""
+    state.alerted_index = event.index

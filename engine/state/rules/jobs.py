@@ -49,7 +49,7 @@ from engine.state.rules.endings import (
 from engine.state.rules.owners import disown, own_job
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resources import reject_missing_references
+from engine.state.rules.resources import reject_missing_references, rename_in_alert_rules
 from engine.state.rules.slots import reject_over_job_quota
 from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.spent import is_spent
@@ -254,6 +254,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         job=changed, next_us=next_us, comment=command.comment, former=former, before=job
     )
     yield from own_job(state, changed, job, context)
+    if context.level >= 5 and changed.name != job.name and changed.namespace == job.namespace:
+        yield from rename_in_alert_rules(state, job, changed.name, context)
     if command.canary is not None:
         canary = Canary(
             base=job.version, version=changed.version, rule=command.canary, begun_us=(context.at,)
@@ -382,7 +384,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
     job = state.jobs.get(command.id)
     if job is None:
         return job_not_found(command.id)
-    if command.if_spent and not is_spent(state, job):
+    if command.if_spent and not is_spent(state, job, context.at):
         return Rejected(code="CONFLICT", message=f"{job.name} can run again", field="id")
     if refusal := reject_if_referenced(state, job, context, command.deleted_with):
         return refusal

@@ -10,8 +10,10 @@ from itertools import chain
 from operator import attrgetter
 from typing import Final
 
+from msgspec import structs
+
 from engine.model.credentials.references import is_local, parse_vault_reference
-from engine.model.jobs.job import JobSpec
+from engine.model.jobs.job import Job, JobSpec
 from engine.model.resource import (
     BACKUP,
     CONNECTION,
@@ -40,6 +42,7 @@ from engine.state.rules.subscriptions import LISTENERS, follow
 from engine.state.state import State, full_name
 
 RESOURCES_MAX: Final = 10_000
+RULE_JOBS_MAX: Final = 1_000
 JOB_REFERENCES: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
     SECRET: attrgetter("secrets"),
     SEMAPHORE: semaphores_of,
@@ -120,6 +123,31 @@ def _referrers(state: State, key: str, going: Collection[str]) -> Iterator[str]:
         for job in chain(state.jobs.values(), tried):
             if name in JOB_REFERENCES[kind](job.spec):
                 yield f"the job {full_name(job.namespace, job.name)}"
+
+
+def rename_in_alert_rules(
+    state: State, job: Job, name: str, context: Context
+) -> Iterator[ResourceSaved]:
+    """Update the alert rules that name a renamed job, or one of its steps, without a wildcard.
+
+    A name without a namespace also matches jobs elsewhere, so the new name is added beside it.
+    """
+    renamed: dict[str, list[str]] = {}
+    for suffix in ("", *(f".{step}" for step in job.spec.steps)):
+        old, new = job.name + suffix, full_name(job.namespace, name + suffix)
+        renamed |= {old: [old, new], full_name(job.namespace, old): [new]}
+    for rule in [resource for resource in state.resources.values() if resource.kind == "rule"]:
+        before = rule.body.get("jobs", ())
+        jobs = [*dict.fromkeys(new for old in before for new in renamed.get(old, [old]))]
+        if {*jobs} != {*before} and len(jobs) <= RULE_JOBS_MAX:
+            edited = structs.replace(
+                rule,
+                body=rule.body | {"jobs": jobs},
+                version=rule.version + 1,
+                updated_us=context.at,
+            )
+            comment = f"the job {job.name} was renamed to {name}"
+            yield ResourceSaved(resource=edited, fields=("jobs",), comment=comment, before=rule)
 
 
 def _next_version(stored: Resource | None, draft: Draft, context: Context) -> Resource:

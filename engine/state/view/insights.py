@@ -59,3 +59,8 @@ class InsightView(BaseView):
     def incident(self, identity: str) -> Incident | None:
         """Return the incident with this id, or None if it is no longer stored."""
         return self._state.incidents.get(identity)
+
+    @property
+    def alerted_index(self) -> int:
+        """The log index up to which alerts are recorded in incidents; 0 if unknown."""
+        return self._state.alerted_index

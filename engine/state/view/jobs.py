@@ -121,7 +121,7 @@ class JobView(BaseView):
         jobs = list(self._state.jobs.values())
         return tuple(job.id for job in jobs if job.enabled and is_reboot(job.spec.schedule))
 
-    def spent_jobs(self) -> list[Job]:
+    def spent_jobs(self, at: Instant) -> list[Job]:
         """Return the jobs that are set to be deleted after their last run and have finished it."""
         candidates = self._self_deleting_jobs
         if candidates is None:
@@ -134,7 +134,7 @@ class JobView(BaseView):
                     self._self_deleting_jobs = candidates
         with self._lock:
             state = self._state
-            return [job for job in candidates if job.id in state.jobs and is_spent(state, job)]
+            return [job for job in candidates if job.id in state.jobs and is_spent(state, job, at)]
 
     def unmet_dependencies(self, job: Job, fire_us: Instant) -> str:
         """Return why a job's dependencies already rule out a fire time, or "" if they do not."""

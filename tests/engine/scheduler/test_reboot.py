@@ -70,7 +70,7 @@ def test_a_start_runs_the_job_once_even_if_a_much_later_leader_decides_it():
     decide(log, since=log.now + 2 * GRACE_US)
     (run,) = view.open_executions()
     log.ok(CancelExecution(id=run.id))
-    assert (decide(log), view.next_us(JOB), view.spent_jobs()) == ((), None, [])
+    assert (decide(log), view.next_us(JOB), view.spent_jobs(0)) == ((), None, [])
 
 
 def test_a_pause_and_an_open_run_skip_the_start():

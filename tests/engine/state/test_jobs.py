@@ -98,7 +98,7 @@ def test_one_off_job_is_deleted_only_after_its_last_run_ends() -> None:
     (run,) = log.ok(StartExecutions(epoch=epoch, fires=(Fire(JOB, 1, 10 * SECOND, None),)))
     assert log.refused(delete).code == "CONFLICT", "its run is open"
     log.ok(RecordExecutions(results=(result(run, AttemptOutcome.SUCCESS),)))
-    assert is_spent(log.state, log.state.jobs[JOB])
+    assert is_spent(log.state, log.state.jobs[JOB], log.now)
     log.ok(delete)
     assert JOB not in log.state.jobs
 

@@ -1,6 +1,7 @@
 """Tests for the queries that derive their results from the state."""
 
 from contextlib import nullcontext
+from functools import partial
 
 import pytest
 
@@ -28,7 +29,7 @@ def test_sorted_jobs_are_cached_until_a_job_changes(machine):
 
 def test_a_snapshot_counts_as_a_change_of_everything(machine):
     view = View(machine.state, nullcontext())
-    assert view.spent_jobs() == []
+    assert view.spent_jobs(0) == []
     view.replace_state(State())
     assert (view.changes, view.job_changes, view.resource_changes, view.applied_index) == (
         1,
@@ -43,7 +44,7 @@ def test_an_unregistered_member_lowers_the_level(machine):
 
 
 def test_a_job_is_spent_only_when_nothing_can_run_any_more(machine):
-    spent = machine.view.spent_jobs
+    spent = partial(machine.view.spent_jobs, NOW)
     kept = machine.add("kept", None)
     machine.add("recurring", after_last_run="delete", ends_at="2036-01-01T00:00:00Z")
     assert spent() == []
@@ -155,7 +156,7 @@ def test_a_step_waits_long_only_for_the_runs_of_others(machine):
 
 def test_a_job_that_never_ran_is_not_spent_and_its_runs_end_with_its_schedule(machine):
     job = machine.add("a", None, after_last_run="delete", ends_at="1970-01-01T10:00:05Z")
-    assert (machine.view.spent_jobs(), [*machine.view.runs_from(job, NOW)]) == ([], [NOW])
+    assert (machine.view.spent_jobs(0), [*machine.view.runs_from(job, NOW)]) == ([], [NOW])
 
 
 def test_the_run_of_a_deleted_job_has_no_sender(machine):

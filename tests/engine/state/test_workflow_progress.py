@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from app.features.notifications.alerts import AlertCollector
+from app.features.notifications.collector import AlertCollector
 from app.node.health import wait_alarms
 from engine.model.runs.execution import Status
 from engine.state.entry import Entry

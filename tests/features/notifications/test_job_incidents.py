@@ -3,7 +3,7 @@
 import pytest
 from msgspec import structs
 
-from app.features.notifications.alerts import AlertCollector
+from app.features.notifications.collector import AlertCollector
 from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.features.notifications.rules import rules_of
 from engine.history.queries.recent_failures import PastFailure

@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
-from app.features.notifications.alerts import Alert, AlertCollector, ongoing_alerts
+from app.features.notifications.alerts import Alert
+from app.features.notifications.collector import AlertCollector
+from app.features.notifications.conditions import ongoing_alerts
 from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.features.notifications.rules import rules_of
 from engine.federation.members import Member, Membership

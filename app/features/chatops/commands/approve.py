@@ -2,16 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import not_found
 from app.features.chatops.registry import ChatContext, command
 from app.features.chatops.replies import ChatReply, chat_reply
-from engine.core.ids import ExecutionId
-from engine.model.jobs.job import Job
-from engine.model.workflows.workflow import StepStatus, graph_of
 
 
 @command("approve", "RUN STEP")
@@ -45,15 +40,3 @@ async def _answer_approval(
     return chat_reply(
         (context.link(flow.workflow), f": {step} {'approved' if is_approved else 'rejected'}")
     )
-
-
-def pending_approvals(context: ChatContext, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
-    """Yield the run ID, step name and message of each workflow step awaiting approval."""
-    view = context.services.view
-    for run in view.open_executions(job.id) if job.spec.is_workflow else ():
-        if (flow := view.flow(run.id)) is None:
-            continue
-        for name, step in flow.steps.items():
-            node = graph_of(flow.workflow).nodes[name]
-            if step.status is StepStatus.WAITING and node.type == "approval":
-                yield run.id, name, str(node.config.get("message", ""))

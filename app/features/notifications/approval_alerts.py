@@ -1,0 +1,51 @@
+"""Raises alerts for workflow steps and job versions that wait for approval."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from functools import partial
+
+from app.features.notifications.alerts import (
+    Alert,
+    job_alert,
+)
+from app.features.notifications.rules import Rule
+from engine.core.ids import ExecutionId, Instant
+from engine.model.incident import AlertKind
+from engine.model.jobs.job import Job
+from engine.model.workflows.workflow import StepStatus, graph_of
+from engine.state.view import View
+
+
+def approval_alerts(view: View, rules: Sequence[Rule], now: Instant) -> Iterator[Alert]:
+    """Yield an alert for each approval that a job of these alert rules waits for."""
+    for job in view.jobs():
+        if not (job.needs_review or job.spec.is_workflow) or not any(
+            rule.covers(job) for rule in rules
+        ):
+            continue
+        alert = partial(
+            job_alert,
+            AlertKind.APPROVAL,
+            job=job,
+            problem="is waiting for approval",
+            at=job.updated_at,
+            observed_at=now,
+        )
+        if job.needs_review:
+            cause = f"version {job.version} does not run until another user approves it"
+            yield alert("approval", cause=cause)
+        for run, step, message in pending_approvals(view, job):
+            cause = f"step {step}: {message or 'approve or reject it'}"
+            yield alert(f"approval:{run}:{step}", cause=cause, execution_id=run)
+
+
+def pending_approvals(view: View, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
+    """Yield the run ID, step name and message of each workflow step awaiting approval."""
+    for run in view.open_executions(job.id) if job.spec.is_workflow else ():
+        if (flow := view.flow(run.id)) is None:
+            continue
+        for name, step in flow.steps.items():
+            node = graph_of(flow.workflow).nodes[name]
+            if step.status is StepStatus.WAITING and node.type == "approval":
+                yield run.id, name, str(node.config.get("message", ""))

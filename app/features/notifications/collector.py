@@ -1,0 +1,210 @@
+"""Collects the alerts that events in the Raft log raise.
+
+Every node does this, so that a new leader continues where the previous one stopped.
+"""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Sequence
+from functools import cached_property
+from itertools import count, takewhile
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from app.features.notifications.alerts import (
+    FRESH_US,
+    Alert,
+)
+from app.features.notifications.rules import Rule, rules_of
+from app.features.notifications.run_alerts import (
+    loss_alert,
+    rollback_alert,
+    success_alert,
+)
+from engine.core.containment import contained
+from engine.core.ids import Instant
+from engine.history.queries.recent_failures import PastFailure
+from engine.model.incident import OUTCOME_LEVEL, AlertKind
+from engine.model.jobs.job import Job
+from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome, outcome_of, reason_of
+from engine.model.runs.reason import Reason
+from engine.model.workflows.workflow import is_step
+from engine.state.messages import Committed
+from engine.state.messages.canaries import CanaryEnded
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.messages.resources import ResourceDeleted, ResourceSaved
+from engine.state.outcomes import outcome_of_skip
+from engine.state.view import View
+from engine.timing.parse import MANUALLY
+
+if TYPE_CHECKING:
+    from app.features.notifications.failed_steps import FailedSteps
+    from app.features.notifications.miss_streaks import MissStreaks
+
+ALERTS_MAX: Final = 10_000
+UNREPORTED_MAX: Final = 200_000
+"""The higher limit that applies while the oldest alert is not yet recorded in an incident."""
+_SUCCESS: Final = Status.SUCCESS
+_ALERTING_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
+_RESOURCE_EVENTS: Final = frozenset({ResourceSaved, ResourceDeleted})
+
+
+class _Entry(NamedTuple):
+    number: int
+    log_index: int
+    alert: Alert
+
+
+class AlertCollector:
+    """A Raft log subscriber that remembers the latest alert of each key.
+
+    Attributes:
+        index: the last log entry whose alerts were collected.
+        skipped_through: the last log entry that this subscriber never received because a snapshot
+            replaced it, or 0 if there is none.
+    """
+
+    def __init__(self, view: View) -> None:
+        self._view = view
+        self._lock = threading.Lock()
+        self._number = count(1)
+        self.index = 0
+        self.skipped_through = 0
+        self._entries: dict[str, _Entry] = {}
+        self._success_rules: list[Rule] | None = None
+        self._streaks: MissStreaks | None = None
+
+    def on_committed(self, committed: Committed) -> None:
+        """Collect the alerts of a committed log entry. Called in the Raft tick thread."""
+        if committed.index > self.index + 1:
+            self.skipped_through, self._success_rules = committed.index - 1, None
+        if not committed.event_types.isdisjoint(_RESOURCE_EVENTS):
+            self._success_rules = None
+        if not committed.event_types.isdisjoint(_ALERTING_EVENTS):
+            self._collect(committed)
+        self.index = committed.index
+
+    def _collect(self, committed: Committed) -> None:
+        if self._success_rules is None:
+            rules = rules_of(self._view)
+            self._success_rules = [rule for rule in rules if AlertKind.SUCCEEDED in rule.spec.on]
+        for event in committed.events:
+            # Compare exact types, for speed.
+            if type(event) is ExecutionEnded and event.status is _SUCCESS:
+                if self._streaks:
+                    self._streaks.end(event.job.id)
+                if self._success_rules and _is_wanted(event, self._success_rules):
+                    self._remember(success_alert(event, committed.at), committed.index)
+            elif type(event) is ExecutionEnded or type(event) is FiresSkipped:
+                self._examine(event, committed.at, committed.index)
+            elif type(event) is CanaryEnded and not event.is_promoted:
+                is_automatic = any(node.node == committed.actor for node in self._view.nodes())
+                if is_automatic:
+                    self._remember(rollback_alert(event, committed.at), committed.index)
+
+    def recall(self, failures: Sequence[PastFailure]) -> None:
+        """Collect the alerts of log entries that were lost to compaction."""
+        from app.features.notifications.past_failures import failure_event  # not at start-up
+
+        for failure in failures:
+            if event := failure_event(self._view, failure):
+                self._examine(event, failure.recorded_us, self.skipped_through)
+
+    def _examine(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant, index: int) -> None:
+        if isinstance(event, FiresSkipped):
+            outcome = outcome_of_skip(event)
+        else:
+            outcome = outcome_of(event.status, event.reason)
+        if not outcome.is_loss:
+            return
+        with contained("job", event.job.id):
+            if isinstance(event, ExecutionEnded) and not self._needs_alert(event, outcome):
+                return
+            alert = loss_alert(self._view, event, seen_us)
+            if alert.kind is not AlertKind.EXPERIMENT:
+                if isinstance(event, ExecutionEnded) and outcome is Outcome.FAILED:
+                    alert = alert._replace(failed_step=self._failed_steps.add(event))
+                elif self._is_tolerated(event, seen_us):
+                    return
+            self._remember(alert, index)
+
+    @cached_property
+    def _failed_steps(self) -> FailedSteps:
+        from app.features.notifications.failed_steps import FailedSteps
+
+        return FailedSteps()
+
+    def _needs_alert(self, event: ExecutionEnded, outcome: Outcome) -> bool:
+        run, job = event.execution, event.job
+        if outcome is Outcome.MISSED and not run.failed_by:
+            # A repeat that does not run changes no outcome, and a step is left to its workflow.
+            return run.trigger in (Trigger.SCHEDULE, Trigger.EVENT)
+        # A paused heartbeat job is under maintenance.
+        is_paused = run.is_reported and self._view.pause_at(job, event.completed_us)
+        return not is_paused and self._is_unattended(run, job)
+
+    def _is_unattended(self, run: Execution, job: Job) -> bool:
+        """Return whether a failed run needs an alert because no user is watching it.
+
+        A user who runs a disabled job manually sees the result. A job without a schedule is
+        disabled by default, so being disabled shows no intent in that case. Steps follow their
+        workflow.
+        """
+        if run.trigger is Trigger.BACKFILL and self._view.level() < OUTCOME_LEVEL:
+            return False
+        if run.part and (parent := self._view.execution(run.part.run)):
+            workflow = self._view.job(parent.job_id)
+            if workflow is not None and (is_step(job.id) or not job.enabled):
+                return self._is_unattended(parent, workflow)
+        if job.enabled or job.spec.runs_elsewhere:
+            return job.enabled
+        is_by_hand = run.trigger in (Trigger.MANUAL, Trigger.REPLAY)
+        return not is_by_hand or job.spec.schedule.strip().lower() == MANUALLY
+
+    def _is_tolerated(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> bool:
+        """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""
+        is_event = isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.EVENT
+        is_debounced = is_event and reason_of(event.reason) is Reason.REPLACED
+        if self._view.level() >= OUTCOME_LEVEL and not is_debounced:
+            return False
+        from app.features.notifications.miss_streaks import MissStreaks  # rarely used
+
+        self._streaks = self._streaks or MissStreaks(self._view)
+        return not self._streaks.add(event, seen_us)
+
+    def _remember(self, alert: Alert, index: int) -> None:
+        with self._lock:
+            entries = self._entries
+            if alert.key in entries and entries[alert.key].log_index > index:
+                return
+            entries.pop(alert.key, None)
+            entries[alert.key] = _Entry(next(self._number), index, alert)
+            if len(entries) > ALERTS_MAX:
+                oldest = next(iter(entries.values()))
+                is_unreported = 0 < self._view.alerted_index < oldest.log_index
+                if not is_unreported or len(entries) > UNREPORTED_MAX:
+                    del entries[oldest.alert.key]
+
+    def after(self, number: int, now: Instant, alerted_index: int = 0) -> tuple[int, list[Alert]]:
+        """Return the next cursor, and the alerts collected after the cursor `number`.
+
+        Those of log entries up to `alerted_index` are left out or, if that is 0, the old ones.
+        """
+        with self._lock:
+            latest_first = reversed(self._entries.values())
+            news = [*takewhile(lambda entry: entry.number > number, latest_first)]
+        alerts = [
+            alert
+            for _, index, alert in reversed(news)
+            if (index > alerted_index if alerted_index else alert.observed_at >= now - FRESH_US)
+        ]
+        return news[0].number if news else number, alerts
+
+
+def _is_wanted(success: ExecutionEnded, rules: Sequence[Rule]) -> bool:
+    """Return whether one of these alert rules reports a success. Marking a run done is none."""
+    run = success.execution
+    if is_step(run.job_id) or (run.is_repeat and not run.started_us):
+        return False
+    return any(rule.covers(success.job) for rule in rules)

@@ -1,0 +1,116 @@
+"""Raises alerts for jobs that were not done by an alert rule's daily deadline."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Final
+
+from app.features.notifications.alerts import (
+    Alert,
+    job_alert,
+    open_alerts,
+)
+from app.features.notifications.excerpts import HISTORY_WAIT_S
+from app.features.notifications.rules import Rule, deadlines
+from engine.core.containment import contained
+from engine.core.ids import Instant
+from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes, latest_successes
+from engine.history.readable import Readable
+from engine.model.incident import AlertKind
+from engine.model.jobs.job import Job
+from engine.model.jobs.job_references import job_started_by
+from engine.model.runs.execution import Status
+from engine.model.runs.outcome import Outcome
+from engine.state.view import View
+from engine.timing.parse import MANUALLY
+
+FREQUENT_US: Final = 3_600_000_000
+"""A job that is due again within this time may have a run open at the deadline."""
+
+
+def deadline_alerts(view: View, history: Readable, rule: Rule, now: Instant) -> Iterator[Alert]:
+    """Yield an alert for each job that missed an alert rule's latest deadline. Blocks."""
+    since, until, _ = deadlines(rule.spec, now)
+    due = {job.id: (job, fire_us) for job, fire_us in _doubtful_jobs(view, rule, since, until)}
+    if not due:
+        return
+    # Read the state first, so that a run that ends meanwhile is found in the history.
+    unfinished = {key: _unfinished(view, job, since, until) for key, (job, _) in due.items()}
+    if not history.wait_for(view.applied_index, HISTORY_WAIT_S):
+        yield from open_alerts(view, now, AlertKind.NOT_DONE, f":{rule.key}:")
+        return
+    outcomes = fire_time_outcomes(history, due, since + 1, until + 1, omits_usual=True)
+    successes = latest_successes(history, due, since)
+    for key, (job, fire_us) in due.items():
+        if cause := _why_not_done(successes.get(key, 0), unfinished[key], outcomes[key]):
+            topic, problem = f"not_done:{rule.key}", f"was not done by {rule.spec.done_by}"
+            yield job_alert(
+                AlertKind.NOT_DONE, topic, job, problem, at=fire_us, observed_at=now, cause=cause
+            )
+
+
+def _doubtful_jobs(
+    view: View, rule: Rule, since: Instant, until: Instant
+) -> Iterator[tuple[Job, Instant]]:
+    """Yield the jobs that were due in (since, until] and may not be done, with the due time."""
+    has_selectors = bool(rule.spec.jobs or rule.spec.tags)
+    triggered = set(map(job_started_by, view.resources("trigger")))
+    for job in view.jobs():
+        if (
+            not rule.applies_to(job, AlertKind.NOT_DONE)
+            or job.created_at >= until
+            or view.locator.other_runners(job)  # rules are shared, so those regions check it
+        ):
+            continue
+        is_manual = job.spec.schedule.strip().lower() == MANUALLY
+        start_us = max(since, job.created_at)
+        latest = view.last_run(job.id)
+        last = latest.real if latest and not latest.loss else None
+        success_us = last.scheduled_us if last and last.status is Status.SUCCESS else 0
+        if success_us > since and last is not latest:
+            continue  # only a chaos experiment has affected it since
+        if job.enabled and not is_manual:
+            with contained("job", job.id):
+                fire_us = view.fires(job).next_after(max(start_us, success_us))
+                if fire_us is not None and fire_us <= until:
+                    yield job, fire_us
+        elif has_selectors and success_us <= since:
+            is_expected = is_manual or f"{job.namespace}/{job.name}" in triggered
+            if is_expected:
+                yield job, until
+
+
+def _unfinished(view: View, job: Job, since: Instant, until: Instant) -> dict[Instant, str]:
+    """Describe a job's open work by its fire time, or under 0 if it need not be finished yet."""
+
+    def required(fire_us: Instant) -> Instant:
+        following = view.fires(job).next_after(fire_us) or 0
+        is_routine = until <= following <= fire_us + FREQUENT_US
+        return fire_us if since < fire_us < until and not is_routine else 0
+
+    unfinished = {}
+    if (next_us := view.next_us(job.id)) is not None and next_us <= until:
+        unfinished[required(next_us)] = "it did not run"
+    for run in view.open_executions(job.id):
+        fire_us = required(run.scheduled_us) if run.full_context.cause.has_fire_time else 0
+        unfinished[fire_us] = (
+            f"it waits for {run.waits_for}" if run.waits_for else "it is still running"
+        )
+    return unfinished
+
+
+def _why_not_done(
+    success_us: Instant, unfinished: Mapping[Instant, str], outcomes: Sequence[FireTimeOutcome]
+) -> str:
+    """Return why a job is not done, or "" if it succeeded and nothing later is lost or open."""
+    later = [decided for decided in outcomes if decided.last_us > success_us]
+    lost = [decided for decided in later if decided.outcome.is_loss]
+    is_open = any(fire_us > success_us for fire_us in unfinished)
+    if success_us and not lost and not is_open:
+        return ""
+    if unfinished:
+        return unfinished[max(unfinished)]
+    if not later:
+        return "no run has succeeded"
+    latest = (lost or later)[-1]
+    return "it failed" if latest.outcome is Outcome.FAILED else f"it did not run: {latest.reason}"

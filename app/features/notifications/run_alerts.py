@@ -1,0 +1,198 @@
+"""Builds the alerts for runs and fire times that have ended."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from app.features.notifications.alerts import (
+    Alert,
+    AlertGroup,
+    job_alert,
+    name_of,
+)
+from engine.core.ids import Instant, JobId
+from engine.dispatch.target_names import job_server_name, uses_shared_server
+from engine.model.incident import AlertKind
+from engine.model.jobs.job import Job
+from engine.model.jobs.selectors import governing_workflows
+from engine.model.runs.context import fire_time_key
+from engine.model.runs.execution import Execution, Trigger
+from engine.model.runs.outcome import Outcome, outcome_of, reason_of
+from engine.model.runs.reason import Reason
+from engine.model.workflows.workflow import is_step
+from engine.state.event_documents import approximate_duration
+from engine.state.messages.canaries import CanaryEnded
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.view import View
+
+_TARGET_DOWN_CODES: Final = frozenset({0, 502, 503, 504})
+"""Status codes that suggest that the target is down; 0 stands for no response."""
+
+
+def loss_alert(view: View, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> Alert:
+    """Build the alert for a loss. It reads the state, so call it when the event is applied."""
+    job, last = event.job, view.last_run(event.job.id)
+    if isinstance(event, FiresSkipped):
+        alert = _skip_alert(event, seen_us)._replace(work=fire_time_key(job.id, event.last_us))
+    else:
+        run = event.execution
+        parent = view.execution(run.part.run) if run.part and is_step(job.id) else None
+        alert = _ending_alert(view, event, seen_us)._replace(
+            # Successes from before a repeat do not make up for its failure.
+            at=(run.started_us or seen_us) if run.is_repeat and not run.part else run.scheduled_us,
+            execution_id=run.id,
+            workflows=workflows_of(view, job, run),
+            work=(parent or run).full_context.work,
+        )
+    if last and last.loss and alert.kind is not AlertKind.EXPERIMENT:
+        return alert._replace(losses=last.loss.count)
+    return alert
+
+
+def _skip_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
+    job, fire_us, cause = event.job, event.last_us, f"skipped: {event.reason}"
+    if event.experiment:
+        alert = experiment_alert(event.experiment, job, fire_us, seen_us, cause)
+    elif reason_of(event.reason) is Reason.TOO_LATE:
+        alert = _late_alert(event, seen_us)
+    else:
+        alert = _missed_run_alert(job, fire_us, seen_us, cause)
+    return alert._replace(execution_id="" if job.spec.runs_elsewhere else event.id)
+
+
+def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
+    job, run, result = event.job, event.execution, event.result
+    cause = (result.error if result else "") or event.reason
+    if run.failed_by:
+        return experiment_alert(run.failed_by, job, run.scheduled_us, seen_us, cause)
+    is_missed = outcome_of(event.status, event.reason) is Outcome.MISSED
+    # The job already belongs to the incident of an open circuit.
+    if is_missed and not is_behind_open_circuit(view, run):
+        return _missed_run_alert(job, run.scheduled_us, seen_us, f"{event.status}: {event.reason}")
+    is_silent = result is not None and result.status_code in _TARGET_DOWN_CODES
+    if result is not None and result.injected and result.is_injected_failure:
+        name, is_silent = result.injected.experiment, False
+        cause = f"an earlier attempt failed, and the experiment {name} failed the last one"
+    if step := _calling_step(view, job, run):
+        cause = f"{step}: {cause}"
+    is_down = is_silent and uses_shared_server(job.spec.protocol)
+    return run_alert(job, run, cause, seen_us, is_down=is_down)
+
+
+def is_behind_open_circuit(view: View, run: Execution) -> bool:
+    """Return whether a run waits for a target whose circuit breaker is open."""
+    circuits = view.circuits() if run.awaits else ()
+    return any(circuit.is_open and circuit.target == run.awaits for circuit in circuits)
+
+
+def workflows_of(view: View, job: Job, run: Execution) -> tuple[JobId, ...]:
+    """Return the workflows around a run whose alert rules also apply to it."""
+    return tuple(workflow.id for workflow in governing_workflows(job, view.enclosing_runs(run)))
+
+
+def _calling_step(view: View, job: Job, run: Execution) -> str:
+    """Describe the workflow step that started a run, or "" if its namespace has none."""
+    if run.part is None or is_step(job.id) or (parent := view.execution(run.part.run)) is None:
+        return ""
+    workflow = view.job(parent.job_id)
+    if workflow is None or workflow.namespace != job.namespace:
+        return ""
+    return f"step {run.part.node} of {name_of(workflow)}"
+
+
+def run_alert(job: Job, run: Execution, cause: str, seen_us: Instant, *, is_down: bool) -> Alert:
+    """Build the alert for a run that failed, or that is waiting for its target."""
+    group = None
+    # A run that failed before its first attempt, as in a deadlock, says nothing about its target.
+    if (run.attempt_started_us or run.awaits) and (target := job_server_name(job.spec)):
+        title, waits = f"Jobs that call {target} fail", bool(run.awaits)
+        group = AlertGroup(f"failed:{target}", title, target, is_down or waits, is_certain=waits)
+    return job_alert(
+        AlertKind.FAILED,
+        "failed",
+        job,
+        "failed",
+        at=run.scheduled_us,
+        observed_at=seen_us,
+        cause=cause,
+        execution_id=run.id,
+        group=group,
+        runs_disabled=not job.enabled and run.trigger is not Trigger.SCHEDULE,
+    )
+
+
+def experiment_alert(
+    experiment: str, job: Job, fire_us: Instant, seen_us: Instant, cause: str
+) -> Alert:
+    """Build the alert for a run that a chaos experiment failed.
+
+    All of the experiment's jobs in one namespace share an incident.
+    """
+    title = f"Experiment {experiment}: injected failures"
+    return job_alert(
+        AlertKind.EXPERIMENT,
+        "experiment",
+        job,
+        "failed in an experiment",
+        at=fire_us,
+        observed_at=seen_us,
+        cause=cause,
+        group=AlertGroup(f"experiment:{experiment}", title, is_certain=True),
+        runs_disabled=not job.enabled,
+    )
+
+
+def _late_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
+    group = AlertGroup("missed", "Fire times were missed", is_certain=True)
+    if event.job.spec.runs_elsewhere:
+        group = AlertGroup("heartbeats", "Several heartbeats missed their pings")
+    return job_alert(
+        AlertKind.MISSED,
+        "missed",
+        event.job,
+        "missed its ping" if event.job.spec.runs_elsewhere else "missed a run",
+        at=event.last_us,
+        observed_at=seen_us,
+        cause=event.reason,
+        group=group,
+    )
+
+
+def _missed_run_alert(job: Job, fire_us: Instant, seen_us: Instant, cause: str) -> Alert:
+    return job_alert(
+        AlertKind.MISSED,
+        "lost",
+        job,
+        "missed a run",
+        at=fire_us,
+        observed_at=seen_us,
+        cause=f"the latest run was {cause}",
+        group=AlertGroup("lost", "Runs of several jobs are skipped or cancelled"),
+        runs_disabled=not job.enabled,
+    )
+
+
+def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
+    """Build the alert for a successful run. Each run has its own key."""
+    run = event.execution
+    took = approximate_duration(event.completed_us - (run.started_us or event.completed_us))
+    return job_alert(
+        AlertKind.SUCCEEDED,
+        f"succeeded:{run.id}",
+        event.job,
+        "succeeded",
+        at=run.scheduled_us,
+        observed_at=seen_us,
+        cause=f"the run took {took}",
+        execution_id=run.id,
+    )
+
+
+def rollback_alert(event: CanaryEnded, seen_us: Instant) -> Alert:
+    """Build the alert for the automatic rollback of a canary."""
+    canary = event.canary
+    problem = f"is back on version {canary.base}"
+    cause = f"version {canary.version} was rolled back: {event.reason}"
+    return job_alert(
+        AlertKind.FAILED, "canary", event.job, problem, at=seen_us, observed_at=seen_us, cause=cause
+    )

@@ -1,0 +1,56 @@
+"""Plans the notifications about successful runs.
+
+Their messages are stored in an incident that is never open, so that they are retried like others.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+
+from msgspec import structs
+
+from app.features.notifications.alerts import (
+    Alert,
+)
+from app.features.notifications.routing import Router
+from app.features.notifications.rules import Rule
+from engine.core.ids import Instant, incident_id
+from engine.model.incident import Incident, NotificationReason
+from engine.state.view import View
+
+
+def success_records(
+    view: View, rules: Sequence[Rule], alerts: Sequence[Alert], now: Instant
+) -> Iterator[Incident]:
+    """Yield a resolved incident with the messages for each success that an alert rule reports."""
+    router = Router(view, [rule for rule in rules if not rule.spec.is_quiet(now)], now)
+    # Alertmanager has no messages that are not alerts.
+    usable = {
+        channel.key
+        for channel in view.resources("channel")
+        if not channel.body.get("where", "").startswith("alertmanager+")
+    }
+    for alert in alerts:
+        assert alert.job is not None
+        record = Incident(
+            id=incident_id(alert.key, alert.at),
+            key=alert.key,
+            kind=alert.kind,
+            title=alert.title,
+            cause=alert.cause,
+            opened_us=now,
+            last_us=alert.at,
+            resolved_us=now,
+            jobs=(alert.job_id,),
+            jobs_total=1,
+            execution_id=alert.execution_id,
+            namespace=alert.namespace,
+            job_name=f"{alert.namespace}/{alert.job.name}",
+        )
+        channels = usable & {channel for _, channel in router.routes(alert.job, alert.kind)}
+        # A message of type RESOLVED does not page anyone.
+        messages = [
+            record.message(key, NotificationReason.RESOLVED, now) for key in sorted(channels)
+        ]
+        if messages:
+            yield structs.replace(record, messages=tuple(messages))
