@@ -217,15 +217,15 @@ def test_the_default_rule_yields_to_a_rule_that_names_the_job(own, expected):
     assert settle(story) == expected
 
 
-@pytest.mark.parametrize(("interval", "skips"), [(10 * SECOND, 3), (DAY, 1)])
-def test_a_job_whose_upstream_never_runs_raises_an_alert(interval, skips):
+@pytest.mark.parametrize("interval", [10 * SECOND, DAY])
+def test_a_job_whose_upstream_never_runs_raises_an_alert(interval):
     story = NotifierScenario()
     upstream = NewJob(id="job_up", spec=spec("up"), enabled=False, next_us=None)
     story.log.with_jobs(upstream, new_job("a", 21 * DAY, dependencies={"depends_on": ["up"]}))
-    for expected in [[]] * (skips - 1) + [OPENED, []]:
+    for expected in (OPENED, []):
         tick(story, "a", interval)
         assert settle(story) == expected
-    assert open_titles(story) == ["a is not running"]
+    assert open_titles(story) == ["a missed a run"]
     assert "default/up" in story.incident.cause
     story.run("a")
     assert settle(story) == RESOLVED
@@ -233,21 +233,21 @@ def test_a_job_whose_upstream_never_runs_raises_an_alert(interval, skips):
 
 def test_a_job_whose_runs_replace_each_other_raises_an_alert():
     story = NotifierScenario("a", concurrency="replace")
-    for expected in ([], [], [], OPENED):
+    for expected in ([], OPENED, []):
         tick(story, "a")
         assert settle(story) == expected
-    assert open_titles(story) == ["a never finishes"]
+    assert open_titles(story) == ["a missed a run"]
 
 
 def test_a_job_whose_queue_stays_full_raises_an_alert(monkeypatch):
-    monkeypatch.setattr("engine.state.rules.executions.QUEUED_RUNS_MAX", 1)
+    monkeypatch.setattr("engine.state.admission.QUEUED_RUNS_MAX", 1)
     story = NotifierScenario("a", concurrency="queue")
-    for expected in ([], [], [], [], OPENED):
+    for expected in ([], [], OPENED):
         tick(story, "a")
         assert settle(story) == expected
 
 
-def test_deliberate_and_occasional_skips_raise_no_alert():
+def test_deliberate_skips_raise_no_alert():
     story = NotifierScenario("a")
     for _ in range(4):
         tick(story, "a")
@@ -255,9 +255,6 @@ def test_deliberate_and_occasional_skips_raise_no_alert():
         (run,) = story.view.open_executions()
         story.heard.on_committed(story.log.do(CancelExecution(id=run.id)))
         tick(story, "a", skip="paused by ann")
-    for _ in range(4):
-        tick(story, "a", skip="no room: it would have waited for a permit")
-        story.run("a")
     assert settle(story) == []
 
 

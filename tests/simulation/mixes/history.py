@@ -15,6 +15,7 @@ from engine.history.queries.recent_failures import PastFailure
 from engine.history.storage.rows import empty_rows, project
 from engine.history.storage.schema import STORED
 from engine.history.storage.sqlfiles import sql
+from engine.model.runs.outcome import outcome_of
 from engine.state.messages import Committed
 from tests.simulation.database import run_query
 
@@ -46,16 +47,18 @@ class MemoryHistory:
     def replays_of(self, execution_id: str, most: int) -> list[dict[str, Any]]:
         return self._select("executions", "replay_of", execution_id)[:most]
 
-    def recent_failures(self, since_us: int, through: int) -> list[PastFailure]:
+    def recent_failures(self, since_us: int, through: int, after: int) -> list[PastFailure]:
         latest = {}
         for row in self._select("executions"):
-            is_missed = row["status"] == "skipped" and row["reason"].startswith("missed")
-            is_recent = row["recorded_at"] >= since_us and row["raft_index"] <= through
-            if is_recent and (is_missed or row["status"] in ("failed", "unknown")):
-                latest[row["job_id"], is_missed] = PastFailure(
+            is_recent = row["recorded_at"] >= since_us and after < row["raft_index"] <= through
+            if is_recent and row["status"] != "success":
+                key = row["job_id"], outcome_of(row["status"], row["reason"]), row["trigger"]
+                latest.pop(key, None)
+                latest[key] = PastFailure(
                     *map(row.get, ("job_id", "id", "status", "trigger")),
                     row["scheduled_until"] or row["scheduled_time"],
                     *map(row.get, ("recorded_at", "reason", "error", "status_code")),
+                    name=f"{row['namespace']}/{row['job_name']}",
                 )
         return list(latest.values())
 

@@ -81,9 +81,9 @@ class MixNode(SimNode):
         gate.executions._find_contexts = partial(contexts_of, self.history)
         return gate
 
-    def _past_failures(self, since_us: int, through: int) -> list[PastFailure] | None:
+    def _past_failures(self, since_us: int, through: int, after: int) -> list[PastFailure] | None:
         has_entry = self.rows.watermark >= through
-        return self._world.history.recent_failures(since_us, through) if has_entry else None
+        return self._world.history.recent_failures(since_us, through, after) if has_entry else None
 
     def _leader_tasks(self) -> dict[str, Work]:
         store, view = self.store, self.replica.view
