@@ -72,8 +72,9 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
         _record_repair(state, run, outcome)
     is_repair = run.is_repeat and outcome is Outcome.SUCCEEDED and not is_injected
     if is_repair and last and last.loss and last.loss.unrepaired and (run.context or run.backfill):
-        if not was_repaired:
-            state.last_runs[run.job_id] = _repaired(last, last.loss, run.scheduled_us)
+        state.last_runs[run.job_id] = _repaired(
+            last, last.loss, run.scheduled_us, is_again=was_repaired
+        )
         return
     if run.is_repeat and not _concerns_latest_result(last, run, outcome):
         return
@@ -142,11 +143,13 @@ def _with_loss(state: State, result: LastRun, loss: Loss, first_us: Instant | No
     return structs.replace(result, loss=loss)
 
 
-def _repaired(last: LastRun, loss: Loss, fire_us: Instant) -> LastRun:
+def _repaired(last: LastRun, loss: Loss, fire_us: Instant, *, is_again: bool) -> LastRun:
     """Return a job's latest result after a repair, which makes up for its own fire time only."""
     lost = [*loss.unrepaired]
     for position, work in enumerate(lost):
-        if work.first_us <= fire_us <= work.last_us:
+        # A range only counts its repairs, so it must not count the same one twice.
+        is_counted = is_again and work.first_us < work.last_us
+        if work.first_us <= fire_us <= work.last_us and not is_counted:
             lost[position] = structs.replace(work, fires=work.fires - 1)
             remaining = [work for work in lost if work.fires]
             return (

@@ -33,6 +33,7 @@ from engine.model.workflows.workflow import is_step
 from engine.state.messages import Committed
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.outcomes import outcome_of_skip
 from engine.state.view import View
@@ -47,7 +48,9 @@ UNREPORTED_MAX: Final = 200_000
 """The higher limit that applies while the oldest alert is not yet recorded in an incident."""
 _SUCCESS: Final = Status.SUCCESS
 _ALERTING_EVENTS: Final = frozenset({ExecutionEnded, FiresSkipped, CanaryEnded})
-_RESOURCE_EVENTS: Final = frozenset({ResourceSaved, ResourceDeleted})
+_RESOURCE_EVENTS: Final = frozenset(
+    {ResourceSaved, ResourceDeleted, OwnershipChanged, OwnershipTransferred}
+)
 
 
 class _Entry(NamedTuple):

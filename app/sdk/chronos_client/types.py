@@ -2899,6 +2899,8 @@ class EditedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -4004,6 +4006,8 @@ class Incident(TypedDict):
         "forecast",
         "alarm",
         "experiment",
+        "succeeded",
+        "approval",
     ]
     state: Literal["open", "acknowledged", "resolved"]
     title: str
@@ -4146,6 +4150,8 @@ class Job(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -4263,6 +4269,8 @@ class JobDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -4307,6 +4315,7 @@ class JobDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
     region_config: NotRequired[RegionConfigPatch | None]
@@ -4381,6 +4390,8 @@ class JobOptions(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -4873,6 +4884,8 @@ class ListedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -7700,11 +7713,14 @@ class Rule(TypedDict):
                 "forecast",
                 "alarm",
                 "experiment",
+                "succeeded",
+                "approval",
             ]
         ]
     ]
-    """The types of alerts to report. `finding` (anomalies) and `forecast` are reported only if
-    listed. `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
+    """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
+    runs, with their output) and `approval` (waiting approvals) are reported only if listed.
+    `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
     `experiment` is for failures that a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
@@ -7712,7 +7728,7 @@ class Rule(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     after: NotRequired[int]
-    """The number of consecutive failures that raises an alert."""
+    """The number of consecutive failed or missed runs that raises an alert."""
     done_by: NotRequired[str]
     """The time of day by which the jobs must have succeeded each day."""
     probability: NotRequired[float]
@@ -7776,11 +7792,14 @@ class RuleRequest(TypedDict):
                 "forecast",
                 "alarm",
                 "experiment",
+                "succeeded",
+                "approval",
             ]
         ]
     ]
-    """The types of alerts to report. `finding` (anomalies) and `forecast` are reported only if
-    listed. `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
+    """The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` (successful
+    runs, with their output) and `approval` (waiting approvals) are reported only if listed.
+    `not_done` uses done_by, `long` uses longer_than, and `budget` uses objective.
     `experiment` is for failures that a chaos experiment injected.
     """
     jobs: NotRequired[list[str]]
@@ -7788,7 +7807,7 @@ class RuleRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     after: NotRequired[int]
-    """The number of consecutive failures that raises an alert."""
+    """The number of consecutive failed or missed runs that raises an alert."""
     done_by: NotRequired[str]
     """The time of day by which the jobs must have succeeded each day."""
     probability: NotRequired[float]
@@ -7836,6 +7855,8 @@ class RuleRequestPatch(TypedDict):
                 "forecast",
                 "alarm",
                 "experiment",
+                "succeeded",
+                "approval",
             ]
         ]
         | None
@@ -10293,6 +10314,8 @@ class Workflow(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -10403,6 +10426,8 @@ class WorkflowDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    pause_after_failures: NotRequired[int]
+    """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
     """How readily unusual durations and failures are reported as anomalies."""
     dependencies: NotRequired[Dependencies | None]
@@ -10463,6 +10488,7 @@ class WorkflowDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
     region_config: NotRequired[RegionConfigPatch | None]

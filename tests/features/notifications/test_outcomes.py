@@ -192,6 +192,14 @@ async def test_a_long_series_of_failures_is_resolved_by_its_last_repair(cluster)
     assert await cluster.notified() == RESOLVED
 
 
+async def test_a_fire_time_can_be_repaired_again_after_a_further_repeat_failed(cluster):
+    cluster.add()
+    cluster.fail(cluster.fire())
+    for end in (cluster.report, cluster.fail, cluster.report):
+        end(cluster.repeat(NOW))
+    assert await cluster.notified() == FAILED + RESOLVED
+
+
 async def test_the_late_success_of_an_earlier_run_does_not_hide_a_failure(cluster):
     cluster.add()
     slow = cluster.fire()
