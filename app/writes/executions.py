@@ -117,6 +117,7 @@ class Executions:
         checkpoint: Checkpoint,
         *,
         overrides: Mapping[str, Any] | None = None,
+        planned_us: Instant = 0,
         force: bool,
         actor: str,
         request_id: str,
@@ -126,6 +127,7 @@ class Executions:
         Args:
             checkpoint: the finished run, and the work that is not repeated.
             overrides: the inputs that the caller changes.
+            planned_us: the log's time before the history was read for the checkpoint.
             force: whether to resume a run that was resumed before.
             actor: the caller.
             request_id: the idempotency ID of the request.
@@ -140,7 +142,7 @@ class Executions:
                 marking = MarkStep(job_id=job.id, run=checkpoint.run, node=node, mark=mark)
                 self._proposer.check(marking, actor)
                 check_mark(self._view, job, node, actor)
-        command = structs.replace(command, inputs=dict(overrides or {}))
+        command = structs.replace(command, inputs=dict(overrides or {}), planned_us=planned_us)
         needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
         if self._level.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
@@ -366,7 +368,11 @@ def _without_context(command: TriggerJob, job: Job, change: Change | None) -> Tr
     """Return a command for nodes below level 5, which need the evaluated request."""
     inputs = (command.repeats.inputs if command.repeats else {}) | command.inputs
     return structs.replace(
-        command, repeats=None, change=change, inputs=inputs if job.spec.is_workflow else {}
+        command,
+        repeats=None,
+        planned_us=0,
+        change=change,
+        inputs=inputs if job.spec.is_workflow else {},
     )
 
 

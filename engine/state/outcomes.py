@@ -14,6 +14,7 @@ from msgspec import UNSET, structs
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.health import LastRun, Loss, LostWork
 from engine.model.jobs.job import AfterLastRun
+from engine.model.runs.context import enclosing_work
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, is_decisive, outcome_of, reason_of
 from engine.model.runs.reason import Reason
@@ -30,10 +31,39 @@ _SUCCESS: Final = Status.SUCCESS
 
 def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
     """Return whether some work is open, or was repaired since a time; otherwise None."""
-    if state.repairs.get(work, -1) >= since_us:
+    marks = (f"{key}/*" for key in enclosing_work(work) if "/" in work)
+    if any(state.repairs.get(key, -1) >= since_us for key in (work, *marks)):
         return Outcome.SUCCEEDED
     runs = (state.executions[key] for key in state.open_by_job.get(job_id, ()))
-    return Outcome.OPEN if any(run.full_context.work == work for run in runs) else None
+    is_open = any(run.full_context.work == work for run in runs) or _is_due_as_step(state, work)
+    return Outcome.OPEN if is_open else None
+
+
+def _is_due_as_step(state: State, work: str) -> bool:
+    """Return whether an open workflow run may still do some work, in this attempt or a retry."""
+    for key, flow in state.flows.items() if "/" in work else ():
+        run = state.executions[key]
+        if (path := work.removeprefix(f"{run.full_context.work}/")) != work:
+            has_retry = run.failures + 1 < state.job_of(run).spec.retry_policy.max_attempts
+            if (
+                has_retry
+                or run.status is Status.PENDING
+                or path.partition("/")[0] not in flow.failed
+            ):
+                return True
+    return False
+
+
+def is_repeated_since(state: State, work: str, since_us: Instant) -> bool:
+    """Return whether any part of a workflow's work is open, or was repeated after a time."""
+    others = [key for key, at in state.repairs.items() if at > since_us]
+    others += (run.context.work for run in state.executions.values() if run.context)
+    return any(f"{key}/".startswith(f"{work}/") for key in others) or _is_due_as_step(state, work)
+
+
+def record_mark(state: State, run: Execution, *step: str) -> None:
+    """Remember that a user marked a workflow run or a step as done, with all the work inside it."""
+    _remember(state, "/".join((run.full_context.work, *step, "*")))
 
 
 def record_skip(state: State, event: FiresSkipped) -> None:
@@ -192,7 +222,16 @@ def _record_repair(state: State, run: Execution, outcome: Outcome) -> None:
     if is_decisive(Outcome.SUCCEEDED, outcome, run.trigger):
         repairs.pop(work, None)
     if outcome is Outcome.SUCCEEDED:
-        repairs[work] = state.now
+        _remember(state, work)
+        if not run.started_us:
+            record_mark(state, run)
+    elif run.started_us and state.jobs[run.job_id].spec.is_workflow:
+        _remember(state, f"{work}/")  # some of its steps may have succeeded
+
+
+def _remember(state: State, key: str) -> None:
+    repairs = state.repairs
+    repairs[key] = state.now
     if len(repairs) >= 2 * REPAIRS_MAX and not len(repairs) % REPAIRS_MAX:
         _forget_repairs(state)
 
@@ -200,7 +239,10 @@ def _record_repair(state: State, run: Execution, outcome: Outcome) -> None:
 def _forget_repairs(state: State) -> None:
     """Forget the older repairs, except those that a backfill or redrive has yet to reach."""
     redriven = {
-        context.work for redrive in state.redrives.values() for context in redrive.contexts.values()
+        work
+        for redrive in state.redrives.values()
+        for context in redrive.contexts.values()
+        for work in enclosing_work(context.work)
     }
     cursors: dict[JobId, Instant] = {}
     for backfill in state.backfills.values():
@@ -209,5 +251,5 @@ def _forget_repairs(state: State) -> None:
     for work in [*islice(state.repairs, len(state.repairs) - REPAIRS_MAX)]:
         job_id, _, fire = work.partition("@")
         is_ahead = job_id in cursors and fire.isdigit() and int(fire) >= cursors[job_id]
-        if not is_ahead and work not in redriven:
+        if not is_ahead and work.removesuffix("/*") not in redriven:
             del state.repairs[work]

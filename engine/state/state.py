@@ -130,8 +130,9 @@ class State:
             there are `@reboot` jobs.
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
-        repairs: when recent repeats succeeded, by the key of their work.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
+        repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
+            all work inside a workflow or step that was marked as done, and `KEY/` for some of it.
     """
 
     format: int = 2

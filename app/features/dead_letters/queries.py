@@ -8,6 +8,7 @@ from typing import Literal, NamedTuple
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
+from engine.model.runs.context import enclosing_work
 
 
 class DeadLetter(NamedTuple):
@@ -49,3 +50,17 @@ def dead_letters(
     }
     with history.cursor() as db:
         return [DeadLetter(*row) for row in db.execute(sql("dead_letters"), parameters).fetchall()]
+
+
+def without_marked_steps(history: Readable, letters: list[DeadLetter]) -> list[DeadLetter]:
+    """Leave out the runs whose workflow or step was marked as done after they failed."""
+    failures = [letter.completed_us for letter in letters if "/" in letter.work]
+    if not failures:
+        return letters
+    with history.cursor() as db:
+        marks = dict(db.execute(sql("marked_work"), {"since": min(failures)}).fetchall())
+    return [
+        letter
+        for letter in letters
+        if all(marks.get(work, 0) < letter.completed_us for work in enclosing_work(letter.work))
+    ]

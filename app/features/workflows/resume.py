@@ -14,11 +14,13 @@ from app.features.workflows.schemas import Resume
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
-from engine.history.queries.run_contexts import inputs_of
+from engine.history.queries.later_runs import LaterRun, later_runs
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Guarantee, Job
+from engine.model.runs.context import RunContext
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
@@ -83,6 +85,17 @@ class PastWork:
         for node, mark in marks.items():
             self.marks[node], self.keys[node] = mark, [NO_ENTRY]
             self.outputs[node], self.unfinished[node] = {NO_ENTRY: mark.output}, {}
+
+    def add_repair(self, repair: LaterRun) -> None:
+        """Count a step or fan-out entry as done, because its job's run was repeated separately."""
+        node, *entry = repair.path
+        if not entry:
+            key, self.keys[node] = NO_ENTRY, [NO_ENTRY]
+        else:  # only the index tells equal entries apart
+            listed = dict(enumerate(self.keys.get(node, ()))).get(int(entry[1]), "")
+            key = listed if listed.partition(".")[0] == entry[0].partition(".")[0] else entry[0]
+        self.outputs[node].setdefault(key, repair.output)
+        self.unfinished[node].pop(key, None)
 
     def _add(self, node: str, ends: Mapping[int | None, PastStep], keys: list[str] | None) -> None:
         outputs, indexes = self.outputs[node], sorted(item for item in ends if item is not None)
@@ -163,11 +176,16 @@ class ResumePlanner:
         steps = steps_of(self._history, run["id"])
         work, marks = PastWork(steps, records), marks or {}
         work.add_marks(marks)
+        failed = [node for node in graph.nodes if node in work.keys and not work.is_complete(node)]
+        context = contexts_of(self._history, [run["id"]]).get(run["id"], RunContext())
+        risks = self._add_later_runs(
+            job, work, later_runs(self._history, run["id"], context, steps)
+        )
         complete = [node for node in graph.nodes if work.is_complete(node)]
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
-        sub_runs, risks = dict[str, dict[str, Checkpoint]](), list[str]()
+        sub_runs = dict[str, dict[str, Checkpoint]]()
         restarted = graph.with_descendants(restart_from)
-        earlier = {**graph.workflow.inputs, **inputs_of(self._history, run["id"])}
+        earlier = {**graph.workflow.inputs, **context.inputs}
         changed = [name for name, value in (overrides or {}).items() if value != earlier.get(name)]
         affected = input_readers(graph, changed)
         for node in incomplete:
@@ -197,7 +215,7 @@ class ResumePlanner:
         )
         repeats = steps_to_repeat(
             graph,
-            [node for node in incomplete if node in work.keys],
+            failed,
             {*filter(work.had_effect, graph.nodes)},
             partial=partly_done(sub_runs),
             requested=restart_from,
@@ -214,6 +232,23 @@ class ResumePlanner:
                     "because it follows a step that is repeated"
                 )
         return ResumePlan(checkpoint, risks)
+
+    def _add_later_runs(self, workflow: Job, work: PastWork, later: list[LaterRun]) -> list[str]:
+        """Add the steps that were repaired separately, and return the risks of other repeats."""
+        nodes = graph_of(workflow).nodes
+        for run in later:
+            name, *entry = run.path or [""]
+            if name not in nodes or len(entry) != (2 if nodes[name].each else 0):
+                continue
+            job = self._job_of(workflow, name)
+            # A resumed sub-workflow is continued instead, which restores its outputs.
+            if job and not (job.spec.is_workflow and run.has_started):
+                work.add_repair(run)
+        return [
+            f"the work of {workflow.name} was already repeated as {run.id} ({run.status})"
+            for run in later
+            if not run.path
+        ]
 
     def _job_of(self, workflow: Job, node: str) -> Job | None:
         name = job_run_by(workflow.spec, node)

@@ -10,7 +10,7 @@ from engine.history.storage.sqlfiles import sql
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import unavailable
 
-_NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
+NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
 
 
 class PastStep(NamedTuple):
@@ -41,7 +41,7 @@ class PastStep(NamedTuple):
 
         If none was captured, a complete response is used.
         """
-        return _NOT_CAPTURED if self.is_truncated else self.output
+        return NOT_CAPTURED if self.is_truncated else self.output
 
 
 def steps_of(history: Readable, run: ExecutionId) -> list[PastStep]:

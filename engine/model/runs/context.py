@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from enum import StrEnum
+from itertools import accumulate
 from typing import Any
 
 from msgspec import field, structs
@@ -75,6 +76,15 @@ class RunContext(Value, frozen=True, kw_only=True):
 def fire_time_key(job_id: JobId, fire_us: Instant) -> str:
     """Return the key that identifies the work of a job's fire time."""
     return f"{job_id}@{fire_us}"
+
+
+def enclosing_work(work: str) -> list[str]:
+    """Return the keys of the workflows and steps that contain some work, and its own key.
+
+    >>> enclosing_work("job@1/load")
+    ['job@1', 'job@1/load']
+    """
+    return [*accumulate(work.split("/"), lambda outer, name: f"{outer}/{name}")]
 
 
 def first_context(

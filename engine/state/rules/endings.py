@@ -18,7 +18,7 @@ from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
-from engine.state.outcomes import record_end
+from engine.state.outcomes import record_end, record_mark
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage
@@ -230,6 +230,8 @@ def ended(state: State, event: ExecutionEnded) -> None:
         if execution.job_id not in state.jobs:  # an inline step, which users do not see as a job
             return
     flow = state.flows.pop(execution.id, None) if state.flows else None
+    for step in flow.marks if flow else ():  # a resumed run starts with its marks
+        record_mark(state, execution, step)
     if state.former:
         prune_former_versions(state, execution.job_id)
     if execution.backfill:

@@ -8,6 +8,7 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, redriven_execution_id
 from engine.model.jobs.job import Concurrency
+from engine.model.pause import pause_of
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
 from engine.model.runs.outcome import Outcome
@@ -87,9 +88,10 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
         if job is None or outcome is Outcome.SUCCEEDED:
             yield RedriveAdvanced(id=redrive.id, run=run, begun=False, next_us=redrive.next_us)
             continue
-        if outcome or (
-            job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
-        ):
+        # The leader may have proposed the run before it saw the pause.
+        is_paused = context.level >= 5 and pause_of(state.pauses.values(), job, context.at)
+        is_busy = job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
+        if outcome or is_paused or is_busy:
             continue
         identity = redriven_execution_id(redrive.id, run)
         if earlier:

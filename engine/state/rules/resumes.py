@@ -29,6 +29,7 @@ from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
 from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
+from engine.state.outcomes import is_repeated_since
 from engine.state.rules.registry import evolves
 from engine.state.state import State
 
@@ -37,14 +38,22 @@ RESUMED_MAX: Final = 1_000
 
 
 def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None:
-    """Return a rejection if the run was already resumed and `force` is not set."""
-    first = state.resumed.get(command.replay_of)
-    if first is None or command.checkpoint is None or command.force:
+    """Return a rejection if a resume without `force` would do the same work as another run."""
+    if command.checkpoint is None or command.force:
         return None
-    message = f"run {command.replay_of} was already resumed as {first}"
-    return Rejected(
-        code="CONFLICT", message=message, field="force", hint="set force to resume it again"
-    )
+    run, since_us = command.replay_of, command.planned_us or state.now
+    if first := state.resumed.get(run):
+        message, hint = f"run {run} was already resumed as {first}", "set force to resume it again"
+    elif (
+        state.level >= 5
+        and command.repeats
+        and is_repeated_since(state, command.repeats.work, since_us)
+    ):
+        message = f"run {run} or one of its steps is being repeated by another run"
+        hint = "try again when that run has ended, or set force to resume it anyway"
+    else:
+        return None
+    return Rejected(code="CONFLICT", message=message, field="force", hint=hint)
 
 
 def flow_prepared_event(

@@ -9,6 +9,7 @@ from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import USER_CANCELLATION
 from engine.state.messages.workflows import InternalStepResult, MarkStep, StepSettled
+from engine.state.outcomes import record_mark
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.registry import Context, Decision, decides
 from engine.state.rules.steps import FINAL, set_step
@@ -63,6 +64,7 @@ def apply_mark(state: State, event: StepSettled, mark: StepMark) -> None:
     run, node = state.executions[event.settled.run], event.settled.node
     flow, graph = state.flows[run.id], graph_of(event.job)
     flow.marks[node] = mark
+    record_mark(state, run, node)
     for by_step in (flow.stopped, flow.injected, flow.sub_runs, flow.known_entries, flow.ready):
         by_step.pop(node, None)
     if flow.runs_of(node):

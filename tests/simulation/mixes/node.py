@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from app.features.heartbeats.writes import PingWrites
 from app.features.notifications.notifier import Notifier
-from app.features.triggers.writes import EventWrites
 from app.node.health import wait_alarms
 from app.node.keyring import Keyring
 from app.writes.gate import Gate
@@ -51,9 +50,8 @@ class InlineExecutor:
 class MixNode(SimNode):
     def crash(self) -> None:
         super().crash()
-        for writer in (self.gate.writer(EventWrites), self.gate.writer(PingWrites)):
-            if task := writer._batcher._task:
-                task.cancel()
+        # Batches of events and pings wait for the dead port until the simulation cancels them.
+        self._world.abandoned_tasks |= asyncio.all_tasks(self._sim)
 
     def _make_worker(self) -> VirtualWorker:
         return VirtualWorker(

@@ -44,6 +44,7 @@ class MixWorld(World):
         self.endpoints = Endpoints(self.loop, self.random, FAILURES_S)
         self.history = MemoryHistory(self.referee.facts)
         self.flush_s = 1.0
+        self.abandoned_tasks: set[asyncio.Task[object]] = set()
 
     def _make_referee(self) -> Observer:
         self.scenario = generate(random.Random(f"scenario {self.seed}"))

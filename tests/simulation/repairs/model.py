@@ -182,6 +182,11 @@ class Model:
         again while the repair was already under way.
         """
         runs = self.by_work[repair.work]
+        if repair.kind == "redrive":  # marking a workflow as done covers its steps
+            outer = self.by_work[repair.work[:2]]
+            runs = runs + [
+                run for run in outer if run.kind == "mark" and run.ended < repair.created
+            ]
         if repair.original:
             since = repair.original.ended
         else:

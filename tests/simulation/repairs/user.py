@@ -130,7 +130,11 @@ class Operator(User):
             plan = planner.plan(job, ended)
             if not plan.risks:
                 await gate.executions.restart(
-                    plan.checkpoint, force=False, actor=OPERATOR, request_id=key
+                    plan.checkpoint,
+                    planned_us=gate.view.now_us,
+                    force=False,
+                    actor=OPERATOR,
+                    request_id=key,
                 )
 
         if run := self._ended_run(lambda run: self._is_workflow(run) and run.status != "success"):

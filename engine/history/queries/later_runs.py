@@ -1,0 +1,46 @@
+"""Finds what was done about a workflow run's work outside that run."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from engine.core.ids import ExecutionId
+from engine.history.queries.workflow_steps import NOT_CAPTURED, PastStep
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.runs.context import RunContext
+
+
+class LaterRun(NamedTuple):
+    """A later run of a workflow's work, or a successful repeat of one of its `job` steps.
+
+    `path` is empty for the workflow. Otherwise it has the step, followed for a fan-out by the
+    entry's key and index. A run that succeeded without starting was marked as done.
+    """
+
+    id: ExecutionId
+    path: list[str]
+    status: str
+    has_started: bool
+    output: str
+
+
+def later_runs(
+    history: Readable, run: ExecutionId, context: RunContext, steps: list[PastStep]
+) -> list[LaterRun]:
+    """Return the runs that ended after a workflow run, or after its last run of the same step."""
+    parameters = {"run": run, "work": context.work, "fire": context.fire_us}
+    with history.cursor() as db:
+        rows = db.execute(sql("related_runs"), parameters).fetchall()
+    own = {run, *(step.execution_id for step in steps)}
+    ends = {work: index for index, (identity, work, *_) in enumerate(rows) if identity in own}
+    later = []
+    for index, (identity, work, trigger, status, has_started, output, is_cut) in enumerate(rows):
+        path = work.removeprefix(context.work).split("/")[1:]
+        is_repair = trigger == "replay" and status == "success"
+        is_later = index > ends.get(work, ends.get(context.work, -1))
+        if is_later and (is_repair or (has_started and not path)):
+            later.append(
+                LaterRun(identity, path, status, has_started, NOT_CAPTURED if is_cut else output)
+            )
+    return later

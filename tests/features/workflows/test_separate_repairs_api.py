@@ -1,0 +1,112 @@
+"""Tests that repairs of a workflow and of its `job` steps do not repeat each other's work."""
+
+import pytest
+
+from engine.core.clock import DAY_US, rfc3339
+from engine.scheduler.backfills import plan_backfills
+from engine.scheduler.redrives import plan_redrives
+from tests.features.workflows.test_api import response_data
+from tests.features.workflows.test_workflow_resume_api import PATH, Workflows, call
+
+pytestmark = pytest.mark.slow
+
+CHARGE = {"type": "job", "config": {"job": "charge"}}
+NOTE = {"note": "done by hand"}
+
+
+@pytest.fixture
+async def workflows(door, client):
+    job = {"name": "charge", "schedule": "@manually", "webhook": {"url": "http://h/charge"}}
+    job |= {"retry_policy": {"max_attempts": 1}, "concurrency": "allow"}
+    await response_data(client.post("/api/v1/jobs", json=job), 201)
+    return Workflows(door, client)
+
+
+async def dead_letters(client):
+    listed = await response_data(client.get("/api/v1/dead-letters"))
+    return [letter["execution_id"] for letter in listed["dead_letters"]]
+
+
+async def repair(client, run, action):
+    path, body = f"executions/{run}/{action}", NOTE if action == "mark-done" else {}
+    if action == "redrive":
+        path, body = "redrives", {"executions": [run]}
+    response = await client.post(f"/api/v1/{path}", json=body)
+    assert response.is_success, response.text
+
+
+def finish(workflows, broken=()):
+    """Run everything that is due, including redrives and backfills, and return the requests."""
+    store, workflows.broken, workflows.called = workflows.door.store, set(broken), []
+    moment = {"epoch": store.view.epoch, "now": store.now_us()}
+    for command in (*plan_redrives(store.view, **moment), *plan_backfills(store.view, **moment)[0]):
+        store.apply(command)
+    workflows.finish()
+    return workflows.called
+
+
+@pytest.mark.parametrize("action", ["redrive", "replay", "mark-done"])
+@pytest.mark.parametrize(("each", "called"), [("", ["mail"]), ("[1, 1]", ["charge", "mail"])])
+async def test_a_resume_reuses_a_step_that_was_repaired(workflows, client, action, each, called):
+    await workflows.create({"a": CHARGE | {"each": each}, "b": call("mail")}, "a -> b")
+    run = await workflows.start(broken=["charge"])
+    await repair(client, (await dead_letters(client))[0], action)
+    finish(workflows)
+    assert (await workflows.resume(run))["status"] == "success"
+    assert (workflows.called, await dead_letters(client)) == (called, [])
+
+
+async def test_a_resume_waits_for_a_repair_and_reads_its_output(workflows, client):
+    await workflows.create({"a": CHARGE, "b": call("mail${{ steps.a.output.n }}")}, "a -> b")
+    run = await workflows.start(broken=["charge"])
+    await repair(client, *await dead_letters(client), "replay")
+    assert "is being repeated" in await workflows.rejection(run)
+    workflows.responses["charge"] = '{"n": 7}'
+    finish(workflows)
+    await workflows.resume(run)
+    assert workflows.called == ["mail7"]
+
+
+async def test_a_redrive_leaves_a_step_to_the_retry_of_its_workflow(workflows, client, door):
+    await workflows.create({"a": CHARGE}, retry_policy={"max_attempts": 2})
+    run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"charge"}
+    while door.store.view.execution(run["id"]).attempt == 1:
+        workflows.step()
+    await repair(client, *await dead_letters(client), "redrive")
+    assert (finish(workflows), finish(workflows)) == (["charge"], [])
+
+
+async def test_a_pause_holds_a_redrive_that_was_already_proposed(workflows, client, door):
+    await workflows.create({"a": CHARGE})
+    await workflows.start(broken=["charge"])
+    await repair(client, *await dead_letters(client), "redrive")
+    store = door.store
+    (proposal,) = plan_redrives(store.view, epoch=store.view.epoch, now=store.now_us())
+    await response_data(client.post("/api/v1/pauses", json={"scope": "all"}), 201)
+    store.apply(proposal)
+    assert finish(workflows) == []
+
+
+@pytest.mark.parametrize("marked", ["workflow", "step", "step of an open run"])
+async def test_a_step_that_was_marked_as_done_is_not_redriven(workflows, client, marked):
+    approval = {"sign": {"type": "approval"}} if "open" in marked else {}
+    await workflows.create({"a": CHARGE} | approval)
+    run = (await workflows.start(broken=["charge"]))["id"]
+    await repair(client, *await dead_letters(client), "redrive")
+    url = f"/api/v1/executions/{run}" if marked == "workflow" else f"{PATH}/runs/{run}/nodes/a"
+    assert (await client.post(f"{url}/mark-done", json=NOTE)).is_success
+    await client.post(f"{PATH}/runs/{run}/nodes/sign/approve")
+    assert (finish(workflows), finish(workflows), await dead_letters(client)) == ([], [], [])
+
+
+async def test_a_run_is_not_resumed_after_a_backfill_of_its_fire_time(workflows, client, door):
+    await workflows.create({"a": call("mail")}, schedule="@daily")
+    backfill = {"from": rfc3339(door.store.now_us() - DAY_US), "which": "all"}
+    for broken in (["mail"], []):
+        await response_data(
+            client.post("/api/v1/jobs/default/nightly/backfill", json=backfill), 202
+        )
+        assert finish(workflows, broken) == ["mail"]
+    _, failed = (await response_data(client.get(f"{PATH}/runs")))["runs"]
+    assert "was already repeated" in await workflows.rejection(failed)
+    assert (await workflows.resume(failed, force=True))["status"] == "success"
