@@ -25,7 +25,9 @@ from app.features.workflows import resume
 from engine.dispatch.guards.guard import Guard
 from engine.dispatch.watchdog import Watchdog
 from engine.federation import handoff, peer, region_choice, reports, turns
+from engine.history.queries import outcomes
 from engine.model.jobs.job import Guarantee
+from engine.model.runs.context import RunContext
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.pysync.append import Append
 from engine.raft.pysync.clocks import Clocks
@@ -35,11 +37,21 @@ from engine.raft.pysync.votes import Votes
 from engine.raft.replica import Replica
 from engine.scheduler import planner
 from engine.scheduler.time_correction import LogTimeCorrector
-from engine.state import admission, machine, slots, view
+from engine.state import admission, machine, slots, spent, view
 from engine.state.messages import Accepted
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import LoseAttempts, RecoverExecutions, StartExecutions
-from engine.state.rules import attempts, calendars, endings, executions, jobs
+from engine.state.rules import (
+    attempts,
+    backfills,
+    calendars,
+    endings,
+    executions,
+    jobs,
+    redrives,
+    requested_runs,
+    runs,
+)
 from engine.state.rules import workers as worker_rules
 from engine.state.rules.registry import DECIDES
 from engine.state.view import runs as run_view
@@ -337,6 +349,53 @@ def _mix(name: str, what: str, patch: Patch, sign: str) -> Mutant:
     return Mutant(name, what, patch, "mixes", (f"Broken: {sign}",), costly=name in _RARELY_FOUND)
 
 
+# ---- repairs ------------------------------------------------------------------------------------
+
+
+def _repeats_run_for_now(stack: contextlib.ExitStack) -> None:
+    def new_run(state: Any, job: Any, identity: str, context: Any, **fields: Any) -> Any:
+        return runs.new_run(state, job, identity, replace(context, fire_us=state.now), **fields)
+
+    for module in (redrives, requested_runs):
+        _swap(stack, module, "new_run", new_run)
+
+
+def _repeats_lose_inputs(stack: contextlib.ExitStack) -> None:
+    def for_repeat(*arguments: Any, original: Any = RunContext.for_repeat) -> Any:
+        return replace(original(*arguments), inputs={})
+
+    _swap(stack, RunContext, "for_repeat", for_repeat)
+
+
+def _backfills_ignore_repairs(stack: contextlib.ExitStack) -> None:
+    def deciding(ended: list[Any], original: Any = outcomes._deciding) -> Any:
+        return original([run for run in ended if run.trigger != "replay"])
+
+    _swap(stack, outcomes, "_deciding", deciding)
+    _swap(stack, backfills, "recent_outcome", lambda *_: None)
+
+
+def _resumes_ignore_repairs(stack: contextlib.ExitStack) -> None:
+    _swap(stack, resume.PastWork, "add_repair", lambda *_: None)
+
+
+def _deletion_hides_losses(stack: contextlib.ExitStack) -> None:
+    _swap(stack, routing, "job_in", lambda view, _incident, job_id: view.job(job_id))
+
+
+def _failed_jobs_vanish(stack: contextlib.ExitStack) -> None:
+    _swap(stack, spent, "REPAIR_PERIOD_US", 0)
+    _deletion_hides_losses(stack)
+
+
+def _waiting_runs_ignore_pauses(stack: contextlib.ExitStack) -> None:
+    _swap(stack, admission, "_pause", lambda *_: None)
+
+
+def _repair(name: str, what: str, patch: Patch, sign: str) -> Mutant:
+    return Mutant(name, what, patch, "repairs", (f"Broken: {sign}",))
+
+
 # ---- regions ------------------------------------------------------------------------------------
 
 
@@ -419,6 +478,13 @@ MUTANTS = (
     _mix("sub-workflow", "a resume repeats sub-workflows", _resume_without("sub_runs"), "repeat"),
     _mix("compensated", "a resume reuses compensated steps", _compensated_steps_reused, "success"),
     _mix("ambiguous", "a resume repeats at_most_once steps", _ambiguous_steps_resumed, "repeat"),
+    _repair("fire-time", "a repeat gets the current time", _repeats_run_for_now, "same work"),
+    _repair("inputs", "a repeat gets the default inputs", _repeats_lose_inputs, "same work"),
+    _repair("backfill", "a backfill repeats repaired work", _backfills_ignore_repairs, "repeat"),
+    _repair("job-step", "a resume repeats a repaired step", _resumes_ignore_repairs, "repeat"),
+    _repair("self-delete", "a failed job deletes itself silently", _failed_jobs_vanish, "loss"),
+    _repair("deleted", "a deleted job's loss is not reported", _deletion_hides_losses, "loss"),
+    _repair("pause", "waiting runs start during a pause", _waiting_runs_ignore_pauses, "pause"),
     Mutant("fsync", "a flush does nothing", _no_flush, "raft"),
     Mutant("early-ack", "entries are acknowledged before the flush", _early_ack, "raft"),
     Mutant("vote", "term and vote are not written down", _forgotten_vote, "raft", costly=True),

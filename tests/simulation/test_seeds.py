@@ -12,6 +12,7 @@ import pytest
 
 from tests.kit.cluster import ROOT
 from tests.simulation.mixes.world import MixWorld
+from tests.simulation.repairs.world import RepairWorld
 from tests.simulation.runner import broken_by, repeat
 from tests.simulation.world import World
 
@@ -65,19 +66,38 @@ MIXES_REACH = (
 )
 """The events and outcomes that these mixes must cover."""
 
+REPAIRS = 120
+REPAIRS_REACH = (
+    *("rerun success", "redrive success", "resume success", "backfill success", "mark success"),
+    *("backfill all success", "step again success", "event success", "schedule skipped"),
+    *("JobsPaused", "JobUpdated", "JobDeleted", "AttemptsGiven", "StepSpread", "message opened"),
+)
+
 
 @pytest.mark.slow
-def test_the_invariants_hold_for_random_mixes_of_features() -> None:
+@pytest.mark.parametrize(
+    ("name", "make_world", "count", "expected"),
+    [("mixes", MixWorld, MIXES, MIXES_REACH), ("repairs", RepairWorld, REPAIRS, REPAIRS_REACH)],
+    ids=["mixes", "repairs"],
+)
+def test_the_invariants_hold_for_features_together(name, make_world, count, expected) -> None:
     seen: Counter[str] = Counter()
-    for seed in range(MIXES):
-        world = MixWorld(seed)
+    for seed in range(count):
+        world = make_world(seed)
         try:
             world.run()
         except Exception as error:
-            error.add_note(f"repeat with: {repeat('mixes', seed)}")
+            error.add_note(f"repeat with: {repeat(name, seed)}")
             raise
         seen += world.referee.seen
-    assert [name for name in MIXES_REACH if not seen[name]] == []
+    assert [event for event in expected if not seen[event]] == []
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_an_operator_repairs_failures_without_wrong_or_repeated_work(seed: int) -> None:
+    simulation = RepairWorld(seed)
+    simulation.run()  # raises an error if an invariant is violated
+    assert simulation.referee.model.runs
 
 
 @pytest.mark.parametrize("seed", range(20))
@@ -119,6 +139,11 @@ print(world.group.log)
 
 from tests.simulation.mixes.world import MixWorld
 world = MixWorld(15)
+world.run()
+print(world.group.log)
+
+from tests.simulation.repairs.world import RepairWorld
+world = RepairWorld(37)
 world.run()
 print(world.group.log)
 """

@@ -52,8 +52,7 @@ class Losses:
                 elif run.kind == "schedule" and run.status != "success":
                     self.lost[run] = entry.at
             case JobDeleted(job=job) if entry.actor != OPERATOR:
-                for run in self.unrepaired():
-                    ensure(run.job != job.id, f"loss: {job.name} deletes itself after losing {run}")
+                self._check_self_deletion(job)
             case IncidentChanged(incident=incident):
                 self._incidents[incident.id, incident.openings] = incident
                 for message in incident.messages:
@@ -74,6 +73,13 @@ class Losses:
     def unreported(self) -> list[Run]:
         return [run for run in self.unrepaired() if not self._is_reported(run, self.lost[run])]
 
+    def _check_self_deletion(self, job: Job) -> None:
+        """Check that a job stays for repair, unless it has succeeded since, as when run by hand."""
+        runs = [run for run in self._model.runs.values() if run.job == job.id]
+        success = max((run.ended for run in runs if run.status == "success"), default=0)
+        lost = [run for run in self.unrepaired() if run in runs and run.ended > success]
+        ensure(not lost, f"loss: {job.name} deletes itself after losing {lost}")
+
     def _is_reported(self, run: Run, at: Instant) -> bool:
         """Return whether a message announced an incident of the job that lasted until the loss.
 
@@ -88,6 +94,8 @@ class Losses:
 
     def _is_skipped_by_choice(self, skip: Run, job: Job) -> bool:
         """Return whether a pause or `forbid` explains a skip. A repeat never costs a fire time."""
+        if job.spec.after_last_run == "delete":  # it has no other fire time
+            return False
         overlaps = job.spec.concurrency == "forbid" and any(
             run.job == job.id
             and not run.ended

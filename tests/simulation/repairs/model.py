@@ -187,10 +187,10 @@ class Model:
             runs = runs + [
                 run for run in outer if run.kind == "mark" and run.ended < repair.created
             ]
-        if repair.original:
+        if repair.kind in ("resume", "step again"):
             since = repair.original.ended
-        else:
-            failures = (run for run in runs if run.kind.startswith("backfill") and run.has_failed)
+        else:  # a failed rerun leaves an earlier success in place
+            failures = (run for run in runs if run.has_failed and (run.parent or not run.original))
             since = max((run.ended for run in failures), default=0)
         return [
             run
