@@ -25,6 +25,9 @@ class Totals(NamedTuple):
     duration_p50_ms: float | None = None
     duration_p95_ms: float | None = None
     lateness_p95_ms: float | None = None
+    missed: int = 0
+    lost: int = 0
+    """Number of runs and fire times whose outcome is failed or missed."""
 
     @property
     def unsuccessful(self) -> int:
@@ -33,13 +36,13 @@ class Totals(NamedTuple):
 
     @property
     def judged(self) -> int:
-        """Number of runs that count toward the success rate, which excludes cancelled runs."""
+        """Number of runs that ran to their end, which excludes cancelled runs."""
         return self.success + self.unsuccessful
 
     @property
     def success_share(self) -> float | None:
-        """Fraction of the counted runs that succeeded, or None if there are none."""
-        return share(self.success, self.judged)
+        """Fraction of successes among the runs that succeeded, failed or were missed, if any."""
+        return share(self.success, self.success + self.lost)
 
 
 def totals(query: NamedQueryRunner) -> tuple[Totals, Totals]:

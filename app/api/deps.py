@@ -201,7 +201,8 @@ def job_response(services: Services, job: Job) -> Document:
     """Return a job's API representation, with its next and last run and any active pause."""
     view = services.view
     last = view.last_run(job.id)
-    pause = view.pause_at(job, services.clock.now_us())
+    now = services.clock.now_us()
+    pause = view.pause_at(job, now)
     document = job_document(
         job,
         next_us=view.next_run(job),
@@ -215,6 +216,8 @@ def job_response(services: Services, job: Job) -> Document:
             f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
         ],
     }
+    if view.level() >= 5:  # an older node would refuse the field if a client sent the job back
+        document["health"] = view.health(job, now).value
     if job.needs_review:
         document |= {"needs_review": True, "authored_by": list(job.authored_by)}
     elif job.approved_by:

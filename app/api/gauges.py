@@ -29,7 +29,7 @@ def read_gauges(services: Services) -> Mapping[str, float]:
         "chronos_jobs": total,
         "chronos_jobs_total": total,
         "chronos_jobs_enabled": enabled,
-        "chronos_jobs_failing": view.count_failing(),
+        "chronos_jobs_failing": len(view.failing_jobs(services.clock.now_us())),
         "chronos_jobs_overdue": overdue,
         "chronos_executions_open": running + pending,
         "chronos_executions_running": running,

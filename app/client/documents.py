@@ -8,7 +8,7 @@ from typing import Any, Final
 SET_BY_CHRONOS: Final = frozenset(
     {
         *("id", "version", "created_at", "updated_at", "updated_by"),
-        *("next_run", "last_run", "last_status", "ping", "waited_for_by"),
+        *("next_run", "last_run", "last_status", "health", "ping", "waited_for_by"),
         *("words", "next", "clock_change", "effect", "paused", "canary", "suspended_reason"),
         *("needs_review", "authored_by", "approved_by"),
     }

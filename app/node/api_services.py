@@ -27,6 +27,7 @@ def create_services(node: NodeContext, sandbox: Sql) -> Services:
         live=replication.live,
         run_metrics=RunMetrics(
             node.view,
+            node.clock,
             epoch=node.epoch,
             jobs_max=node.config.metrics.prometheus.jobs_max,
             successes=replication.queries.last_successes,

@@ -24,7 +24,7 @@ GAUGES: Final = {
     "chronos_jobs_total": "Same as chronos_jobs, under the name that other programs expect.",
     "chronos_jobs_enabled": "Number of enabled jobs, which run on their schedule.",
     "chronos_jobs_failing": (
-        "Number of enabled jobs whose last run failed, including jobs without their own series."
+        "Number of jobs whose health is failing or missed, including jobs without their own series."
     ),
     "chronos_jobs_overdue": (
         "Number of jobs due over two minutes ago and not yet started or skipped, unless they "

@@ -223,7 +223,7 @@ class Node:
             self._api.start()
             self._hang_detector.start()
             # Any earlier, it would export an incomplete set of jobs while the log is being read.
-            self.history.set_jobs_source(CurrentJobs(replication.view))
+            self.history.set_jobs_source(CurrentJobs(replication.view, replication.clock))
             log.info("node started", node=self.id, http=self._registration.http_address)
             yield
         finally:

@@ -24,9 +24,11 @@ from prometheus_client.core import (
 )
 from prometheus_client.registry import Collector
 
+from engine.core.clock import Clock
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status, Trigger
+from engine.model.runs.outcome import Outcome, outcome_of
 from engine.state.messages import Committed
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -49,8 +51,6 @@ INITIAL_STATUSES: Final = (Status.SUCCESS.value, Status.FAILED.value)
 
 A counter that only appears with the first failure would hide that failure.
 """
-MISSED: Final = "missed"
-"""Prefix of the skip reason for fire times that the planner could not handle in time."""
 _US: Final = 1e6
 _SCHEDULE, _SUCCESS = Trigger.SCHEDULE, Status.SUCCESS
 
@@ -106,6 +106,7 @@ class RunMetrics(Collector):
 
     Args:
         view: the cluster state.
+        clock: decides which pauses are active.
         epoch: returns the epoch in which this node owns scheduling, or 0 if it does not.
         jobs_max: the maximum number of jobs with their own series.
         successes: returns when jobs last succeeded, from the history; called once per leadership.
@@ -114,12 +115,14 @@ class RunMetrics(Collector):
     def __init__(
         self,
         view: View,
+        clock: Clock,
         *,
         epoch: Callable[[], int],
         jobs_max: int,
         successes: Callable[[Collection[JobId]], Mapping[JobId, Instant]] = lambda _: {},
     ):
         self._view = view
+        self._clock = clock
         self._epoch = epoch
         self._jobs_max = jobs_max
         self._successes = successes
@@ -183,12 +186,15 @@ class RunMetrics(Collector):
             runs.durations.add((event.completed_us - execution.started_us) / _US)
         if status is _SUCCESS:
             runs.succeeded_us = event.completed_us
+        elif outcome_of(status, event.reason) is Outcome.MISSED:
+            self._missed += 1
+            runs.missed_us = event.completed_us
 
     def _on_fires_skipped(self, event: FiresSkipped, skipped_us: Instant) -> None:
         runs = self._counters_for(event.job.id)
         status = Status.SKIPPED.value
         runs.ended[status] = runs.ended.get(status, 0) + event.fires
-        if event.reason.startswith(MISSED):
+        if outcome_of(status, event.reason) is Outcome.MISSED:
             self._missed += event.fires
             runs.missed_us = skipped_us
 
@@ -257,19 +263,25 @@ class RunMetrics(Collector):
         )
 
     def _state_gauges(self, jobs: Collection[Job]) -> Iterator[Metric]:
-        """Yield each job's consecutive failures and next fire time."""
+        """Yield each job's health, consecutive failures and next fire time."""
         failures = _gauge(
             "consecutive_failures",
-            "Number of failed runs of an enabled job since its last success.",
+            "Failed runs since a job's last success or, if there are none, missed runs.",
         )
         following = _gauge("next_run_timestamp_seconds", "Unix time of the job's next fire time.")
+        states = GaugeMetricFamily(
+            "chronos_job_health", "1 for the job's current health.", labels=(*LABELS, "health")
+        )
+        health_of = self._view.health_lookup(self._clock.now_us())
         for job in jobs:
             last, next_us = self._view.last_run(job.id), self._view.next_us(job.id)
-            if job.enabled:  # a user who disables a failing job knows about it
-                failures.add_metric(_labels(job), last.failures if last else 0)
+            health = health_of(job)
+            states.add_metric((*_labels(job), health.value), 1)
+            if job.enabled or health.is_failing:
+                failures.add_metric(_labels(job), last.streak if last and health.is_failing else 0)
             if next_us is not None:
                 following.add_metric(_labels(job), next_us / _US)
-        yield from (failures, following)
+        yield from (states, failures, following)
 
 
 def _last_run_gauges(rows: _Rows) -> Iterator[Metric]:

@@ -36,8 +36,6 @@ WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "all": "all scheduled times",
 }
 STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
-MISSED_PING: Final = "missed: no ping"
-"""The start of the reason for a heartbeat job's missed run, which cannot be backfilled."""
 
 
 def render(console: Console) -> None:
@@ -57,7 +55,7 @@ def _missed(console: Console) -> None:
     rows = [
         row
         for row in response["missed"]
-        if console.namespace in ("", row["namespace"]) and not row["reason"].startswith(MISSED_PING)
+        if console.namespace in ("", row["namespace"]) and not row.get("is_heartbeat")
     ]
     caption = "last 7 days; select a row to backfill it"
     with card("Missed runs", caption, key="missed"):

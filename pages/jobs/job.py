@@ -9,7 +9,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import clock, health_label, plain, status_badge
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.pauses import pause_banner, pause_button
 from app.console.widgets.suspension import suspension_notice
@@ -46,6 +46,7 @@ VOLATILE_FIELDS = (
     "next_run",
     "last_run",
     "last_status",
+    "health",
     "ping",
 )
 
@@ -74,7 +75,7 @@ def render(console: Console) -> None:
 
 def _badges(job: types.Job) -> str:
     """Return a job's state, namespace, tags and description as one line of Markdown."""
-    state = ":green-badge[enabled]" if job["enabled"] else ":orange-badge[disabled]"
+    state = status_badge(health_label(job) or ("enabled" if job["enabled"] else "disabled"))
     namespace = f":gray-badge[:material/folder: {plain(job['namespace'])}]"
     tags = [f":gray-badge[{plain(f'{key}:{value}')}]" for key, value in job["tags"].items()]
     return " ".join([state, namespace, *tags, "&nbsp;", plain(job["description"])])

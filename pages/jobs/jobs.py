@@ -10,7 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets.format import plain
+from app.console.widgets.format import HEALTH_COLORS, health_label, plain
 from app.console.widgets.layout import empty_state, first_job, header, tall
 from app.console.widgets.rows import link_column
 from engine.core.english import counted
@@ -32,6 +32,16 @@ SORTS = {
     "-created_at": "Newest",
 }
 COLORS = ["green", "red", "violet", "gray", "orange", "gray"]
+STATES: Final[dict[str, dict[str, Any]]] = {
+    "enabled": {"enabled": True},
+    "disabled": {"enabled": False},
+    "healthy": {"health": "healthy"},
+    "failing": {"failing": True},
+    "missed": {"health": "missed"},
+    "waiting for approval": {"health": "waiting_for_approval"},
+    "paused": {"health": "paused"},
+}
+"""The choices of the State filter, and their API parameters."""
 
 
 def render(console: Console) -> None:
@@ -103,8 +113,14 @@ def _filters(console: Console) -> tuple[dict[str, Any], str]:
         tag = st.text_input(
             "Tag", key="jobs_tag", bind="query-params", placeholder="team:data", width=180
         )
-        state = st.pills(
-            "State", ["enabled", "disabled", "failing"], key="jobs_state", bind="query-params"
+        state = st.selectbox(
+            "State",
+            list(STATES),
+            None,
+            key="jobs_state",
+            bind="query-params",
+            placeholder="Any",
+            width=210,
         )
         st.space("stretch")
         sort = st.selectbox(
@@ -126,8 +142,7 @@ def _filters(console: Console) -> tuple[dict[str, Any], str]:
         "q": search or None,
         "namespace": console.namespace or None,
         "tag": tags or None,
-        "enabled": {"enabled": True, "disabled": False}.get(state or ""),
-        "failing": True if state == "failing" else None,
+        **STATES.get(state or "", {}),
     }
     return filters, sort
 
@@ -137,6 +152,7 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
     table = pd.DataFrame(
         {
             "job": [job["name"] for job in jobs],
+            "health": [[*filter(None, [health_label(job)])] for job in jobs],
             "enabled": [switch_label(job) for job in jobs],
             "recent runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
             "last result": [[latest_run(job)[0]] for job in jobs],
@@ -162,6 +178,9 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
             alt=f"{counted(len(jobs), 'job')} with their schedules and latest runs",
             column_config={
                 "job": link_column(console, "job", [job["id"] for job in jobs], key="jobs"),
+                "health": st.column_config.MultiselectColumn(
+                    options=[*HEALTH_COLORS], color=[*HEALTH_COLORS.values()]
+                ),
                 "last result": st.column_config.MultiselectColumn(
                     options=STATUSES, color=COLORS, width=85
                 ),

@@ -24,7 +24,12 @@ LATE_JOBS_MAX: Final = 2
 INCIDENTS_MAX: Final = 3
 ALARMS_MAX: Final = 3
 DETAIL_CHARS_MAX: Final = 300
-COUNTED: Final = {"failing": "failed run", "unknown": "run", "late": "late run"}
+COUNTED: Final = {
+    "failing": "failed run",
+    "missed": "missed run",
+    "unknown": "run",
+    "late": "late run",
+}
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,12 +95,14 @@ def _alarm_problem(alarm: str) -> Problem:
 
 
 def _job_problem(job: Mapping[str, Any], now: datetime) -> Problem:
+    # A job that only had a failed run in the window, such as a disabled one, is not "failing".
+    state = job.get("health") or ("failed" if job["status"] == "failing" else job["status"])
     run = job.get("execution_id")
     return Problem(
-        status_badge(job["status"]),
+        status_badge(state),
         _full_name(job),
         ": ".join(filter(None, (job["reason"], job.get("error_line")))),
-        f"{counted(job['count'], COUNTED[job['status']])} · {ago(job['last_at'], now)}",
+        f"{counted(job['count'], COUNTED.get(state, 'run'))} · {ago(job['last_at'], now)}",
         "execution" if run else "job",
         {"id": run or job["job_id"]},
     )
@@ -112,7 +119,7 @@ def _incident_problems(
     failing = [[_full_name(job)] for job in jobs if job["status"] == "failing"]
     for incident in incidents["incidents"]:
         kind, title, run = incident["kind"], incident["title"], incident["execution_id"]
-        if kind == "failed" and incident["jobs"] in failing:
+        if kind in ("failed", "missed") and incident["jobs"] in failing:
             continue
         if kind == "alarm" and any(alarm.startswith(title) for alarm in alarms):
             continue

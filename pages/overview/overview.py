@@ -146,13 +146,14 @@ def _cards(console: Console, data: types.Overview, window: str, now: datetime) -
     """Show the five key metrics, each with a link to its details."""
     series = charts.trim_leading_empty_buckets(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
+    missed = data.get("missed", 0)
     row = st.columns(5)
     with row[0], _number("success"):
         _metric(
             "Success rate",
             percent(data["success_rate"]),
-            f"{counts['failed']} failed",
-            color="red" if counts["failed"] else "gray",
+            f"{counts['failed']} failed" + (f", {missed} missed" if missed else ""),
+            color="red" if counts["failed"] or missed else "gray",
             bars=[bucket["failed"] for bucket in series],
         )
         since = clock((now - SPANS[window]).isoformat(), console.zone)

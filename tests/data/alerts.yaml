@@ -23,7 +23,7 @@ tests:
           - exp_labels: {severity: warning, job: chronos, job_id: "1", job_name: backup}
             exp_annotations:
               summary: backup failed
-              description: "Consecutive runs that failed after all retries: 2. The alert resolves when a run succeeds."
+              description: "Consecutive runs that failed or were missed: 2. The alert resolves when a run succeeds."
       - {eval_time: 2m, alertname: ChronosRunFailed, exp_alerts: []}
       - {eval_time: 2m, alertname: ChronosRunFailedBeyondLabels, exp_alerts: []}
       - {eval_time: 30s, alertname: ChronosRunLate, exp_alerts: []}
@@ -40,7 +40,7 @@ tests:
           - exp_labels: {severity: warning, job: chronos}
             exp_annotations:
               summary: A job missed fire times
-              description: No leader could start the runs in time, and the job's missed_run_policy skips them.
+              description: A run could not start, or a ping did not arrive. The job's runs show the reason.
 
   - name: failures of jobs without labels are told by their number
     interval: 30s

@@ -70,7 +70,7 @@ class SearchBench:
         view = View(known or state(), RLock())
         queries = SimpleNamespace(executions=lambda **_: ([], None, 0))
         self.finder = Finder(view, meanings or EmbeddingStore())
-        self.seen = SearchScope(view, queries, FULL_ACCESS)
+        self.seen = SearchScope(view, queries, FULL_ACCESS, view.now_us)
 
     def results(self, question: str, limit: int = 5) -> list[SearchResult]:
         return self.finder.find(question, self.seen, limit).results

@@ -37,14 +37,15 @@ class Reliability(ReportKind):
 
     @staticmethod
     def write(ask: NamedQueryRunner, asked: ReportParameters) -> Report:
-        """Build the reliability report. Cancelled and skipped runs are not counted."""
+        """Build the reliability report. Missed runs count as failures; deliberate skips do not."""
         now, before = totals(ask)
-        days = [(row[0], *error_budget(row[2], row[3], asked.slo)) for row in ask("report_days")]
-        jobs = [(row[0], *error_budget(row[2], row[3], asked.slo)) for row in ask("report_jobs")]
+        rows = ask("report_outcomes")
+        days = [(day, *error_budget(good, lost, asked.slo)) for day, _, good, lost in rows if day]
+        jobs = [(job, *error_budget(good, lost, asked.slo)) for _, job, good, lost in rows if job]
         judged = [row for row in jobs if row[1]]
         worst = sorted(judged, key=lambda row: (-(row[5] or 0.0), row[0]))
         missed = [row for row in worst if (row[5] or 0.0) > 1.0]
-        runs, bad, reached, budget, spent = error_budget(now.success, now.unsuccessful, asked.slo)
+        runs, bad, reached, budget, spent = error_budget(now.success, now.lost, asked.slo)
         burnt = list(accumulate(int(row[2]) for row in days))
         chart = Chart(
             title="Error budget spent since the start of the period",
@@ -54,6 +55,7 @@ class Reliability(ReportKind):
             series={"spent": tuple(failures / budget if budget else None for failures in burnt)},
             tones=("bad",),
         )
+        of_which = f", including {counted(now.missed, 'missed run')}" if now.missed else ""
         goal = format_cell(asked.slo, "share")
         return Report(
             kind="reliability",
@@ -85,7 +87,7 @@ class Reliability(ReportKind):
                     title="Error budget",
                     prose=(
                         f"With an objective of {goal}, {counted(runs, 'judged run')} "
-                        f"allow {budget:,.1f} failures; {bad:,} occurred.",
+                        f"allow {budget:,.1f} failures; {bad:,} occurred{of_which}.",
                     ),
                     charts=(chart,),
                     tables=(table("days", "Days", (Column("day", "Day", "text"), *COLUMNS), days),),

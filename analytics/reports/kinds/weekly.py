@@ -91,9 +91,10 @@ def _summary(now: Totals, before: Totals) -> str:
         return "Nothing ran in this period."
     change = share(now.runs - before.runs, before.runs)
     trend = "" if change is None else f" ({change:+.1%} compared with the previous period)"
+    ended = "finished or missed" if now.missed else "finished"
     return (
         f"{counted(now.runs, 'run')} of {counted(now.jobs, 'job')}{trend}; "
-        f"{format_cell(now.success_share, 'share')} of the finished runs succeeded."
+        f"{format_cell(now.success_share, 'share')} of the {ended} runs succeeded."
     )
 
 

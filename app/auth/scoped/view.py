@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from heapq import nsmallest
 from operator import itemgetter
 from typing import Any
@@ -20,7 +20,7 @@ from engine.model.events.event_batch import EventBatch
 from engine.model.finding import Finding
 from engine.model.incident import Incident
 from engine.model.jobs.canary import Canary
-from engine.model.jobs.health import LastRun
+from engine.model.jobs.health import Health, LastRun
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
@@ -38,6 +38,8 @@ from engine.model.resource import (
 )
 from engine.model.runs.backfill import Backfill
 from engine.model.runs.execution import Execution
+from engine.model.runs.outcome import Outcome
+from engine.model.runs.reason import Obstacle
 from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
@@ -47,7 +49,6 @@ from engine.state.flow_progress import Progress
 from engine.state.slots import SemaphoreUsage
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view import View
-from engine.state.view.jobs import is_failing
 from engine.state.worker_registry import Worker
 from engine.state.workers import UnservedRuns
 
@@ -100,8 +101,12 @@ class VisibleView(View):
         ]
         return len(jobs), jobs[:most]
 
-    def count_failing(self) -> int:
-        return sum(is_failing(job, self.last_run(job.id)) for job in self.jobs())
+    def health(self, job: Job, at: Instant) -> Health:
+        """Return a job's health, which everyone who can see the job may know."""
+        return self._unscoped.health(job, at)
+
+    def health_lookup(self, at: Instant) -> Callable[[Job], Health]:
+        return self._unscoped.health_lookup(at)
 
     def count_due(self, before_us: Instant) -> int:
         due = [self.job(key) for key, fire_us in self.next_fires().items() if fire_us < before_us]
@@ -194,6 +199,20 @@ class VisibleView(View):
 
     def sent_by(self, execution: Execution) -> Job | None:
         return self._unscoped.sent_by(execution) if self._can_see_runs(execution.job_id) else None
+
+    def job_of(self, execution: Execution) -> Job | None:
+        return self._unscoped.job_of(execution) if self._can_see_runs(execution.job_id) else None
+
+    def obstacle(self, run: Execution, at: Instant) -> Obstacle | None:
+        return self._unscoped.obstacle(run, at) if self._can_see_runs(run.job_id) else None
+
+    def restrictions(self, runs: Iterable[Execution], at: Instant) -> dict[JobId, Obstacle]:
+        """Return all restrictions, because one that the caller cannot see must still apply."""
+        return self._unscoped.restrictions(runs, at)
+
+    def recent_outcome(self, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
+        is_visible = self._can_see_runs(job_id)
+        return self._unscoped.recent_outcome(job_id, work, since_us) if is_visible else None
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
         return [

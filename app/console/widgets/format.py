@@ -10,11 +10,19 @@ from zoneinfo import ZoneInfo
 
 from analytics.charts.clock import moment
 
+HEALTH_COLORS: Final = {
+    "healthy": "green",
+    "failing": "red",
+    "missed": "red",
+    "waiting for approval": "blue",
+    "paused": "orange",
+    "disabled": "gray",
+}
 _BADGES: Final = {
+    **HEALTH_COLORS,
     "success": "green",
     "reused": "green",
     "failed": "red",
-    "failing": "red",
     "late": "orange",
     "running": "blue",
     "skipped": "violet",
@@ -35,6 +43,11 @@ def plain(text: str | None) -> str:
     '\\!\\[x\\]\\(http\\://a/b\\) \\*hi\\*'
     """
     return _MARKDOWN_CHARACTERS.sub(r"\\\1", " ".join((text or "").split()))
+
+
+def health_label(job: Mapping[str, Any]) -> str:
+    """Return a job's health in words, or "" if the cluster has a node of an earlier release."""
+    return str(job.get("health", "")).replace("_", " ")
 
 
 def manual_link(topic: str, label: str = "See the manual") -> str:

@@ -147,6 +147,8 @@ async def list_missed(
         missed_ranges, services.history, since_us, job_id, MISSED_MAX + 1
     )
     page = rows[:MISSED_MAX]
+    jobs = filter(None, (services.view.job(row.job_id) for row in page))
+    heartbeats = {listed.id for listed in jobs if listed.spec.runs_elsewhere}
     return fetched(
         request,
         {
@@ -156,6 +158,7 @@ async def list_missed(
                     "job_id": row.job_id,
                     "job_name": row.job_name,
                     "namespace": row.namespace,
+                    "is_heartbeat": row.job_id in heartbeats,
                     "reason": row.reason,
                     "fires": row.fires,
                     "first": rfc3339(row.first_us),

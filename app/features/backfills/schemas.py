@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -80,6 +80,8 @@ class MissedStretch(ResponseModel):
     job_id: str
     job_name: str
     namespace: str
+    is_heartbeat: NotRequired[bool]
+    """Whether the job runs elsewhere, and therefore cannot be backfilled."""
     reason: str
     fires: int
     first: str

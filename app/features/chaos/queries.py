@@ -12,17 +12,17 @@ from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.federation.turns import ASSIGNED_TO, HANDLED_IN
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import matches_name
+from engine.model.runs.reason import Reason
 from engine.model.trial import Measured
 from engine.model.workflows.workflow import workflow_id
 from engine.state.view import View
 from engine.timing.schedule import Every, Schedule
 
-EXCLUDED: Final = f"^(paused by|policy|{HANDLED_IN}|{ASSIGNED_TO}) "
+EXCLUDED: Final = [Reason.PAUSE.value, Reason.POLICY.value, Reason.OTHER_REGION.value]
 """Matches the reasons of deliberate skips. Every other skip counts against an experiment."""
 
 

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from app.node.remote_clusters import ClusterClient, ClusterRequestError
-from engine.model.jobs.job import Document
 
 if TYPE_CHECKING:
     from packaging.version import Version
@@ -43,6 +42,7 @@ class _Overview(msgspec.Struct):
 
     counts: dict[str, int] = {}  # a struct copies its default
     success_rate: float | None = None
+    failing: list[dict[str, Any]] | None = None  # older releases report only `attention`
     attention: list[dict[str, Any]] = []  # a struct copies its default
 
 
@@ -83,7 +83,7 @@ async def fetch_cluster_health(calls: ClusterClient) -> ClusterHealth:
         running=status.running,
         failed=overview.counts.get("failed", 0),
         success_rate=overview.success_rate,
-        failing=tuple(_failing(overview.attention))[:REPORTED_ITEMS_MAX],
+        failing=tuple(_failing(overview))[:REPORTED_ITEMS_MAX],
         troubles=tuple(text[:LENGTH_MAX] for text in _health_problems(status)[:REPORTED_ITEMS_MAX]),
         uptime_s=status.uptime_s,
     )
@@ -126,7 +126,8 @@ def _health_problems(status: _Status) -> list[str]:
     ]
 
 
-def _failing(rows: list[Document]) -> list[str]:
+def _failing(overview: _Overview) -> list[str]:
+    rows = overview.attention if overview.failing is None else overview.failing
     names = (
         f"{row.get('namespace') or 'default'}/{row.get('job_name')}"
         for row in rows

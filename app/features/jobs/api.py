@@ -51,9 +51,10 @@ from app.features.jobs.schemas import Why as WhyShape
 from app.writes.jobs import JOBS_MAX
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.health import Health, HealthName
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View
-from engine.state.view.jobs import is_failing, name_key
+from engine.state.view.jobs import name_key
 
 router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
@@ -77,8 +78,7 @@ async def list_jobs(
         bool | None,
         Query(
             description=(
-                "Only enabled jobs that have not succeeded since their latest failed run. If "
-                "false, only the other jobs."
+                "Only jobs whose health is failing or missed. If false, only the other jobs."
             )
         ),
     ] = None,
@@ -108,10 +108,12 @@ async def list_jobs(
     limit: Limit = LIMIT_MAX,
     cursor: Cursor = None,
     offset: Offset = 0,
+    health: Annotated[HealthName | None, Query(description="Only jobs in this state.")] = None,
 ) -> Reply[Jobs]:
     """List jobs with optional filters. The default order is by namespace and name."""
     services = services_of(request)
-    predicate = _filter(services.view, namespace, enabled, failing, tag or [], q)
+    has_health = _health_filter(services.view, services.clock.now_us(), health, failing)
+    predicate = _filter(namespace, enabled, has_health, tag or [], q)
     after: SortKey | None = None
     if cursor is not None:
         kinds = (str, str, str, str) if sort.removeprefix("-") == "name" else (str, int, str, str)
@@ -191,18 +193,29 @@ def _page_by_name(
     return [(name_key(job), job) for job in page], total, has_more
 
 
+def _health_filter(
+    view: View, now_us: int, health: HealthName | None, failing: bool | None
+) -> Callable[[StoredJob], bool] | None:
+    """Return a predicate for the filters on health, or None if there are none."""
+    if health is None and failing is None:
+        return None
+    states = {Health(health)} if health else set(Health)
+    wanted = {state for state in states if failing in (None, state.is_failing)}
+    health_of = view.health_lookup(now_us)
+    return lambda job: health_of(job) in wanted
+
+
 def _filter(
-    view: View,
     namespace: str | None,
     enabled: bool | None,
-    failing: bool | None,
+    has_health: Callable[[StoredJob], bool] | None,
     tags: list[str],
     q: str | None,
 ) -> Callable[[StoredJob], bool] | None:
     """Return a predicate for the job list's filters, or None if there are no filters."""
     pairs = parse_tag_filters(tags)
     terms = q.casefold().split() if q else []
-    if namespace is None and enabled is None and failing is None and not pairs and not terms:
+    if namespace is None and enabled is None and has_health is None and not pairs and not terms:
         return None
 
     def wanted(job: StoredJob) -> bool:
@@ -210,7 +223,7 @@ def _filter(
             return False
         if enabled is not None and job.enabled is not enabled:
             return False
-        if failing is not None and is_failing(job, view.last_run(job.id)) is not failing:
+        if has_health is not None and not has_health(job):
             return False
         job_tags = job.spec.tags
         for key, value in pairs:

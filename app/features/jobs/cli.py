@@ -34,7 +34,7 @@ app = typer.Typer(help="Create, change, run, pause and troubleshoot jobs.", no_a
 
 COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
-    *("next_run", "last_run", "last_status", "id"),
+    *("health", "next_run", "last_run", "last_status", "id"),
 )
 PAGE_SIZE: Final = 1_000
 WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
@@ -62,6 +62,18 @@ def list_jobs(
         bool | None,
         typer.Option("--enabled/--disabled", help="Only enabled jobs, or only disabled ones."),
     ] = None,
+    health: Annotated[
+        str | None,
+        typer.Option(
+            help=(
+                "Only jobs in this state: healthy, failing, missed, waiting_for_approval, paused "
+                "or disabled."
+            )
+        ),
+    ] = None,
+    failing: Annotated[
+        bool, typer.Option("--failing", help="Only jobs whose health is failing or missed.")
+    ] = False,
     tag: Annotated[
         list[str] | None,
         typer.Option(
@@ -86,6 +98,8 @@ def list_jobs(
     filters: dict[str, Any] = {
         "namespace": namespace,
         "enabled": enabled,
+        "health": health,
+        "failing": failing or None,
         "tag": tag,
         "q": q,
         "sort": sort,

@@ -10,6 +10,7 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 from app.features.executions.schemas import Status
 from app.features.jobs.target_schemas import Dispatch, Webhook
 from app.features.pauses.schemas import Pause
+from engine.model.jobs.health import HealthName
 
 
 class RetryPolicy(ResponseModel):
@@ -190,6 +191,8 @@ class Job(JobDocument):
     next_run: str | None
     last_run: str | None
     last_status: NotRequired[Status | None]
+    health: NotRequired[HealthName]
+    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -342,7 +345,10 @@ class JobStats(ResponseModel):
     runs: int
     success: int
     failed: int
+    missed: NotRequired[Annotated[int, Field(default=0)]]
+    """The number of missed fire times."""
     success_rate: float | None
+    """The share of successes among the runs that succeeded, failed or were missed."""
     duration_ms: dict[str, float | None]
     lateness_ms: dict[str, float | None]
     series: list[dict[str, Any]]

@@ -1,4 +1,4 @@
-"""Finds the jobs that are failing now, and the latest failed run of each."""
+"""Finds the jobs that are failing now, and the latest failed or missed run of each."""
 
 from __future__ import annotations
 
@@ -10,21 +10,14 @@ from app.features.executions.output import error_line
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.jobs.health import Health
 from engine.model.runs.execution import Status
-from engine.state.view.jobs import is_failing
 
 if TYPE_CHECKING:
     from app.node.services import Services
 
 FAILING_MAX: Final = 8
-_LATEST_FAILURES: Final = """
-SELECT job_id, arg_max([raft_index, raft_pos], completed_at)
-FROM executions
-WHERE status IN ('failed', 'unknown') AND list_contains($jobs, job_id)
-    AND completed_at >= make_timestamp($since)
-    AND id NOT IN (SELECT execution_id FROM injections WHERE effect = 'failure' AND attempt IS NULL)
-GROUP BY job_id
-"""
 _RUN: Final = """
 SELECT id, if(error = '', reason, error), epoch_us(completed_at), response, method
 FROM executions WHERE raft_index = ? AND raft_pos = ?
@@ -41,31 +34,34 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
         attention: the jobs with problems in the overview's window. Their failed runs are added.
         since_us: the start of that window.
     """
-    view = services.view
+    view, now = services.view, services.clock.now_us()
     failing = [
-        (last.scheduled_us, job, last)
-        for job in view.jobs()
-        if (last := view.last_run(job.id)) and is_failing(job, last)
+        (last.loss.fire_us if last.loss else last.scheduled_us, job, last)
+        for job in view.failing_jobs(now)
+        if (last := view.last_run(job.id))
     ]
     rows: list[Row] = []
     for scheduled_us, job, last in nlargest(FAILING_MAX, failing, key=itemgetter(0)):
         # If the latest run was skipped, cancelled or injected, the real failure may be of any age.
         is_latest = last.real is last and last.status in (Status.FAILED, Status.UNKNOWN)
-        since_us = min(since_us, scheduled_us if is_latest else 0)
+        since_us = min(since_us, scheduled_us if is_latest or not last.failures else 0)
         rows.append(
             {
                 "job_id": job.id,
                 "job_name": job.name,
                 "namespace": job.namespace,
                 "status": "failing",
+                "health": view.health(job, now).value,
                 "reason": "",
-                "count": last.failures,
+                "count": last.streak,
                 "last_at": rfc3339(scheduled_us),
             }
         )
     jobs = {row["job_id"] for row in rows + attention if row["status"] != "late"}
+    missed = {row["job_id"] for row in rows if row["health"] == Health.MISSED}
     # The margin covers clock skew, and the rounding of the window's start to a bucket.
-    runs = _latest_failures(services.history, jobs, max(0, since_us - DAY_US)) if jobs else {}
+    since_us = max(0, since_us - DAY_US)
+    runs = _latest_failures(services.history, jobs, missed, since_us) if jobs else {}
     unknown = {"execution_id": "", "error_line": ""}
     return {
         "failing": [row | runs.get(row["job_id"], unknown) for row in rows],
@@ -77,11 +73,17 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
     }
 
 
-def _latest_failures(history: Readable, jobs: set[JobId], since_us: Instant) -> dict[JobId, Row]:
-    """Return each job's latest failed run. Output is large, so only that of these runs is read."""
+def _latest_failures(
+    history: Readable, jobs: set[JobId], missed: set[JobId], since_us: Instant
+) -> dict[JobId, Row]:
+    """Return each job's latest failed run, or the latest missed one for the jobs in `missed`.
+
+    Output is large, so only that of these runs is read.
+    """
+    values = {"jobs": list(jobs), "missed": list(missed), "since": since_us}
     runs = {}
     with history.cursor() as db:
-        positions = db.execute(_LATEST_FAILURES, {"jobs": list(jobs), "since": since_us}).fetchall()
+        positions = db.execute(sql("latest_failures"), values).fetchall()
         for job, position in positions:
             for identity, reason, ended_us, output, method in db.execute(_RUN, position).fetchall():
                 runs[job] = {

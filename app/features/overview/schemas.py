@@ -8,15 +8,17 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from app.api.envelope import ResponseModel
+from engine.model.jobs.health import HealthName
 
 
 class FailingJob(ResponseModel):
-    """An enabled job that has not succeeded since its latest failed run."""
+    """A job whose health is failing or missed. For the latter, the fields describe missed runs."""
 
     job_id: str
     job_name: str
     namespace: str
     status: Literal["failing"]
+    health: NotRequired[HealthName]
     count: int
     """The number of consecutive failed runs."""
     last_at: str
@@ -35,7 +37,10 @@ class Overview(ResponseModel):
     window: str
     counts: dict[str, int]
     runs_per_minute: float
+    missed: NotRequired[Annotated[int, Field(default=0)]]
+    """The number of missed fire times, which `counts` includes as skipped or cancelled."""
     success_rate: float | None
+    """The share of successes among the runs that succeeded, failed or were missed."""
     running: int
     pending: int
     lateness_ms: dict[str, float | None]

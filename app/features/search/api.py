@@ -51,7 +51,9 @@ async def search(
     if len(q) > QUESTION_MAX:
         raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
     services = services_of(request)
-    scope = SearchScope(services.view, services.queries, access_of(actor_of(request)))
+    scope = SearchScope(
+        services.view, services.queries, access_of(actor_of(request)), services.clock.now_us()
+    )
     outcome = await run_in_threadpool(node_of(request).get(finder).find, q, scope, limit)
     query, results = outcome.query, outcome.results
     return fetched(

@@ -17,6 +17,7 @@ from typing import Final, cast
 from app.features.search.schemas import FilterKey
 from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.ids import Instant
+from engine.model.jobs.health import Health
 from engine.timing.time_ranges import PARTS_OF_DAY, START, WEEKDAY, parse_start
 
 _NAME: Final = r"[\w][\w./@=-]*"
@@ -46,7 +47,7 @@ _ROLLING: Final = re.compile(
 """Phrases such as "within last week" and "the past hours", which go back by one unit."""
 _CHOICES: Final = {
     "kind": ("job", "workflow", "execution", "finding", "template", "manual", "page", "action"),
-    "state": ("failing", "failed", "paused", "enabled", "running"),
+    "state": ("failed", "enabled", "running", *(health.value for health in Health)),
     "rhythm": ("nightly", "hourly", "daily", "weekly", "monthly", "quarterly", "yearly"),
 }
 _KIND_NAMES: Final = {"execution": "run", "finding": "anomaly"}
@@ -71,6 +72,8 @@ FILTER_PHRASES: Final[tuple[tuple[FilterKey, str, str], ...]] = (
     ("state", "failing", "failing|fails|broken"),
     ("state", "failed", "failed"),
     ("state", "paused", "paused|disabled|(?:switched|turned) off"),
+    ("state", "healthy", "healthy"),
+    ("state", "waiting_for_approval", "(?:waiting for|awaiting) approval"),
     ("state", "enabled", "enabled"),
     ("state", "running", "(?:currently|now) running|running(?: right)? now|in progress"),
     ("rhythm", "nightly", "nightly|overnight|(?:every|each) night"),

@@ -23,12 +23,12 @@ from app.features.search.library import LibraryEntry, LibraryIndex
 from app.features.search.words import STOP_WORDS, WHOLE, query_words, score, significant_words
 from app.features.templates.marketplace import BUILT_IN
 from engine.core.clock import from_datetime
-from engine.core.ids import JobId
+from engine.core.ids import Instant, JobId
 from engine.guard.access import Access
 from engine.history.queries.history import Queries
+from engine.model.jobs.health import Health
 from engine.model.jobs.job import Document, Job
 from engine.state.view import View
-from engine.state.view.jobs import is_failing
 
 SCORE_MIN: Final = 0.15
 """The minimum score for a search result to be shown."""
@@ -105,6 +105,7 @@ class SearchScope:
     view: View
     queries: Queries
     access: Access
+    now_us: Instant
 
 
 class Search:
@@ -123,6 +124,7 @@ class Search:
         self._query = query
         self._similarities = similarities
         self._scope = scope
+        self._health_of = scope.view.health_lookup(scope.now_us)
         self._limit = limit
         self._kind = query.value("kind")
         self._state = query.value("state")
@@ -242,10 +244,12 @@ class Search:
             return False
         if state == "running":
             return view.is_busy(job.id)
-        if state in FAILING and not is_failing(job, last):
-            return False
-        is_paused = not job.enabled or view.pause_at(job, view.now_us) is not None
-        return not state or is_paused is (state == "paused")
+        if state in FAILING:
+            return self._health_of(job).is_failing
+        if state in ("paused", "enabled"):  # whether the schedule is in effect, even if runs fail
+            is_paused = not job.enabled or view.pause_at(job, self._scope.now_us) is not None
+            return is_paused is (state == "paused")
+        return not state or self._health_of(job) == state
 
     def _jobs_by_name(self, table: JobTable, visible: Flags) -> Iterator[SearchResult]:
         """Yield jobs whose names contain all query words, even words that were read as filters."""
@@ -256,8 +260,8 @@ class Search:
                 yield self._job_result(table.jobs[number], float(values[number]))
 
     def _job_result(self, job: Job, value: float) -> SearchResult:
-        spec, last = job.spec, self._scope.view.last_run(job.id)
-        state = "paused" if not job.enabled else "failing" if is_failing(job, last) else ""
+        spec, health = job.spec, self._health_of(job)
+        state = "" if health is Health.HEALTHY else health.label
         detail = " · ".join(filter(None, (spec.namespace, spec.schedule, state)))
         kind: schemas.ResultKind = "workflow" if spec.is_workflow else "job"
         return SearchResult(kind, spec.name, detail, kind, {"id": job.id}, value)

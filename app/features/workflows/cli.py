@@ -23,7 +23,7 @@ app = typer.Typer(
     no_args_is_help=True,
 )
 
-WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "last_status", "next_run")
+WORKFLOWS: Final = ("namespace", "name", "schedule", "enabled", "health", "last_status", "next_run")
 RUNS: Final = ("id", "status", "trigger", "scheduled_time", "ended_at", "error")
 PLAN_COLUMNS: Final = ("step", "begins", "ends", "usual_ms", "spare_ms", "critical")
 STEPS: Final = ("step", "status", "started_at", "ended_at", "items", "execution_id", "error")

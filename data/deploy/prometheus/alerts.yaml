@@ -14,7 +14,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job_name }} failed"
-          description: "Consecutive runs that failed after all retries: {{ $value }}. The alert resolves when a run succeeds."
+          description: "Consecutive runs that failed or were missed: {{ $value }}. The alert resolves when a run succeeds."
 
       - alert: ChronosRunFailedBeyondLabels
         expr: >-
@@ -39,7 +39,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.job_name "A job" }} missed fire times'
-          description: "No leader could start the runs in time, and the job's missed_run_policy skips them."
+          description: "A run could not start, or a ping did not arrive. The job's runs show the reason."
 
       - alert: ChronosRunOverdue
         expr: chronos_jobs_overdue > 0 and chronos_raft_is_leader == 1

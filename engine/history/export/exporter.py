@@ -39,6 +39,7 @@ from engine.history.storage.sqlfiles import quote_literal
 
 INTERVAL_S: Final = 2.0
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
+HEALTH_EVERY_US_PER_JOB: Final = 300  # a change of health is exported sooner if there are few jobs
 JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being restored
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
 JOBS_PAUSE_FACTOR: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
@@ -106,6 +107,7 @@ class Exporter:
         self._jobs_seen = self._jobs_count = -1
         self._jobs_at = self._jobs_took_us = 0
         self._jobs_deferrals = 0
+        self._health_key: object = None
         self._begun_at = clock.monotonic_us()
         self._prune_at = self._begun_at
         self._prune_failures = 0
@@ -310,7 +312,10 @@ class Exporter:
         dispatch for the interpreter. The longer it takes, the longer it waits.
         """
         source = self._history.jobs_source
-        if source is None or source.changes == self._jobs_seen:
+        if source is None:
+            return
+        health_key = source.health_key()
+        if (source.changes, health_key) == (self._jobs_seen, self._health_key):
             return
         now = self._clock.monotonic_us()
         changes, source_changes = self._history.job_changes, source.changes
@@ -318,6 +323,8 @@ class Exporter:
         wait_us = JOBS_EARLY_EVERY_US if early else JOBS_EVERY_US
         if changes != self._job_changes:
             wait_us = 0
+        elif health_key != self._health_key:
+            wait_us = min(wait_us, HEALTH_EVERY_US_PER_JOB * self._jobs_count)
         if now - self._jobs_at < max(wait_us, JOBS_PAUSE_FACTOR * self._jobs_took_us):
             return
         patience_us = min(JOBS_PAUSE_FACTOR * self._jobs_took_us, JOBS_PATIENCE_US_MAX)
@@ -336,7 +343,7 @@ class Exporter:
                 _write_parquet(cursor, NO_JOBS, self._jobs_file.path)
         self._jobs_took_us = self._clock.monotonic_us() - now
         self._jobs_seen, self._jobs_at, self._job_changes = source_changes, now, changes
-        self._jobs_count = count
+        self._jobs_count, self._health_key = count, health_key
 
     def _save_progress(self, as_of: Instant) -> None:
         progress = orjson.dumps({"index": self._index, "as_of_us": as_of})

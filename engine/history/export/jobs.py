@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from functools import lru_cache
 from itertools import islice
@@ -41,7 +41,7 @@ _RUN_TIMES_START: Final = ',"next_run":'
 
 
 class JobsSource(Protocol):
-    """The current jobs, and the times of their next and last runs."""
+    """The current jobs, their health, and the times of their next and last runs."""
 
     @property
     def changes(self) -> int:
@@ -58,6 +58,14 @@ class JobsSource(Protocol):
         """Return a job's next fire time and its last one."""
         ...
 
+    def health_lookup(self) -> Callable[[Job], str]:
+        """Return a function that gives a job's current health."""
+        ...
+
+    def health_key(self) -> object:
+        """Return a value that changes when runs or pauses change the health of any job."""
+        ...
+
 
 class JobsFile:
     """The file `export/jobs/jobs.parquet`, which has the public documents of the current jobs."""
@@ -69,8 +77,8 @@ class JobsFile:
     def write(self, source: JobsSource) -> None:
         """Replace the file.
 
-        If no job has changed, its rows are copied with new run times, which is faster than
-        building the documents again.
+        If no job has changed, its rows are copied with new run times and health, which is faster
+        than building the documents again.
         """
         import pyarrow as pa  # large, and not needed by an empty node
         import pyarrow.parquet as pq
@@ -96,28 +104,37 @@ class JobsFile:
         self._written = jobs
 
     def _copied_rows(self, jobs: Sequence[Job], source: JobsSource) -> Iterator[pa.Table]:
-        """Yield the rows of the file, which has these jobs, with their current run times."""
+        """Yield the rows of the file, which has these jobs, with new run times and health."""
         import pyarrow as pa
         import pyarrow.parquet as pq
 
-        index, field = JOBS.names.index("config"), JOBS.arrow.field("config")
-        remaining = iter(jobs)
+        remaining, health_of = iter(jobs), source.health_lookup()
         with pq.ParquetFile(self.path, pre_buffer=False) as file:
             for batch in file.iter_batches(ROWS_AT_ONCE, use_threads=False):
-                rows, part = pa.Table.from_batches([batch]), islice(remaining, len(batch))
+                rows, part = pa.Table.from_batches([batch]), [*islice(remaining, len(batch))]
                 configs = [
                     config[: config.rindex(_RUN_TIMES_START)] + _ending(*source.run_times(job))
-                    for job, config in zip(part, rows[index].to_pylist(), strict=True)
+                    for job, config in zip(part, rows["config"].to_pylist(), strict=True)
                 ]
-                yield rows.set_column(index, field, arrow_array(configs, "JSON", field.type))
+                rows = _with_texts(rows, "config", configs)
+                yield _with_texts(rows, "health", [str(health_of(job)) for job in part])
+
+
+def _with_texts(rows: pa.Table, column: str, texts: list[str]) -> pa.Table:
+    field = JOBS.arrow.field(column)
+    return rows.set_column(
+        JOBS.names.index(column), field, arrow_array(texts, "VARCHAR", field.type)
+    )
 
 
 def _new_rows(jobs: Sequence[Job], source: JobsSource) -> Iterator[pa.Table]:
+    health_of = source.health_lookup()
     for start in range(0, len(jobs), ROWS_AT_ONCE):
         rows = []
         for job in jobs[start : start + ROWS_AT_ONCE]:
             next_us, last_us = source.run_times(job)
-            rows.append(_row(job_document(job, next_us=next_us, last_us=last_us)))
+            document = job_document(job, next_us=next_us, last_us=last_us)
+            rows.append((*_row(document), str(health_of(job))))
         yield arrow_table(JOBS, rows)
 
 

@@ -265,6 +265,7 @@ class Queries:
         assert totals is not None  # an aggregate always gives one row
         names = ("success", "failed", "skipped", "cancelled", "unknown")
         counts = dict(zip(names, totals[:5], strict=True))
+        missed, lost = totals[7:]
         first = totals[5] if totals[5] is not None else start
         minutes = min(max(now_us - first, MINUTE_US), window_us) / MINUTE_US
         runs = sum(counts.values()) - counts["skipped"]
@@ -273,7 +274,8 @@ class Queries:
         return {
             "counts": counts,
             "runs_per_minute": runs / minutes,
-            "success_rate": _rate(counts["success"], counts["failed"], counts["unknown"]),
+            "missed": missed,
+            "success_rate": _rate(counts["success"], lost),
             "lateness_ms": _percentiles(totals[6]),
             "series": [
                 _bucket(start + number * bucket, by_bucket.get(number)) for number in range(buckets)
@@ -368,12 +370,13 @@ class Queries:
             totals = db.execute(sql("job_totals"), window).fetchone()
             series = db.execute(sql("job_series"), {**window, "most": SERIES_MAX}).fetchall()
         assert totals is not None  # an aggregate always gives one row
-        runs, success, failed, unknown, duration, lateness = totals
+        runs, success, failed, duration, lateness, missed, lost = totals
         return {
             "runs": runs,
             "success": success,
             "failed": failed,
-            "success_rate": _rate(success, failed, unknown),
+            "missed": missed,
+            "success_rate": _rate(success, lost),
             "duration_ms": _percentiles(duration),
             "lateness_ms": _percentiles(lateness),
             "series": [
@@ -488,8 +491,8 @@ def _bucket(time_us: Instant, row: tuple[Any, ...] | None) -> Document:
     }
 
 
-def _rate(success: int, failed: int, unknown: int) -> float | None:
-    ended = success + failed + unknown
+def _rate(success: int, lost: int) -> float | None:
+    ended = success + lost
     return success / ended if ended else None
 
 

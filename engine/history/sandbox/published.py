@@ -121,6 +121,8 @@ class PublishedTables:
         ):
             files = ", ".join(quote_literal(str(path)) for path in part)
             source = f"read_parquet([{files}]{options})"
+            if table is JOBS:  # just after an upgrade, the file may lack a column
+                source = f"(FROM {source} UNION ALL BY NAME {self._select(name, ())})"
             if has_imports:
                 source = f"(SELECT * REPLACE ({DAY_OF_RUN} AS d) FROM {source})"  # noqa: S608  # trusted SQL
             if part:

@@ -4,7 +4,7 @@ SELECT
     epoch_us(scheduled_time), epoch_us(coalesce(scheduled_until, scheduled_time)),
     epoch_us(recorded_at)
 FROM executions
-WHERE status = 'skipped' AND trigger = 'schedule' AND starts_with(reason, 'missed:')
+WHERE status = 'skipped' AND trigger = 'schedule' AND {outcome} = 'missed'
     AND recorded_at >= make_timestamp($since)
     AND ($job_id IS NULL OR job_id = $job_id)
 ORDER BY raft_index DESC, raft_pos DESC

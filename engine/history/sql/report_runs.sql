@@ -22,6 +22,7 @@ SELECT
     at_us >= $since AS current,
     namespace || '/' || job_name AS job,
     status,
+    {outcome} AS outcome,
     trigger,
     make_timestamp(at_us) AS began,
     make_timestamp(at_us + shift) AS wall,

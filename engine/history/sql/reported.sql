@@ -2,17 +2,17 @@
 -- succeeded. An end that was not reported does not count as a ping; see `engine/state/rules/pings.py`.
 WITH runs AS (
     SELECT
-        job_id, started_at, completed_at, duration_ms, status = 'success' AS is_up,
+        job_id, started_at, completed_at, duration_ms, raft_index, raft_pos, status = 'success' AS is_up,
         status <> 'skipped' AND NOT contains(error, $unreported) AS is_reported
     FROM executions
     WHERE job_id IN (SELECT unnest($jobs))
-        AND (status IN ('success', 'failed') OR starts_with(reason, 'missed:'))
+        AND {outcome} <> 'skipped'
 )
 SELECT
     job_id,
     count(started_at) + count(*) FILTER (is_reported) AS pings,
     epoch_us(max(completed_at) FILTER (is_reported)) AS last_us,
     arg_max({'ms': duration_ms}, completed_at) FILTER (is_reported) AS last_run,
-    arg_max(is_up, completed_at) AS is_up
+    arg_max(is_up, (completed_at, raft_index, raft_pos)) AS is_up
 FROM runs
 GROUP BY job_id

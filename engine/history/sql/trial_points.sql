@@ -13,8 +13,8 @@ FROM (
     SELECT
         *,
         epoch_us(scheduled_time) AS scheduled_us,
-        status = 'skipped' AND starts_with(reason, 'missed:') AS is_missed,
-        status = 'skipped' AND regexp_matches(reason, $excluded) AS is_excluded
+        status = 'skipped' AND {reason} = 'too_late' AS is_missed,
+        status = 'skipped' AND list_contains($excluded, {reason}) AS is_excluded
     FROM executions
     WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND trigger <> 'backfill'
         AND scheduled_time >= make_timestamp($since) AND scheduled_time < make_timestamp($until)

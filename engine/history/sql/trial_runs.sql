@@ -7,8 +7,8 @@ WITH due AS (
         CASE
             WHEN status = 'success' THEN 'succeeded'
             WHEN status IN ('failed', 'unknown') THEN 'failed'
-            WHEN status = 'skipped' AND starts_with(reason, 'missed:') THEN 'missed'
-            WHEN status = 'skipped' AND regexp_matches(reason, $excluded) THEN 'excluded'
+            WHEN status = 'skipped' AND {reason} = 'too_late' THEN 'missed'
+            WHEN status = 'skipped' AND list_contains($excluded, {reason}) THEN 'excluded'
             ELSE 'skipped'
         END AS outcome,
         scheduled_time < make_timestamp($since)

@@ -1,14 +1,14 @@
 -- The times from $since to $until at which a job started failing or recovered, newest first.
 WITH runs AS (
     SELECT
-        completed_at, status = 'success' AS is_up,
+        completed_at, raft_index, raft_pos, status = 'success' AS is_up,
         lag(status = 'success') OVER (ORDER BY completed_at, raft_index, raft_pos) AS was_up
     FROM executions
     WHERE job_id = $job_id
-        AND (status IN ('success', 'failed') OR starts_with(reason, 'missed:'))
+        AND {outcome} <> 'skipped'
 )
 SELECT epoch_us(completed_at), is_up
 FROM runs
 WHERE is_up IS DISTINCT FROM was_up
     AND completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-ORDER BY completed_at DESC
+ORDER BY completed_at DESC, raft_index DESC, raft_pos DESC

@@ -476,6 +476,11 @@ JOBS: Final = Table(
         Column("updated_at", "TIMESTAMP", "When the job was last changed, UTC"),
         Column("updated_by", "VARCHAR", "User or API key that last changed the job"),
         Column("config", "JSON", "The job's document, with secrets redacted"),
+        Column(
+            "health",
+            "VARCHAR",
+            "State: healthy, failing, missed, waiting_for_approval, paused or disabled",
+        ),
     ),
 )
 

@@ -8,14 +8,15 @@ from __future__ import annotations
 from functools import cache
 from importlib.resources import files
 
-from engine.model.runs.outcome import OUTCOME_SQL
+from engine.model.runs.outcome import OUTCOME_SQL, REASON_SQL
 
 
 @cache
 def sql(name: str) -> str:
     """Return the text of the query in `sql/<name>.sql`.
 
-    A query can use `{outcome}` for the outcome of a run, and `{work}` to include `work.sql`.
+    A query can use `{outcome}` for the outcome of a run, `{reason}` for the `Reason` why it was
+    skipped, and `{work}` to include `work.sql`.
 
     Raises:
         FileNotFoundError: there is no such query, which is a bug in Chronos.
@@ -23,7 +24,7 @@ def sql(name: str) -> str:
     text = files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8")
     if "{work}" in text:
         text = text.replace("{work}", sql("work"))
-    return text.replace("{outcome}", OUTCOME_SQL)
+    return text.replace("{outcome}", OUTCOME_SQL).replace("{reason}", REASON_SQL)
 
 
 def migrations() -> list[tuple[int, str]]:

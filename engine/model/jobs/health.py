@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from enum import StrEnum
+from typing import Literal
 
 from msgspec import UNSET, Struct, UnsetType
 
@@ -11,6 +12,9 @@ from engine.core.value import Value
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
+
+HealthName = Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+"""The values of `Health`, for API schemas."""
 
 
 class Health(StrEnum):
@@ -27,6 +31,11 @@ class Health(StrEnum):
     def is_failing(self) -> bool:
         """Whether the job belongs in lists and counts of failing jobs."""
         return self in (Health.FAILING, Health.MISSED)
+
+    @property
+    def label(self) -> str:
+        """The state as it is written in a sentence."""
+        return self.replace("_", " ")
 
 
 class LostWork(Value, frozen=True, kw_only=True):
@@ -72,6 +81,11 @@ class LastRun(Struct, frozen=True, gc=False):
     failures: int = 0
     before_experiment: LastRun | UnsetType | None = UNSET
     loss: Loss | UnsetType = UNSET
+
+    @property
+    def streak(self) -> int:
+        """The number of consecutive failures or, if there are none, of missed fire times."""
+        return self.failures or (self.loss.count if self.loss else 0)
 
     @property
     def real(self) -> LastRun | None:

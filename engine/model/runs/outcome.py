@@ -51,7 +51,7 @@ _DELIBERATE: Final = {
     Reason.OVERLAP: "concurrency:",
     Reason.PAUSE: "paused by ",
     Reason.POLICY: "policy ",
-    Reason.OTHER_REGION: "assigned to",
+    Reason.OTHER_REGION: "assigned to|handled in region",
     Reason.NOT_MONITORED: "not monitored:",
 }
 """How the text of each reason begins. Any other text describes a user's edit or cancellation."""
@@ -67,6 +67,14 @@ OUTCOME_SQL: Final = f"""CASE
     WHEN regexp_matches(reason, '^({"|".join(_MISSED.values())})') THEN 'missed'
     ELSE 'skipped' END"""
 """`outcome_of` as an SQL expression over a row of `executions`."""
+
+REASON_SQL: Final = "CASE {} ELSE 'user' END".format(
+    " ".join(
+        f"WHEN regexp_matches(reason, '^({start})') THEN '{reason}'"
+        for reason, start in (_MISSED | _DELIBERATE).items()
+    )
+)
+"""`reason_of` as an SQL expression over a row of `executions`."""
 
 
 def reason_of(text: str) -> Reason:

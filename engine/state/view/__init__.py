@@ -17,12 +17,13 @@ from engine.state.replicated import ReplicationView
 from engine.state.state import State
 from engine.state.view.cluster import ClusterView
 from engine.state.view.events import EventView
+from engine.state.view.health import HealthView
 from engine.state.view.resources import ResourceView
 from engine.state.view.security import SecurityView
 from engine.state.view.workers import WorkerView
 
 
-class View(ResourceView, EventView, WorkerView, SecurityView, ClusterView):
+class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, ClusterView):
     """A read-only view of this node's current state. It shares `lock` with the writer.
 
     Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely

@@ -8,7 +8,6 @@ from typing import Any
 
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.canary import Canary
-from engine.model.jobs.health import LastRun
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.dependencies import check_dependencies
@@ -27,11 +26,6 @@ def name_key(job: Job) -> tuple[str, str, str]:
     """Return the key that sorts jobs by name, then namespace, then id."""
     spec = job.spec
     return spec.name, spec.namespace, job.id
-
-
-def is_failing(job: Job, last: LastRun | None) -> bool:
-    """Return whether a job is enabled and has not succeeded since its latest failed run."""
-    return job.enabled and last is not None and last.failures > 0
 
 
 class JobView(BaseView):
@@ -82,15 +76,6 @@ class JobView(BaseView):
         """Return up to `most` of the oldest existing jobs, oldest first."""
         with self._lock:
             return list(islice(self._state.jobs.values(), most))
-
-    def count_failing(self) -> int:
-        """Return the number of failing jobs; see `is_failing`."""
-        state = self._state
-        return sum(
-            is_failing(job, last)
-            for key, last in list(state.last_runs.items())
-            if last.failures and (job := state.jobs.get(key))
-        )
 
     def count_jobs(self) -> tuple[int, int]:
         """Return the total number of jobs and the number of enabled jobs."""

@@ -12,7 +12,6 @@ from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.calendar import Calendar
-from engine.model.jobs.health import Health, health_of
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution
@@ -184,15 +183,6 @@ class ScheduleView(RegionView, RunView):
         """Return the command that submits pending runs to the admission check."""
         begins = tuple(Begin(run.id, run.attempt) for run in runs)
         return StartExecutions(epoch=epoch, begins=begins, restrictions=self.restrictions(runs, at))
-
-    def health(self, job: Job, at: Instant) -> Health:
-        """Return a job's health at the present time `at`."""
-        return health_of(
-            job,
-            self.last_run(job.id),
-            is_paused=self.pause_at(job, at) is not None,
-            awaits_approval=self.awaits_approval(job),
-        )
 
     def holds_between(self, job: Job, first: Instant, last: Instant) -> list[Pause]:
         """Return the pauses and policy denials that block a job at some time in a period."""

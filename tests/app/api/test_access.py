@@ -70,6 +70,8 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
         *("job_changes", "denial_of_change", "is_active", "delegations"),
+        *("pauses_for", "failing_jobs", "awaits_approval"),
+        *("worker_restrictions", "begin_command"),
     }
 )
 """`View` members that need no filter: cluster-wide, public or built on filtered ones."""
@@ -332,7 +334,7 @@ async def test_sql_does_not_expose_other_tenants(
 ) -> None:
     door, client = pair
     blue = await plant(door, client, "blue", BLUE)
-    door.history.set_jobs_source(CurrentJobs(door.store.view))
+    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
     door.export()
     red = await issue_key(client, "red", ["viewer"], "red")
     visible, hidden = [
@@ -349,7 +351,7 @@ async def test_a_streamed_result_has_only_the_rows_that_the_caller_may_see(
 ) -> None:
     door, client = pair
     await plant(door, client, "blue", BLUE)
-    door.history.set_jobs_source(CurrentJobs(door.store.view))
+    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
     door.export()
     red = await issue_key(client, "red", ["viewer"], "red")
     for table in ("executions", "attempts", "jobs"):

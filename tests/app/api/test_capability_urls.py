@@ -63,7 +63,7 @@ async def test_reader_cannot_find_the_ping_url_anywhere(
     assert (await client.delete(f"/api/v3/checks/{key}", headers=auditor)).status_code == 403
     await door.attempts.flush(whole=True)
     assert door.history.wait_for(door.store.view.applied_index, 60)
-    door.history.set_jobs_source(CurrentJobs(door.store.view))
+    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
     door.export()
     paths = (
         *(JOB + below for below in ("", "/versions", "/versions/1", "/executions", "/why")),

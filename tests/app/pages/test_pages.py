@@ -46,7 +46,7 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
         node.client.demo.load(history="40d")
         job = node.client.jobs.patch(JOB, {"timezone": ZONE})["id"]
         door.store.apply(RecordFindings(findings=(make_finding(job_id=job),)))
-        door.history.set_jobs_source(CurrentJobs(door.store.view))
+        door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
         node.wait_for_history()
         door.export()
         request = TrainingRequest(

@@ -86,6 +86,12 @@ class CurrentJobs:
     def run_times(self, job: Job) -> tuple[int | None, int | None]:
         return None, None
 
+    def health_lookup(self):
+        return lambda _: "healthy"
+
+    def health_key(self) -> object:
+        return None
+
 
 def committed(
     index: int, kind: str, *events: Event, target: str = "", result: object = None

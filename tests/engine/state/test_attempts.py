@@ -25,7 +25,6 @@ from engine.state.messages.targets import (
     SwitchTarget,
 )
 from engine.state.messages.workers import AttemptLeased, AttemptOutput, ReportAttempts
-from engine.state.view.jobs import is_failing
 from tests.engine.state.machine import MINUTE, NOW, ON_NODE, ONCE, Machine
 from tests.kit.jobs import DAY, SECOND
 
@@ -197,7 +196,7 @@ def test_a_new_leader_leaves_commands_and_pending_runs_alone(level, recovered):
 
 def test_a_job_is_failing_from_a_failure_until_a_success(machine):
     job = machine.add(**ONCE)
-    assert not is_failing(job, None)
+    assert not machine.view.failing_jobs(machine.now)
     for outcome, failures in (
         ("success", 0),
         ("failed", 1),
@@ -209,10 +208,10 @@ def test_a_job_is_failing_from_a_failure_until_a_success(machine):
         machine.report(machine.fire(), outcome, error="broke")
         last = machine.view.last_run(job.id)
         assert last.real.failures == failures
-        assert machine.view.count_failing() == is_failing(job, last) == bool(failures)
+        assert machine.view.health(job, machine.now).is_failing == bool(failures)
     assert machine.events()[-1].reason == "its attempt failed, the last with: broke"
     machine.ok(DisableJob(id=job.id))
-    assert machine.view.count_failing() == 0
+    assert not machine.view.failing_jobs(machine.now)
 
 
 @pytest.mark.parametrize(

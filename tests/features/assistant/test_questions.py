@@ -86,7 +86,7 @@ async def load_history(door: Door, client: httpx.AsyncClient, runs: list[dict[st
         response = await client.post("/api/v1/history/import", json=batch)
         assert response.is_success, response.text
     assert door.history.wait_for(door.store.index, 60)
-    door.history.set_jobs_source(CurrentJobs(door.store.view))
+    door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
     door.export()
 
 

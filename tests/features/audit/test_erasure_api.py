@@ -33,7 +33,7 @@ JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.
 async def node(tmp_path):
     config = config_with_auth(str(tmp_path))
     async with scratch_door(tmp_path, config, SystemClock()) as (door, client):
-        door.history.set_jobs_source(CurrentJobs(door.store.view))
+        door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
 
         async def send(method, path, body=None, token=ADMIN, status=None):
             url = f"/api/v1/{path}"

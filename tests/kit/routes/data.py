@@ -93,7 +93,7 @@ class Data:
         await self.call("jobs/$job", {"description": "edited"}, "PATCH")
         await self.fill(["$run", "$workflow_run", "$finding", "$incident", "$heartbeat", "$pause"])
         await self.fill([f"$resource:{kind}" for kind in KINDS])
-        self.door.history.set_jobs_source(CurrentJobs(self.door.store.view))
+        self.door.history.set_jobs_source(CurrentJobs(self.door.store.view, self.door.clock))
         self.wait_for_history()
         assert self.door.history.wait_for_export(self.door.store.view.applied_index, 60)
 

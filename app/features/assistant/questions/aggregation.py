@@ -34,6 +34,7 @@ from app.features.assistant.questions.parts import (
     is_a,
 )
 from app.features.assistant.questions.plan import Column
+from app.features.assistant.questions.resolution import is_about_present
 from app.features.assistant.questions.summaries import answer_yes_or_no, summarize_groups
 
 _ANY_WORDS: Final = frozenset({"any", "some", "ever", "there"})
@@ -98,7 +99,7 @@ def _choose_window(draft: Draft) -> None:
     noun = recency and parts.after(recency, Kind.NUMBER, Kind.OUTCOME)
     if recency and (not draft.subject.each or is_a(noun, Kind.NOUN, "run")):
         take_window(draft)
-    elif _asks_for_current_state(draft):
+    elif any(is_about_present(parts, part) for part in parts):  # such as "currently late"
         draft.plan.window = by_time(draft.time, None, 1, JOB_COLUMNS)
 
 
@@ -120,17 +121,3 @@ def _require_all_or_any(draft: Draft) -> None:
             f'do you mean all of these runs, or at least one? Write "all {runs}" or "any {runs}"',
             (f"all {runs}", f"any {runs}"),
         )
-
-
-def _asks_for_current_state(draft: Draft) -> bool:
-    """Return whether "failing" refers to each job's latest run."""
-    others = (Kind.PERIOD, Kind.CLOCK, Kind.RANK, Kind.TOP, Kind.THRESHOLD, Kind.RATE, Kind.WHY)
-    return (
-        not any(part.kind in (*others, Kind.ALWAYS) for part in draft.parts)
-        and draft.row_noun is None
-        and any(
-            part.text.lower() in ("failing", "broken") or "currently" in part.lead
-            for part in draft.parts
-            if part.kind is Kind.OUTCOME
-        )
-    )

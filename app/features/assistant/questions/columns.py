@@ -86,7 +86,11 @@ RUNS_TABLE: Final = Table(
     },
 )
 JOBS_TABLE: Final = Table(
-    "jobs", "job", "", _plain("namespace", "name", "enabled", "schedule"), {"namespace": _NAMESPACE}
+    "jobs",
+    "job",
+    "",
+    _plain("namespace", "name", "enabled", "schedule", "health"),
+    {"namespace": _NAMESPACE},
 )
 CHANGES_TABLE: Final = Table(
     "job_versions",

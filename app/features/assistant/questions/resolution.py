@@ -10,8 +10,10 @@ from app.features.assistant.questions.parts import Kind, Part, Parts, UnclearQue
 from app.features.assistant.questions.vocabulary import (
     CREATED,
     FAILED,
+    FAILING_JOBS,
     FIRST_ATTEMPTS,
     HAS_ERROR,
+    MISSED_JOBS,
     NOUNS,
     RETRIED,
     RUNS,
@@ -21,6 +23,10 @@ from app.features.assistant.questions.vocabulary import (
 from engine.timing.numbers import format_number
 
 _ORDERING: Final = (Kind.RANK, Kind.TOP, Kind.RECENCY)
+_ABOUT_HISTORY: Final = (
+    *(Kind.PERIOD, Kind.CLOCK, Kind.RANK, Kind.TOP),
+    *(Kind.THRESHOLD, Kind.RATE, Kind.WHY, Kind.WHEN, Kind.ALWAYS),
+)
 _EXISTENTIAL_WORDS: Final = frozenset({"any", "some", "there", "ever", "have", "had", "that"})
 """Words of questions that one matching run answers, such as "did it have runs that failed"."""
 _UNITS_MS: Final = {"hour": 3_600_000, "minute": 60_000, "second": 1_000, "millisecond": 1}
@@ -49,6 +55,7 @@ def resolve(parts: Parts) -> None:
         _all_of_the_runs,
         _all_of_their_runs,
         _states,
+        _health,
         _more_groups,
         _two_counts,
         _comparatives,
@@ -297,12 +304,41 @@ def _errors(parts: Parts, part: Part) -> None:
 
 def _states(parts: Parts, part: Part) -> None:
     """Read "disabled" as a change in "who disabled it" or "disabled yesterday"."""
-    if part.kind is Kind.SCOPE and part.value in STATE_CHANGES:
+    if is_a(part, Kind.SCOPE, "paused", *STATE_CHANGES):
         is_about_runs = parts.find(Kind.OUTCOME, Kind.RAN, Kind.MEASURE) or any(
             noun.value == "run" and noun.text.lower() != "times" for noun in parts.find(Kind.NOUN)
         )
         if parts.find(Kind.WHO, Kind.WHEN, Kind.PERIOD, Kind.CHANGE) and not is_about_runs:
+            if part.value == "paused":
+                raise UnclearQuestion("to see past pauses, use: chronosctl job pauses --past")
             _rewrite(parts, part, STATE_CHANGES[part.value])
+
+
+def is_about_present(parts: Parts, part: Part) -> bool:
+    """Return whether an outcome such as "failing" describes jobs as they are now."""
+    if part.kind is not Kind.OUTCOME:
+        return False
+    if any(other.kind in _ABOUT_HISTORY or is_a(other, Kind.NOUN, "run") for other in parts):
+        return False
+    word = part.text.lower()
+    is_missed = word == "missed" and bool({"is", "are"} & set(part.lead))
+    return word in ("failing", "broken") or is_missed or "currently" in part.lead
+
+
+def _health(parts: Parts, part: Part) -> None:
+    """Read "failing" as the jobs' health in "which jobs are failing"."""
+    if not is_about_present(parts, part):
+        return
+    if part.value == "failed":
+        # "failing with status 500" is also about the failed runs of these jobs
+        has_details = len(parts.find(Kind.OUTCOME)) > 1 or any(
+            noun.value not in ("job", "namespace") for noun in parts.find(Kind.NOUN, Kind.GROUP)
+        )
+        if has_details and parts.find(Kind.NOT, Kind.EXCEPT, Kind.OR):
+            raise misfit(part)
+        _rewrite(parts, part, FAILING_JOBS, *([FAILED] if has_details else []))
+    elif part.text.lower() == "missed":
+        _rewrite(parts, part, MISSED_JOBS)
 
 
 def _more_groups(parts: Parts, part: Part) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from app.features.assistant.questions.parts import Condition, Kind, Part, literal
+from engine.model.jobs.health import Health
 
 FUNCTION_WORDS: Final = (
     r"(?:can|could|would) you|do you know"
@@ -71,14 +72,21 @@ def _change(change: str) -> Part:
     return Part(Kind.CHANGE, change, condition)
 
 
-def _state(state: str, sql: str) -> Part:
+def _state(state: str, sql: str, column: str = "enabled") -> Part:
     in_history = f"job_id IN (SELECT id FROM jobs WHERE {sql})"  # noqa: S608  # a constant
-    for_jobs = Condition("enabled", sql, f"that are {state}", state)
+    for_jobs = Condition(column, sql, f"that are {state}", state)
     return Part(
-        Kind.SCOPE, state, Condition("enabled", in_history, f"of {state} jobs", for_jobs=for_jobs)
+        Kind.SCOPE, state, Condition(column, in_history, f"of {state} jobs", for_jobs=for_jobs)
     )
 
 
+def _health(state: Health) -> Part:
+    return _state(state.label, f"health = {literal(state)}", "health")
+
+
+_FAILING_STATES: Final = ", ".join(literal(state) for state in Health if state.is_failing)
+FAILING_JOBS: Final = _state("failing", f"health IN ({_FAILING_STATES})", "health")
+MISSED_JOBS: Final = _health(Health.MISSED)
 FAILED: Final = _status("failed")
 CREATED: Final = _change("created")
 RETRIED: Final = outcome("retried", "attempts > 1", "that were retried", adjective="retried")
@@ -162,7 +170,12 @@ PHRASES: Final[dict[str, tuple[Part, ...]]] = {
     r"descriptions?": (Part(Kind.FIELD, "description"),),
     r"(?:run |execution )?ids?": (Part(Kind.FIELD, "id"),),
     r"tags": (Part(Kind.FIELD, "tags"),),
-    r"disabled?|paused?|inactive|(?:switched|turned) off": (_state("disabled", "NOT enabled"),),
+    r"health": (Part(Kind.FIELD, "health"),),
+    r"healthy": (_health(Health.HEALTHY),),
+    r"unhealthy": (FAILING_JOBS,),
+    r"(?:wait(?:s|ing)? for|awaiting) approval": (_health(Health.WAITING_FOR_APPROVAL),),
+    r"paused?": (_health(Health.PAUSED),),
+    r"disabled?|inactive|(?:switched|turned) off": (_state("disabled", "NOT enabled"),),
     r"enabled?|active|(?:switched|turned) on": (_state("enabled", "enabled"),),
     r"changed?|edited|touched|modified|updated": (Part(Kind.CHANGE),),
     r"changes|edits": (Part(Kind.CHANGE), Part(Kind.NOUN, "change")),

@@ -26,8 +26,10 @@ def _job_status(context: ChatContext, job: Job) -> ChatReply:
     view = context.services.view
     last, next_us = view.last_run(job.id), view.next_run(job)
     name = f"{job.namespace}/{job.name}"
-    is_held = view.pause_at(job, context.services.clock.now_us()) is not None
+    now = context.services.clock.now_us()
+    is_held = view.pause_at(job, now) is not None
     lines: list[str | Line] = [(context.link(job), ": ", *pause_status_line(context, job))]
+    lines.append(f"Health: {view.health(job, now).label}")
     if last:
         in_a_row = f", {last.failures:,} in a row" if last.failures > 1 else ""
         lines.append(("Last run: ", last.status.value, ", ", ChatTime(last.scheduled_us), in_a_row))
@@ -44,7 +46,8 @@ def _job_status(context: ChatContext, job: Job) -> ChatReply:
 def _overall_status(context: ChatContext) -> ChatReply:
     view = context.services.view
     total, enabled = view.count_jobs()
-    failing, running = view.count_failing(), len(view.open_executions())
+    failing = len(view.failing_jobs(context.services.clock.now_us()))
+    running = len(view.open_executions())
     open_incidents = [incident for incident in reversed(view.incidents()) if incident.is_open]
     remaining = len(open_incidents) - SHOWN_MAX
     return chat_reply(

@@ -61,6 +61,7 @@ class JobRow(Part):
     next_run: str | None = None
     last_run: str | None = None
     last_status: str | None = None
+    health: str | None = None
     paused: Json | None = None
     tags: dict[str, str] = Field({})
 
@@ -83,7 +84,7 @@ def list_jobs(
     tag: Annotated[
         str, Field(description="Only jobs with this tag, given as key:value or key.")
     ] = "",
-    state: Literal["any", "enabled", "disabled"] = "any",
+    state: Literal["any", "enabled", "disabled", "failing"] = "any",
     sort: Annotated[
         Literal["name", "next_run", "-last_run", "-created_at"],
         Field(description="Sort order. With next_run, the job that runs soonest comes first."),
@@ -91,7 +92,7 @@ def list_jobs(
     limit: Limit = 20,
     cursor: Cursor = "",
 ) -> JobPage:
-    """List jobs, each with its next fire time and the status of its latest run.
+    """List jobs, each with its health, its next fire time and the status of its latest run.
 
     Times are in UTC.
     """
@@ -99,7 +100,8 @@ def list_jobs(
         "q": text or None,
         "namespace": namespace or None,
         "tag": tag or None,
-        "enabled": None if state == "any" else state == "enabled",
+        "enabled": {"enabled": True, "disabled": False}.get(state),
+        "failing": state == "failing" or None,
         "sort": sort,
         "limit": limit,
         "cursor": cursor or None,
