@@ -152,8 +152,8 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
     table = pd.DataFrame(
         {
             "job": [job["name"] for job in jobs],
-            "health": [[*filter(None, [health_label(job)])] for job in jobs],
             "enabled": [switch_label(job) for job in jobs],
+            "health": [_health_labels(job) for job in jobs],
             "recent runs": [run_bars(job.get("recent_runs", [])) for job in jobs],
             "last result": [[latest_run(job)[0]] for job in jobs],
             "schedule": [_schedule_text(job) for job in jobs],
@@ -199,6 +199,14 @@ def _table(console: Console, jobs: list[types.ListedJob], key: str) -> list[type
             },
         )
     return [jobs[position] for position in event["selection"]["rows"] if position < len(jobs)]
+
+
+def _health_labels(job: types.ListedJob) -> list[str]:
+    """Return a job's health, and also "paused" if a failure takes precedence over its pause."""
+    label = health_label(job)
+    if label == "failing" and job.get("paused"):
+        return [label, "paused"]
+    return [label] if label else []
 
 
 def latest_run(job: types.ListedJob) -> tuple[str, str | None]:

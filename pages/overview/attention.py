@@ -27,7 +27,7 @@ DETAIL_CHARS_MAX: Final = 300
 COUNTED: Final = {
     "failing": "failed run",
     "missed": "missed run",
-    "unknown": "run",
+    "failed": "failed run",
     "late": "late run",
 }
 

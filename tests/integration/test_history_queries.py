@@ -70,6 +70,7 @@ def test_an_empty_history_returns_complete_empty_results(history: History) -> No
     assert overview == {
         "counts": {"success": 0, "failed": 0, "skipped": 0, "cancelled": 0, "unknown": 0},
         "runs_per_minute": 0.0,
+        "missed": 0,
         "success_rate": None,
         "lateness_ms": {"p50": None, "p95": None, "p99": None},
         "attention": [],
@@ -79,6 +80,7 @@ def test_an_empty_history_returns_complete_empty_results(history: History) -> No
         "runs": 0,
         "success": 0,
         "failed": 0,
+        "missed": 0,
         "success_rate": None,
         "duration_ms": {"p50": None, "p95": None, "p99": None},
         "lateness_ms": {"p50": None, "p95": None, "p99": None},
@@ -200,7 +202,7 @@ def test_the_overview_counts_every_skipped_fire_time(filled: Queries) -> None:
         "cancelled": 0,
         "unknown": 0,
     }
-    assert overview["success_rate"] == 0.5
+    assert (overview["missed"], overview["success_rate"]) == (5, 2 / 9)
     assert overview["runs_per_minute"] == 4.0
     assert overview["lateness_ms"]["p95"] == 20.0
     series = overview["series"]
@@ -296,7 +298,7 @@ def test_the_timeline_gives_each_of_the_busiest_jobs_its_share(history: History)
 def test_stats_of_a_job_leave_skipped_fires_out_of_the_runs(filled: Queries) -> None:
     stats = filled.job_stats("job_1", HOUR, NOON + 20 * SECOND)
     assert (stats["runs"], stats["success"], stats["failed"]) == (3, 2, 1)
-    assert stats["success_rate"] == pytest.approx(2 / 3)
+    assert (stats["missed"], stats["success_rate"]) == (5, 2 / 8)
     assert stats["duration_ms"] == {"p50": 100.5, "p95": 100.5, "p99": 100.5}
     assert stats["series"][0] == {
         "scheduled_time": "2026-11-25T12:00:05Z",

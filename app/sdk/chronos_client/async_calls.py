@@ -2075,16 +2075,20 @@ class AsyncJobs(AsyncAsking):
         | None = None,
         recent: int | None = None,
         limit: int | None = None,
+        health: Literal[
+            "healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"
+        ]
+        | None = None,
     ) -> AsyncPages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
 
         Args:
-            failing: Only enabled jobs that have not succeeded since their latest failed run. If
-                false, only the other jobs.
+            failing: Only jobs whose health is failing or missed. If false, only the other jobs.
             tag: Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags.
             q: Only jobs with these words in their name, description, URL or tags.
             recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
             limit: Maximum number of rows to return.
+            health: Only jobs in this state.
         """
         return AsyncPages(
             self._asks,
@@ -2098,6 +2102,7 @@ class AsyncJobs(AsyncAsking):
                 "sort": sort,
                 "recent": recent,
                 "limit": limit,
+                "health": health,
             },
             "jobs",
         )

@@ -2041,16 +2041,20 @@ class Jobs(Asking):
         | None = None,
         recent: int | None = None,
         limit: int | None = None,
+        health: Literal[
+            "healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"
+        ]
+        | None = None,
     ) -> Pages[types.ListedJob, types.Jobs]:
         """List jobs with optional filters. The default order is by namespace and name.
 
         Args:
-            failing: Only enabled jobs that have not succeeded since their latest failed run. If
-                false, only the other jobs.
+            failing: Only jobs whose health is failing or missed. If false, only the other jobs.
             tag: Only jobs with this tag, as `key:value` or `key`. Repeat to require several tags.
             q: Only jobs with these words in their name, description, URL or tags.
             recent: Add this many `recent_runs`, and the schedule description `words`, to each job.
             limit: Maximum number of rows to return.
+            health: Only jobs in this state.
         """
         return Pages(
             self._asks,
@@ -2064,6 +2068,7 @@ class Jobs(Asking):
                 "sort": sort,
                 "recent": recent,
                 "limit": limit,
+                "health": health,
             },
             "jobs",
         )

@@ -2927,6 +2927,10 @@ class EditedJob(TypedDict):
     last_status: NotRequired[
         Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"] | None
     ]
+    health: NotRequired[
+        Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+    ]
+    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -3419,12 +3423,15 @@ class ExplainedSchedule(TypedDict):
 
 
 class FailingJob(TypedDict):
-    """An enabled job that has not succeeded since its latest failed run."""
+    """A job whose health is failing or missed. For the latter, the fields describe missed runs."""
 
     job_id: str
     job_name: str
     namespace: str
     status: Literal["failing"]
+    health: NotRequired[
+        Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+    ]
     count: int
     """The number of consecutive failed runs."""
     last_at: str
@@ -4178,6 +4185,10 @@ class Job(TypedDict):
     last_status: NotRequired[
         Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"] | None
     ]
+    health: NotRequired[
+        Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+    ]
+    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -4488,7 +4499,10 @@ class JobStats(TypedDict):
     runs: int
     success: int
     failed: int
+    missed: NotRequired[int]
+    """The number of missed fire times."""
     success_rate: float | None
+    """The share of successes among the runs that succeeded, failed or were missed."""
     duration_ms: dict[str, float | None]
     lateness_ms: dict[str, float | None]
     series: list[dict[str, Any]]
@@ -4912,6 +4926,10 @@ class ListedJob(TypedDict):
     last_status: NotRequired[
         Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"] | None
     ]
+    health: NotRequired[
+        Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+    ]
+    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]
@@ -5048,6 +5066,8 @@ class MissedRange(TypedDict):
     job_id: str
     job_name: str
     namespace: str
+    is_heartbeat: NotRequired[bool]
+    """Whether the job runs elsewhere, and therefore cannot be backfilled."""
     reason: str
     fires: int
     first: str
@@ -5474,7 +5494,10 @@ class Overview(TypedDict):
     window: str
     counts: dict[str, int]
     runs_per_minute: float
+    missed: NotRequired[int]
+    """The number of missed fire times, which `counts` includes as skipped or cancelled."""
     success_rate: float | None
+    """The share of successes among the runs that succeeded, failed or were missed."""
     running: int
     pending: int
     lateness_ms: dict[str, float | None]
@@ -10342,6 +10365,10 @@ class Workflow(TypedDict):
     last_status: NotRequired[
         Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"] | None
     ]
+    health: NotRequired[
+        Literal["healthy", "failing", "missed", "waiting_for_approval", "paused", "disabled"]
+    ]
+    """The job's current state. Absent while a node runs release 0.1.2 or earlier."""
     paused: NotRequired[Pause | None]
     canary: NotRequired[Trial | None]
     ping: NotRequired[str | None]

@@ -2,7 +2,6 @@
 
 import json
 import re
-from datetime import UTC, datetime
 
 import httpx
 import pytest
@@ -10,7 +9,7 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.features.assistant.questions.planner import plan_question
-from tests.features.assistant.test_questions import CATALOG
+from tests.features.assistant.test_questions import CATALOG, NOW
 from tests.kit.access import ADMIN, bearer
 from tests.kit.chats import SECRET, from_slack, reply_text, slash_command_body
 from tests.kit.cluster import Cluster, wait_for
@@ -56,7 +55,7 @@ def create_jobs(node):
     for name in ("broken", "retired", "deleted"):
         run_once(name, 204)
     run_once("halted", 204, pause_after_failures=1)
-    call(node, f"executions/{run_once('repaired', 204)}/done", {"note": "done by hand"})
+    call(node, f"executions/{run_once('repaired', 204)}/mark-done", {"note": "done by hand"})
     call(node, "jobs/default/retired/disable", {})
     call(node, "jobs/default/deleted", method="DELETE")
     call(node, "pauses", {"scope": "job:default/resting"})
@@ -123,7 +122,7 @@ def test_search_and_questions_agree(node, state):
     results = call(node, f"search?q=state:{state}")["results"]
     assert {row["title"] for row in results if row["kind"] in ("job", "workflow")} == names
     question = f"which jobs are {state.replace('_', ' ')}?"
-    sql = plan_question(question, datetime.now(UTC), CATALOG).sql()
+    sql = plan_question(question, NOW, CATALOG).sql()
     assert {row[1] for row in call(node, "sql", {"sql": sql})["rows"]} == names
 
 

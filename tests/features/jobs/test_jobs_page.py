@@ -245,7 +245,7 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
 
 
 def test_a_missed_ping_is_not_offered_for_backfilling(node: PageNode) -> None:
-    missed = [{"namespace": "default", "reason": "missed: no ping came within 30m"}]
+    missed = [{"namespace": "default", "is_heartbeat": True}]
     with node.overriding("GET", "missed", answer({"missed": missed, "fires": 1, "more": False})):
         assert "None. A run is missed if" in texts(node.pages.open("backfills.catch_up"))
 

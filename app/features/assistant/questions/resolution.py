@@ -23,10 +23,8 @@ from app.features.assistant.questions.vocabulary import (
 from engine.timing.numbers import format_number
 
 _ORDERING: Final = (Kind.RANK, Kind.TOP, Kind.RECENCY)
-_ABOUT_HISTORY: Final = (
-    *(Kind.PERIOD, Kind.CLOCK, Kind.RANK, Kind.TOP),
-    *(Kind.THRESHOLD, Kind.RATE, Kind.WHY, Kind.WHEN, Kind.ALWAYS),
-)
+_ABOUT_HISTORY: Final = (Kind.PERIOD, Kind.CLOCK, Kind.RATE, Kind.WHY, Kind.WHEN, Kind.ALWAYS)
+_ABOUT_AMOUNTS: Final = (Kind.RANK, Kind.TOP, Kind.THRESHOLD)
 _EXISTENTIAL_WORDS: Final = frozenset({"any", "some", "there", "ever", "have", "had", "that"})
 """Words of questions that one matching run answers, such as "did it have runs that failed"."""
 _UNITS_MS: Final = {"hour": 3_600_000, "minute": 60_000, "second": 1_000, "millisecond": 1}
@@ -318,7 +316,11 @@ def is_about_present(parts: Parts, part: Part) -> bool:
     """Return whether an outcome such as "failing" describes jobs as they are now."""
     if part.kind is not Kind.OUTCOME:
         return False
-    if any(other.kind in _ABOUT_HISTORY or is_a(other, Kind.NOUN, "run") for other in parts):
+    nouns = [noun.value for noun in parts.find(Kind.NOUN)]
+    # "Which namespace has the most failing jobs" counts jobs, whereas "most failing" counts runs.
+    counts_jobs = nouns == ["namespace", "job"]
+    past = _ABOUT_HISTORY if counts_jobs else (*_ABOUT_HISTORY, *_ABOUT_AMOUNTS)
+    if any(other.kind in past or is_a(other, Kind.NOUN, "run") for other in parts):
         return False
     word = part.text.lower()
     is_missed = word == "missed" and bool({"is", "are"} & set(part.lead))
