@@ -51,7 +51,6 @@ INITIAL_STATUSES: Final = (Status.SUCCESS.value, Status.FAILED.value)
 
 A counter that only appears with the first failure would hide that failure.
 """
-MISSED: Final = "missed"
 _US: Final = 1e6
 _SCHEDULE, _SUCCESS = Trigger.SCHEDULE, Status.SUCCESS
 

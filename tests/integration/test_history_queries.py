@@ -14,7 +14,7 @@ from engine.history.store import GROUP_ROWS_MAX, History
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import AttemptOutcome, Status, Trigger
 from engine.state.messages import Event
-from engine.state.messages.executions import AttemptEnded, ExecutionEnded
+from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped
 from engine.state.messages.imports import ExecutionsImported, ImportedRun
 from engine.state.messages.jobs import JobDeleted
 from tests.engine.history.events import NOON, SECOND, committed, ended, make_job, story
@@ -293,6 +293,14 @@ def test_the_timeline_gives_each_of_the_busiest_jobs_its_share(history: History)
     jobs = {bar["job_id"] for bar in bars}
     assert len(jobs) == 14
     assert bars[0]["job_id"] == "job_1"
+
+
+def test_success_rates_ignore_deliberate_skips(filled: Queries, history: History) -> None:
+    times = {"first_us": NOON, "last_us": NOON, "fires": 1, "next_us": None}
+    add(history, 13, (FiresSkipped(id="exe_p", job=make_job(1), reason="paused by ann", **times),))
+    overview = filled.overview(HOUR, NOON + 20 * SECOND)
+    assert (overview["counts"]["skipped"], overview["success_rate"]) == (6, 2 / 9)
+    assert filled.job_stats("job_1", HOUR, NOON + 20 * SECOND)["success_rate"] == 2 / 8
 
 
 def test_stats_of_a_job_leave_skipped_fires_out_of_the_runs(filled: Queries) -> None:

@@ -146,6 +146,8 @@ class Search:
         if any(query_filter.key in JOB_ONLY_FILTERS for query_filter in query.filters):
             return
         words = significant_words(query.name)
+        if self._state and not words:  # every page would match, and displace the jobs
+            return
         counts = {self._kind: 1.0} if self._kind else {"page": 1.0, "action": 1.0}
         if words and not self._kind:
             counts |= {"template": 1.0, "manual": MANUAL_WEIGHT}

@@ -268,3 +268,8 @@ def test_a_changed_value_changes_the_result(name: str) -> None:
         elif isinstance(value, int | float | str):
             other = f"{value}x" if isinstance(value, str) else value + 1
             assert result_with(row, path, other) != original, path
+
+
+def test_the_limit_on_consecutive_failures_is_imported() -> None:
+    (item,) = plan(dag(max_consecutive_failed_dag_runs=3))
+    assert (item.outcome, item.source_job.document["pause_after_failures"]) == ("equal", 3)
