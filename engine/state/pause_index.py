@@ -14,7 +14,8 @@ from engine.state.state import State
 def pauses_for(state: State, job_id: JobId) -> list[Pause]:
     """Return the stored pauses, except those of other single jobs."""
     index = state.pauses_by_job
-    return [state.pauses[key] for key in index.get(job_id) or index.get("", ())]
+    pause_ids = index.get(job_id) or index.get("", [])
+    return [state.pauses[key] for key in pause_ids]
 
 
 def add_pause(state: State, pause: Pause) -> None:
