@@ -29,7 +29,8 @@ class _Database:
         """Make a table hold exactly these rows."""
         loaded = self._loaded[table.name]
         if rows[: len(loaded)] != loaded:
-            self.connection.execute(f"TRUNCATE {table.name}")
+            name = table.name  # deleted rows would stay in memory and slow down later seeds
+            self.connection.execute(f"CREATE OR REPLACE TABLE {name} AS FROM {name} LIMIT 0")
             loaded.clear()
         if added := rows[len(loaded) :]:
             self._inserter.insert(table.name, arrow_table(table, added, marks_json=True))

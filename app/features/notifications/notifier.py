@@ -22,7 +22,7 @@ from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.sending import Undelivered
 from engine.core.clock import Clock
 from engine.core.containment import contained, report_item_failure
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, OutcomeUnknown
 from engine.core.ids import Instant, JobId
 from engine.history.queries.recent_failures import PastFailure
 from engine.history.readable import Readable
@@ -98,6 +98,7 @@ class Notifier:
 
     def _reset(self) -> None:
         self._number = 0
+        self._unconfirmed: RecordIncidents | None = None
         self._inherited_index: int | None = None
         """The log index up to which earlier leaders recorded alerts; 0 if that is unknown."""
         self._planned_us: Instant = 0
@@ -133,6 +134,9 @@ class Notifier:
         view, epoch = self._store.view, self._epoch()
         if not epoch:
             return
+        if self._unconfirmed:  # if it arrived later, it could resolve what has failed again
+            await propose_batch(self._store, self._unconfirmed, actor=self._node)
+            self._unconfirmed = None
         if self._inherited_index is None:
             self._inherited_index = view.alerted_index
         await self._recall_skipped_entries(self._inherited_index)
@@ -173,7 +177,11 @@ class Notifier:
             command = RecordIncidents(
                 epoch=epoch, incidents=incidents, alerted_index=alerted_index or UNSET
             )
-            _, rejected = await propose_batch(self._store, command, actor=self._node)
+            try:
+                _, rejected = await propose_batch(self._store, command, actor=self._node)
+            except OutcomeUnknown:
+                self._unconfirmed, self._planned_us = command, now
+                raise
             for incident, error in rejected:
                 report_item_failure("incident", incident.key, error)
                 for message in incident.messages:  # stays in `_sent`, so that it is not resent

@@ -4,11 +4,13 @@ import asyncio
 from functools import partial
 from types import SimpleNamespace
 
+import pytest
 from msgspec import structs
 
 from app.features.notifications import notifier as module
 from app.features.notifications import planning
 from app.features.notifications.notifier import Notifier
+from engine.core.errors import OutcomeUnknown
 from engine.core.supervisor import spawn
 from engine.core.version import LEVEL
 from engine.history.queries.recent_failures import recent_failures
@@ -133,6 +135,39 @@ async def test_a_failure_applied_just_after_a_recovery_is_reported():
         story.run("a", code)
         await notifier._round(pool)
         assert story.incident.is_open == (code == 500)
+
+
+async def test_a_delayed_resolution_does_not_hide_a_new_failure():
+    story = NotifierScenario("a")
+    log, delayed = story.log, []
+
+    async def propose(command, **_options):
+        if not delayed and not command.incidents[0].is_open:
+            delayed.append(command)
+            raise OutcomeUnknown("no response came")
+        return log.do(command).result
+
+    story.heard = notifier = Notifier(
+        "n1",
+        SimpleNamespace(view=story.view, propose=propose),
+        SimpleNamespace(now_us=lambda: log.now + 5 * SECOND * bool(story.view.incidents())),
+        epoch=lambda: log.state.epoch,
+        level=lambda: LEVEL,
+        alarms=list,
+        send=lambda *_: None,
+    )
+
+    async def run(code):
+        story.run("a", code)
+        await notifier._round(SimpleNamespace(submit=lambda *_: None))
+
+    await run(500)
+    await run(500)
+    with pytest.raises(OutcomeUnknown):
+        await run(200)
+    await run(500)
+    log.do(*delayed)
+    assert (story.incident.is_open, story.incident.openings) == (True, 2)
 
 
 async def test_a_retried_email_and_a_later_one_are_not_sent_at_the_same_time():

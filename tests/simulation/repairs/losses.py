@@ -81,16 +81,19 @@ class Losses:
         ensure(not lost, f"loss: {job.name} deletes itself after losing {lost}")
 
     def _is_reported(self, run: Run, at: Instant) -> bool:
-        """Return whether a message announced an incident of the job that lasted until the loss.
+        """Return whether a message announced an incident of the job that lasted until the loss."""
+        incidents = map(self._incidents.__getitem__, self._announcements(run.job))
+        return any(incident.is_open or incident.resolved_us >= at for incident in incidents)
 
-        The message about a failed step also reports its workflow.
-        """
-        incidents = (self._incidents[opening] for opening in self._announced[run.job])
-        return any(incident.is_open or incident.resolved_us >= at for incident in incidents) or any(
-            self._is_reported(step, step.created_us)
-            for step in run.steps.values()
-            if step.has_failed
-        )
+    def _announcements(self, job: str) -> set[Opening]:
+        """A workflow that joins the incident of its failed step needs no message of its own."""
+        steps = (run for run in self._model.runs.values() if run.parent and run.parent.job == job)
+        return self._announced[job] | {
+            opening
+            for step_job in {step.job for step in steps if step.has_failed}
+            for opening in self._announcements(step_job)
+            if job in self._incidents[opening].jobs
+        }
 
     def _is_skipped_by_choice(self, skip: Run, job: Job) -> bool:
         """Return whether a pause or `forbid` explains a skip. A repeat never costs a fire time."""
