@@ -21,6 +21,7 @@ from engine.model.jobs.document import parse_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.raft.replica import Replica
 from engine.scheduler.agenda import BATCH_MAX, Agenda
+from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.regions import RegionRouter
 from engine.state.entry import Entry, encode
 from engine.state.messages import Command, Committed, Rejected
@@ -116,6 +117,12 @@ class Rehearsal:
                 jobs, planned = due
                 agenda.record_plan(jobs, planned)
                 self._apply(planned.command)
+            view = self._replica.view
+            if prepared := plan_preparations(
+                view, agenda.pop_unprepared(), epoch=view.epoch, now=now
+            ):
+                self._apply(prepared)
+                continue
             if waiting := self._replica.view.next_in_line(BATCH_MAX):
                 begins = tuple(Begin(queued.id, queued.attempt) for queued in waiting)
                 self._apply(StartExecutions(epoch=self._replica.view.epoch, begins=begins))

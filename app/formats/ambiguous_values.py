@@ -24,7 +24,8 @@ _NO_TAGS: Final[frozenset[str]] = frozenset()
 
 FREE_FORM_FIELDS: Final = frozenset(
     {
-        *("inputs", "variables", "parameters", "body", "data", "settings", "value"),
+        *("inputs", "schedule_inputs", "variables", "parameters"),
+        *("body", "data", "settings", "value"),
         *("default", "example", "examples", "choices", "enum", "const"),
     }
 )

@@ -16,6 +16,7 @@ from app.node.dispatch_feed import DispatchFeed
 from app.node.hooks import NodeHooks, call_all
 from app.node.node_protocols import node_dispatcher_factories
 from app.node.replication import Replication
+from app.node.sensitive_requests import protected_result
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.outbox import Outbox
@@ -68,6 +69,7 @@ class Dispatch:
             residency_violation=view.residency_violation,
             callbacks=SealedCallbacks(replication.keyring, api_url),
             report_rejection=self.vaults.report_rejection,
+            protect_result=partial(protected_result, view),
         )
         leases = CommandLeases(expire=not alone)
         hooks.protocols |= node_dispatcher_factories(

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 
+from msgspec import structs
+
+from app.node.sensitive_requests import request_to_send
 from engine.core.containment import contained
 from engine.core.ids import ExecutionId, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.worker import Worker
 from engine.model.jobs.job import Job
-from engine.model.runs.change import job_with_change
 from engine.model.runs.execution import Execution, Status
 from engine.state.messages import Committed
 from engine.state.messages.cluster import LeadershipClaimed
@@ -81,16 +83,18 @@ class DispatchFeed:
         self._worker.submit(requests)
 
     def _request(self, execution: Execution, job: Job) -> Request:
-        if execution.change is not None:
-            job = job_with_change(job, execution.change)
+        if execution.change is None:
+            request = Request(execution=execution, job=job)
+        else:
+            request = request_to_send(self._view, execution, job)
         # A retry means that an attempt failed, and the traces of failures are always kept.
         if (
             self.is_chosen is None
             or execution.attempt > 1
             or self.is_chosen(execution.root or execution.id)
         ):
-            return Request(execution=execution, job=job)
-        return Request(execution=execution, job=job, is_sampled=False)
+            return request
+        return structs.replace(request, is_sampled=False)
 
     def expect(self, jobs: Sequence[JobId]) -> None:
         """Let the dispatch worker prepare for jobs that are about to fire."""

@@ -162,6 +162,14 @@ class Keyring:
             )
         self._is_shared = took >= self._peer_count
 
+    async def ensure_key(self) -> None:
+        """Make sure that this node has an encryption key, even if too few peers respond."""
+        if not self._keys:
+            try:
+                await self.ready()
+            except (ChronosError, OSError) as error:  # only runs that need the key may fail
+                log.warning("encryption key is not shared yet", error=str(error))
+
     async def fetch(self) -> None:
         """Load encryption keys that an operator added to the key file, and those of the peers."""
         self._reload()

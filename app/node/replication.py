@@ -102,6 +102,7 @@ class Replication:
             secrets=(raft.secret, *filter(None, [raft.previous_secret])),
             tokens=tokens,
         )
+        view.cipher = self.keyring
         self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
         self.keyring.on_open = self.attempts.use
 

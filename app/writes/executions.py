@@ -10,26 +10,27 @@ from typing import Any, Final
 from msgspec import structs
 
 from app.writes.level import ClusterLevel
-from app.writes.policies import Policies
+from app.writes.policies import REQUEST_WARNINGS, Policies, PolicyViolationError
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job, values_not_stored
 from app.writes.step_approvals import check_approver, check_mark
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.expression import ExpressionError
 from engine.model.jobs.job import Job
-from engine.model.runs.change import job_with_change
+from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import Change, Execution, Status, Trigger
 from engine.model.runs.inputs import takes_values
+from engine.model.runs.sealed import Masked, is_sealed
 from engine.model.runs.trace_context import valid_traceparent
-from engine.model.validation.reader import one_of
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import is_step
 from engine.scheduler.preparation import request_of
-from engine.scheduler.run_values import completed_context
+from engine.scheduler.run_values import completed_context, masked_input
 from engine.state.messages.executions import CancelExecution, MarkRunDone, TriggerJob
 from engine.state.messages.workflows import AnswerStep, MarkStep
 from engine.state.state import REQUESTS_MAX
@@ -108,7 +109,7 @@ class Executions:
             execution_id=requested_execution_id(job.id, request_id),
             version=self._canary_version(job),
             traceparent=valid_traceparent(traceparent) if self._view.level() >= 4 else "",
-            inputs=dict(inputs or {}),
+            inputs=await self._stored_inputs(job, inputs or {}),
         )
         return await self._start(command, actor, request_id)
 
@@ -142,7 +143,8 @@ class Executions:
                 marking = MarkStep(job_id=job.id, run=checkpoint.run, node=node, mark=mark)
                 self._proposer.check(marking, actor)
                 check_mark(self._view, job, node, actor)
-        command = structs.replace(command, inputs=dict(overrides or {}), planned_us=planned_us)
+        inputs = await self._stored_inputs(job, overrides or {})
+        command = structs.replace(command, inputs=inputs, planned_us=planned_us)
         needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
         if self._level.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
@@ -196,6 +198,11 @@ class Executions:
         _, command = await self._repeat(execution_id, request_id, change)
         return await self._start(command, actor, request_id)
 
+    async def preview(self, job: Job) -> Job:
+        """Return a job with the request that a manual run without inputs would send."""
+        command = TriggerJob(job_id=job.id, execution_id=requested_execution_id(job.id, "preview"))
+        return job_with_change(job, await asyncio.to_thread(self._request, job, command))
+
     async def preview_replay(self, execution_id: str, change: Any) -> tuple[Job, Change | None]:
         """Return the job version that `replay` would run, and how its request would differ."""
         job, command = await self._repeat(execution_id, "preview", change)
@@ -228,6 +235,16 @@ class Executions:
         )
         await self._proposer.propose(command, actor, request_id)
         return command.execution_id
+
+    async def _stored_inputs(self, job: Job, inputs: Mapping[str, Any]) -> dict[str, Any]:
+        """Encrypt the sensitive ones of a caller's inputs, before they reach the Raft log."""
+        sealer, stored = self._view.sealer(job.id), {}
+        for name, value in inputs.items():
+            given = masked_input(self._view, job, name, Masked(value, value))
+            if sealer.cipher and sealer.is_enabled and (given.is_sensitive or is_sealed(value)):
+                await sealer.cipher.ready()
+            stored[name] = sealer.seal(given)
+        return stored
 
     async def _repeat(
         self, run: str, request_id: str, change: Any = None
@@ -272,11 +289,14 @@ class Executions:
         _check_input_names(job, command.inputs)
         run, spec = command.execution_id, job_with_change(job, command.change).spec
         context = command.repeats or first_context(command.trigger, job.id, run, self._view.now_us)
-        if context.is_partial and not spec.is_workflow and takes_values(spec):
+        if context.is_partial and (context.events or not spec.is_workflow) and takes_values(spec):
             raise values_not_stored(job)
+        if HIDDEN in str(command.change) and any(map(is_sealed, context.inputs.values())):
+            hint = "write ${{ inputs.NAME }} in its place"
+            raise InvalidDocument([Problem("change", f"has a redacted value ({HIDDEN})", hint)])
         try:
             context = completed_context(self._view, job, run, context.with_inputs(command.inputs))
-            return request_of(job, run, context, command.change)
+            return request_of(self._view, job, run, context, command.change)
         except ExpressionError as error:
             raise InvalidDocument([Problem("inputs", str(error))]) from None
 
@@ -290,6 +310,22 @@ class Executions:
             Refused: the run has already finished, or does not exist.
         """
         await self._proposer.propose(CancelExecution(id=execution_id), actor, request_id)
+
+    def _check_policies(self, job: Job, change: Change | None) -> None:
+        """Refuse a run that a policy denies, without quoting its sensitive values."""
+        change, sensitive = opened_change(change, self._view.sealer(job.id))
+        requested = job_with_change(job, change)
+        try:
+            if requested is not job:  # a changed request must pass the policies again
+                self._policies.check_jobs([(requested.spec, job.enabled)], job)
+            self._policies.check_run(requested)
+        except PolicyViolationError as error:
+            if sensitive:
+                error.violations = tuple(found._replace(value=HIDDEN) for found in error.violations)
+            raise
+        finally:
+            if sensitive and (warnings := REQUEST_WARNINGS.get()):
+                warnings |= {key: found._replace(value=HIDDEN) for key, found in warnings.items()}
 
     def _check_residency(self, job: Job) -> None:
         """Refuse a run that the job's data residency does not allow in this cluster."""
@@ -315,11 +351,10 @@ class Executions:
             job = self._view.requested_version(
                 known_job(self._view, command.job_id), command.version
             )
+            if job.spec.declared_inputs and self._view.cipher:  # a default may be sensitive
+                await self._view.cipher.ensure_key()
             change = await asyncio.to_thread(self._request, job, command)
-            requested = job_with_change(job, change)
-            if requested is not job:  # a changed request must pass the policies again
-                self._policies.check_jobs([(requested.spec, job.enabled)], job)
-            self._policies.check_run(requested)
+            self._check_policies(job, change)
             self._check_residency(job)
         if not self._level.has_run_contexts:
             command = _without_context(command, known_job(self._view, command.job_id), change)
@@ -352,13 +387,10 @@ class Executions:
 
 def _check_input_names(job: Job, inputs: Mapping[str, Any]) -> None:
     """Check that a job takes some inputs. One that declares none takes any that it may read."""
-    declared = [known.name for known in job.spec.declared_inputs]
-    if declared or job.spec.is_workflow:
-        reason = f"is not an input of this {'workflow' if job.spec.is_workflow else 'job'}"
-        if unknown := [name for name in inputs if name not in declared]:
-            raise InvalidDocument(
-                Problem(f"inputs.{name}"[:100], reason, one_of(name, declared)) for name in unknown
-            )
+    if inputs and (job.spec.inputs or job.spec.is_workflow):
+        from engine.model.jobs.inputs_document import check_input_names  # few runs have inputs
+
+        check_input_names(job.spec, inputs)
     elif inputs and not takes_values(job.spec):
         hint = "use ${{ inputs.NAME }} in the job's request to read an input"
         raise InvalidDocument([Problem("inputs", "are not read by this job", hint)])

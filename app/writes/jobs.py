@@ -20,6 +20,7 @@ from engine.core.ids import JobId, job_id, new_ping_key
 from engine.guard.caller import Caller
 from engine.guard.review import Review, review_of_write, with_review
 from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
 from engine.model.jobs.job import Job, JobSpec
@@ -298,8 +299,13 @@ class Jobs:
     def _parse(
         self, document: Mapping[str, Any], stored: Job | None = None
     ) -> tuple[JobSpec, bool]:
-        """Parse a job's document, and warn if its runs can send an expression as text."""
+        """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        for declared in () if spec.inputs else spec.declared_inputs:
+            if looks_like_declaration(declared.default):
+                reason = f"the input {declared.name} has a default that looks like a declaration"
+                hint = "declare inputs in a list, such as [{name: day, type: date}]"
+                warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
         if spec.is_workflow or not (stored or spec.has_expressions):
             return spec, enabled
         if not self._level.has_run_contexts:

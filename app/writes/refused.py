@@ -70,9 +70,7 @@ def suspended(name: str, reason: str) -> Refused:
 
 def values_not_stored(job: Job) -> Refused:
     """Build the error for replaying a run whose request used inputs or event data."""
-    reason = (
-        f"{job.name} takes values from inputs or events, and an earlier release did not record them"
-    )
+    reason = f"{job.name} takes values from inputs or events, which were not recorded for this run"
     hint = "trigger it with inputs, send the event with a new id, or replay it with a change"
     return Refused("CONFLICT", reason, (Problem("change", reason, hint),))
 

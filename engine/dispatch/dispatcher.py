@@ -47,6 +47,7 @@ class Request(Record, frozen=True, kw_only=True):
         lines: extra headers for this attempt only, each preceded by CRLF.
         own: option values that are overridden for this attempt only.
         secrets: the values of all secrets that `options` refers to, by `namespace/name`.
+        sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
         is_sampled: whether the trace is sampled, which is passed on to the target.
     """
 
@@ -59,6 +60,7 @@ class Request(Record, frozen=True, kw_only=True):
     lines: str = ""
     own: Mapping[str, Any] = MappingProxyType({})
     secrets: Mapping[str, str] = MappingProxyType({})
+    sensitive: tuple[str, ...] = ()
     is_sampled: bool = True
 
 

@@ -105,13 +105,14 @@ class ResultBuffer:
         self, taken: QueuedAttempt, reason: str, outcome: AttemptOutcome = AttemptOutcome.FAILED
     ) -> AttemptResult:
         """Return the result of an attempt that its protocol failed to run or to finish."""
-        return redact_result(self._error_result(taken.request, outcome, reason), taken.secrets)
+        secrets = (*taken.secrets, *taken.request.sensitive)
+        return redact_result(self._error_result(taken.request, outcome, reason), secrets)
 
     def unsendable(
         self, request: Request, error: Exception, secrets: tuple[str, ...] = ()
     ) -> AttemptResult:
         """Return the result of an attempt whose request could not be sent."""
-        reason = f"the request cannot be sent: {error}"
+        reason, secrets = f"the request cannot be sent: {error}", (*secrets, *request.sensitive)
         ended = redact_result(self._error_result(request, AttemptOutcome.FAILED, reason), secrets)
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)

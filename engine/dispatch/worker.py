@@ -473,7 +473,7 @@ class Worker:
                 self._take_ended([result], is_judged=True)
 
         self._being_checked.add(attempt)
-        redacted = redact_result(result, taken.secrets)
+        redacted = redact_result(result, (*taken.secrets, *taken.request.sensitive))
         self._hooks.judge(
             taken.request, redacted, lambda checked: self._reactor.order(lambda: judged(checked))
         )

@@ -50,10 +50,7 @@ NOT_ERASED: Final = (
     ),
     "unused disk space, including that inside the history file, until it is overwritten",
     "definitions of jobs and resources, such as names, descriptions, tags and requests",
-    (
-        "inputs of unfinished runs, open drafts, request bins, and other mentions in "
-        "responses and events"
-    ),
+    ("inputs of runs, open drafts, request bins, and other mentions in responses and events"),
     "refused calls of the last hour that other nodes had not recorded yet: erase again later",
     "messages that were already sent, and other regions or clusters: erase the person there too",
 )

@@ -270,11 +270,18 @@ class Agenda:
         """Whether any run waits for its inputs and request to be evaluated."""
         return bool(self._queue.unprepared)
 
-    async def plan_preparations(self, log_now: Instant, executor: Executor) -> PrepareRuns | None:
-        """Prepare a batch of runs in a thread, because expressions can be slow."""
+    def pop_unprepared(self) -> list[ExecutionId]:
+        """Remove and return a batch of the runs that wait for their preparation."""
         runs = [*islice(self._queue.unprepared, FIRST_BATCH_MAX)]
         for run in runs:
             del self._queue.unprepared[run]
+        return runs
+
+    async def plan_preparations(self, log_now: Instant, executor: Executor) -> PrepareRuns | None:
+        """Prepare a batch of runs in a thread, because expressions can be slow."""
+        runs = self.pop_unprepared()
+        if runs and self._view.cipher:
+            await self._view.cipher.ensure_key()
         prepare = partial(plan_preparations, self._view, runs, epoch=self._epoch, now=log_now)
         return await asyncio.get_running_loop().run_in_executor(executor, prepare) if runs else None
 
@@ -285,6 +292,8 @@ class Agenda:
         runs = self.workflows.pop_due(log_now)
         if not runs:
             return None
+        if self._view.cipher:
+            await self._view.cipher.ensure_key()
         plan_runs = partial(
             plan_workflows,
             self._view,

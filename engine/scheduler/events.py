@@ -26,6 +26,7 @@ from engine.model.workflows.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
 from engine.raft.store import Store
 from engine.scheduler.preparation import allowed_change
+from engine.scheduler.variables import Variables
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
@@ -172,13 +173,13 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
     if job is None or view.level() >= 5 or not (job.spec.is_workflow or takes_values(job.spec)):
         return ReadyBatch(batch.id, count)
     events = [orjson.loads(text) for text in batch.events]
+    event_values = {"event": events[-1], "events": events}
     if job.spec.is_workflow:
-        event_values = {"event": events[-1], "events": events}
         declared_inputs = graph_of(job).workflow.inputs
         inputs = {name: value for name, value in event_values.items() if name in declared_inputs}
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
-        change = allowed_change(view, job, {"event": events[-1], "events": events}, now)
+        change = allowed_change(view, job, Variables(event_values, {}), now)
     except ExpressionError as error:
         return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")
     return ReadyBatch(batch.id, count, change)

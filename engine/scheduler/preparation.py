@@ -6,8 +6,8 @@ machine cannot, because expressions can be slow and schedules depend on time zon
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+from collections.abc import Iterable
+from functools import partial
 
 from msgspec import structs
 
@@ -17,17 +17,20 @@ from engine.core.ids import ExecutionId, Instant
 from engine.model.credentials.references import change_has_escapes
 from engine.model.expressions.expression import ExpressionError, used_variables
 from engine.model.jobs.job import Job
-from engine.model.runs.change import job_with_change, merged_change
+from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.context import RunContext
-from engine.model.runs.execution import Change, Execution
-from engine.model.runs.inputs import evaluate_request, request_expressions
+from engine.model.runs.execution import Change, Execution, Part
+from engine.model.runs.inputs import request_expressions
 from engine.model.runs.reason import Reason
 from engine.scheduler.run_values import (
     completed_context,
+    entry_variables,
     previous_fire_time,
     variables_of,
     workflow_variables,
 )
+from engine.scheduler.variables import Variables
+from engine.state.flow_progress import Progress
 from engine.state.messages.executions import PreparedRun, PrepareRuns
 from engine.state.view import View
 
@@ -48,8 +51,9 @@ def plan_preparations(
 def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun:
     context, change, error = run.full_context, None, ""
     try:
-        context = completed_context(view, job, run.id, _with_workflow_values(view, job, run))
-        change = request_of(job, run.id, context, run.overrides or None)
+        context = _with_sources(view, job, run)
+        context = completed_context(view, job, run.id, context)
+        change = request_of(view, job, run.id, context, run.overrides or None)
         check_change(view, job, change, now)
     except (ExpressionError, InvalidDocument) as cause:
         subject = "the event does not" if context.events else "the run's values do not"
@@ -63,31 +67,45 @@ def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun
         previous_us=context.previous_us,
         inputs=context.inputs,
         scope=context.scope,
+        sealed="" if run.full_context.sealed else context.sealed,
         change=change,
         error=error,
     )
 
 
-def _with_workflow_values(view: View, job: Job, run: Execution) -> RunContext:
-    """Return a run's context, with what it takes from the workflow of which it is a step."""
-    context = run.full_context
-    if run.prepared_for or run.part is None or (progress := view.flow(run.part.run)) is None:
+def _with_sources(view: View, job: Job, run: Execution) -> RunContext:
+    """Return a run's context with its events, and what it takes from its workflow, encrypted."""
+    context, scope = run.full_context, Variables({}, {})
+    if run.prepared_for or context.sealed:
         return context
-    root, workflow = view.enclosing_runs(run)[0]
-    previous_us = root.full_context.previous_us or previous_fire_time(
-        view, workflow, context.fire_us
-    )
-    scope = {}
-    if context.inputs and not job.spec.is_workflow:
-        variables = workflow_variables(progress) | {"inputs": {}}
-        if (index := run.part.item) >= 0:
-            variables |= {"item": progress.items[run.part.node].values[index], "index": index}
-        scope = used_variables(request_expressions(job.spec), variables)
-    return structs.replace(context, previous_us=previous_us, scope=scope)
+    if run.part and (progress := view.flow(run.part.run)):
+        root, workflow = view.enclosing_runs(run)[0]
+        previous_us = root.full_context.previous_us or previous_fire_time(
+            view, workflow, context.fire_us
+        )
+        context = structs.replace(context, previous_us=previous_us)
+        if context.inputs and not job.spec.is_workflow:
+            scope = _scope(view, job, progress, run.part)
+    if not (scope.values or context.events):
+        return context
+    if not (sealer := view.sealer(job.id)).is_enabled:
+        return structs.replace(context, scope=scope.values)
+    return structs.replace(context, sealed=sealer.encrypt((context.events, *scope)))
+
+
+def _scope(view: View, job: Job, progress: Progress, part: Part) -> Variables:
+    """Return the values of a workflow run to which the job of one of its steps refers."""
+    variables = workflow_variables(view, progress)
+    values, shown = entry_variables(view, progress, variables, part.node, part.item)
+    used = partial(used_variables, request_expressions(job.spec))
+    del values["inputs"]  # the job has its own
+    shown.pop("inputs", None)
+    redacted = used(values | shown) if shown else {}
+    return Variables(used(values), {name: redacted[name] for name in shown if name in redacted})
 
 
 def request_of(
-    job: Job, run: ExecutionId, context: RunContext, overrides: Change | None = None
+    view: View, job: Job, run: ExecutionId, context: RunContext, overrides: Change | None = None
 ) -> Change | None:
     """Return how a run's request differs from its job's; None if it does not.
 
@@ -97,12 +115,12 @@ def request_of(
     if job.spec.is_workflow or not (job.spec.has_expressions or context.inputs or context.events):
         return overrides
     spec = job_with_change(job, overrides).spec
-    return merged_change(overrides, evaluate_request(spec, variables_of(job, run, context)))
+    return variables_of(view, job, run, context).request(spec, view.sealer(job.id), overrides)
 
 
-def allowed_change(view: View, job: Job, values: Mapping[str, Any], now: Instant) -> Change | None:
+def allowed_change(view: View, job: Job, variables: Variables, now: Instant) -> Change | None:
     """Evaluate and check the request of a run that stores no context, such as an inline step."""
-    change = evaluate_request(job.spec, values)
+    change = variables.request(job.spec, view.sealer(job.id))
     check_change(view, job, change, now)
     return change
 
@@ -113,6 +131,7 @@ def check_change(view: View, job: Job, change: Change | None, now: Instant) -> N
     Raises:
         ExpressionError: a policy forbids the request, or an older node could not send it.
     """
+    change, _ = opened_change(change, view.sealer(job.id))
     if change is None:
         return
     if change_has_escapes(change) and view.level() < 4:

@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from itertools import chain
 from typing import Any
 
 import orjson
@@ -11,12 +14,15 @@ from msgspec import UNSET, structs
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId, Instant
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.expression import ExpressionError
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
-from engine.model.runs.inputs import resolve_expressions
+from engine.model.runs.masking import paths_below, redacted_value
+from engine.model.runs.sealed import SEALED, Masked, shown_value
 from engine.model.workflows.workflow import graph_of
 from engine.scheduler.step_values import StepValues
+from engine.scheduler.variables import Variables, combined
 from engine.state.flow_progress import Progress
 from engine.state.view import View
 from engine.timing.parse import is_reboot
@@ -24,8 +30,8 @@ from engine.timing.zones import find_zone
 
 
 def variables_of(
-    job: Job, run: ExecutionId, context: RunContext, attempt: int = 1
-) -> dict[str, Any]:
+    view: View, job: Job, run: ExecutionId, context: RunContext, attempt: int = 1
+) -> Variables:
     """Return the variables of a run's expressions."""
     facts: dict[str, Any] = {
         "id": run,
@@ -39,24 +45,61 @@ def variables_of(
         facts["previous_date"] = _local_date(job, context.previous_us)
     if job.spec.is_workflow:
         facts |= {"workflow": job.name, "attempt": attempt}
-    variables = context.scope | {"inputs": context.inputs}
-    variables["run"] = facts | context.scope.get("run", {})
-    if context.events:
-        events = [orjson.loads(text) for text in context.events]
-        variables |= {"event": events[-1], "events": events}
-    return variables
+    sealer = view.sealer(job.id)
+    texts, scope, shown = context.events, context.scope, dict[str, Any]()
+    if context.sealed:
+        texts, scope, shown = sealer.decrypt(context.sealed)
+    values = scope | {"run": facts | scope.get("run", {})}
+    if texts:
+        events = [orjson.loads(text) for text in texts]
+        values |= {"event": events[-1], "events": events}
+    inputs = {name: sealer.open(stored) for name, stored in context.inputs.items()}
+    return Variables(values, shown).with_value("inputs", combined(inputs))
 
 
-def workflow_variables(progress: Progress) -> dict[str, Any]:
+def workflow_variables(view: View, progress: Progress) -> Variables:
     """Return the variables of the expressions in a workflow run's steps."""
-    run, options = progress.run, graph_of(progress.workflow).workflow
+    run, workflow = progress.run, progress.workflow
+    options, sealer = graph_of(workflow).workflow, view.sealer(workflow.id)
     context = structs.replace(run.full_context, fire_us=progress.scheduled_us)
-    variables = variables_of(progress.workflow, run.id, context, run.attempt)
+    variables = variables_of(view, workflow, run.id, context, run.attempt)
     if not run.prepared_for:  # it started below level 5
-        variables["inputs"] = resolve_expressions(options.inputs, variables) | progress.inputs
-    variables["variables"] = resolve_expressions(options.variables, variables)
-    variables["steps"] = StepValues(progress.steps, progress.items)
+        variables.values["inputs"] = variables.resolve(options.inputs).value | progress.inputs
+    variables = variables.with_value("variables", variables.resolve(options.variables))
+    # The state machine keeps adding to the outputs of a fan-out that is running.
+    lists = {
+        name: replace(items, outputs=items.outputs.copy()) for name, items in progress.items.items()
+    }
+    steps = partial(StepValues, progress.steps, lists)
+    variables.values["steps"] = steps(lambda stored: sealer.open(stored).value)
+    outputs = chain(
+        (step.output for step in progress.steps.values()),
+        *(items.outputs.values() for items in lists.values()),
+    )
+    if any(SEALED in output for output in outputs):
+        variables.shown["steps"] = steps(shown_value)
     return variables
+
+
+def entry_variables(
+    view: View, progress: Progress, variables: Variables, step: str, index: int
+) -> Variables:
+    """Add `item` and `index` for an entry of a fan-out step. A negative index means no entry."""
+    if index < 0:
+        return variables
+    item = view.sealer(progress.workflow.id).open(progress.items[step].values[index])
+    return variables.with_value("item", item).with_value("index", Masked(index, index))
+
+
+def masked_input(view: View, job: Job, name: str, given: Masked) -> Masked:
+    """Redact the parts of an input's value that are sensitive in a job."""
+    declared = next((known for known in job.spec.declared_inputs if known.name == name), None)
+    if declared and (declared.sensitive is False or declared.default == given.value):
+        return given
+    if declared and declared.sensitive:
+        return Masked(given.value, HIDDEN)
+    paths = paths_below(view.sensitive_paths(job), "inputs")
+    return Masked(given.value, redacted_value({name: given.shown}, paths)[name])
 
 
 def completed_context(view: View, job: Job, run: ExecutionId, context: RunContext) -> RunContext:
@@ -73,18 +116,25 @@ def completed_context(view: View, job: Job, run: ExecutionId, context: RunContex
         return context
     from engine.model.jobs.inputs_document import typed_value  # few jobs declare inputs
 
-    variables, inputs = variables_of(job, run, context), {}
-    given = {name: variables[name] for name in ("event", "events") if context.events}
-    given |= context.inputs
+    variables, sealer, inputs = variables_of(view, job, run, context), view.sealer(job.id), {}
     scheduled = _schedule_values(view, job, context)
     for declared in job.spec.declared_inputs:
         name, field = declared.name, f"inputs.{declared.name}"
         default = scheduled.get(name, declared.default)
-        value = given[name] if name in given else resolve_expressions(default, variables)
-        if value is UNSET:
+        if name in context.inputs:
+            given = sealer.open(context.inputs[name])
+        elif name in ("event", "events") and context.events:
+            given = variables.evaluate(name)
+        else:
+            given = variables.resolve(default)
+        if given.value is UNSET:
             hint = f"give it a value of the type {declared.type}"
             raise InvalidDocument([Problem(field, "is required", hint)])
-        inputs[name] = typed_value(declared, value, field)
+        given = masked_input(view, job, name, given)
+        value = typed_value(declared, given.value, field, is_sensitive=given.is_sensitive)
+        if value != given.value:  # it was parsed from text
+            given = Masked(value, HIDDEN if given.is_sensitive else value)
+        inputs[name] = sealer.seal(Masked(value, given.shown))
     return context.with_inputs(inputs)
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from typing import Any, Final
 
@@ -11,6 +11,7 @@ from engine.model.workflows.step_output import (
     DEPTH_MAX,
     NestedTooDeeply,
     parse_output,
+    read_sealed,
     unavailable_reason,
 )
 from engine.model.workflows.workflow import Step
@@ -23,16 +24,24 @@ _parse_cached: Final = lru_cache(16)(parse_output)
 
 
 class StepValues(Mapping[str, Mapping[str, Any]]):
-    """The status, error and output of each step that has started, by its name."""
+    """The status, error and output of each step that has started, by its name.
 
-    def __init__(self, steps: Mapping[str, Step], items: Mapping[str, Items]):
+    `read` returns the real or the redacted value of a stored one.
+    """
+
+    def __init__(
+        self, steps: Mapping[str, Step], items: Mapping[str, Items], read: Callable[[Any], Any]
+    ):
+        self._read = read
         self._steps = steps
         self._items = items
         self._values: dict[str, _StepValue] = {}
 
     def __getitem__(self, name: str) -> Mapping[str, Any]:
         if name not in self._values:
-            self._values[name] = _StepValue(name, self._steps[name], self._items.get(name))
+            self._values[name] = _StepValue(
+                name, self._steps[name], self._items.get(name), self._read
+            )
         return self._values[name]
 
     def __iter__(self) -> Iterator[str]:
@@ -43,7 +52,8 @@ class StepValues(Mapping[str, Mapping[str, Any]]):
 
 
 class _StepValue(Mapping[str, Any]):
-    def __init__(self, name: str, step: Step, items: Items | None):
+    def __init__(self, name: str, step: Step, items: Items | None, read: Callable[[Any], Any]):
+        self._read = read
         self._name = name
         self._step = step
         self._items = items
@@ -72,6 +82,7 @@ class _StepValue(Mapping[str, Any]):
             else:
                 outputs, count = self._items.outputs, len(self._items.values)
                 output = [parse_output(outputs.get(index, "")) for index in range(count)]
+            output = read_sealed(output, self._read)
             reason = unavailable_reason(output)
         except NestedTooDeeply:
             reason = f"is nested more than {DEPTH_MAX} levels deep"

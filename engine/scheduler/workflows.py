@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 from functools import cached_property
-from itertools import islice
+from itertools import islice, repeat
 from typing import Any, Final, NamedTuple
 
 import msgspec
@@ -18,11 +18,12 @@ from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
-from engine.model.expressions.expression import ExpressionError, as_text, evaluate
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.expressions.expression import ExpressionError, as_text
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.execution import Change
-from engine.model.runs.inputs import resolve_expressions
+from engine.model.runs.sealed import Masked, Sealer
 from engine.model.targets.workflow import (
     Approval,
     Condition,
@@ -31,6 +32,7 @@ from engine.model.targets.workflow import (
     OtherJob,
     Transform,
 )
+from engine.model.workflows.checkpoint import entry_digest
 from engine.model.workflows.workflow import (
     Graph,
     StepStatus,
@@ -40,7 +42,8 @@ from engine.model.workflows.workflow import (
     step_job_id,
 )
 from engine.scheduler.preparation import allowed_change
-from engine.scheduler.run_values import workflow_variables
+from engine.scheduler.run_values import entry_variables, masked_input, workflow_variables
+from engine.scheduler.variables import Variables, combined
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
 from engine.state.flows import ITEMS_MAX, Items
@@ -167,7 +170,7 @@ class _RunPlan:
                     self.is_cut = True
                     break
                 self._plan_step(name, self._graph.nodes[name], room - len(self.starting))
-            except ExpressionError as error:
+            except (ExpressionError, InvalidDocument) as error:
                 self._settle(name, StepStatus.FAILED, error=str(error))
             except Exception as error:
                 self._fail_step(name, error)
@@ -189,21 +192,22 @@ class _RunPlan:
     def _plan_step(self, name: str, node: Node, capacity: int) -> None:
         items = self._progress.items.get(name)
         if node.each and items is None:
-            self._fan_out(name, evaluate(node.each, self._variables))
+            self._fan_out(name, *self._variables.evaluate(node.each))
         elif node.every_worker and items is None:
-            self._fan_out(name, self._workers_for(self._job_of(name, node)))
+            workers = self._workers_for(self._job_of(name, node))
+            self._fan_out(name, workers, workers)
         elif node.type == "condition":
-            result = evaluate(Condition.model_validate(node.config).expression, self._variables)
+            expression = Condition.model_validate(node.config).expression
+            result, shown = self._variables.evaluate(expression)
             if not isinstance(result, bool):
                 raise ExpressionError(
-                    f"the step's condition evaluated to {as_text(result)[:60]!r}, which is "
+                    f"the step's condition evaluated to {as_text(shown)[:60]!r}, which is "
                     "neither true nor false"
                 )
             self._settle(name, StepStatus.SUCCESS, output="true" if result else "false")
         elif node.type == "transform":
-            value = resolve_expressions(
-                Transform.model_validate(node.config).output, self._variables
-            )
+            output = self._variables.resolve(Transform.model_validate(node.config).output)
+            value = self._sealer.seal(output)
             self._settle(name, StepStatus.SUCCESS, output=_json_text(value))
         elif node.type == "delay":
             due_us = self._delay_end(Delay.model_validate(node.config))
@@ -226,17 +230,18 @@ class _RunPlan:
     def _delay_end(self, delay: Delay) -> Instant:
         if delay.duration:
             return self._now + parse_duration(delay.duration)
-        text = as_text(resolve_expressions(delay.until, self._variables))
+        until = self._variables.resolve(delay.until)
         zone = self._progress.workflow.spec.timezone
         try:
-            return max(self._now, parse_moment(text, zone, self._now, "until"))
+            return max(self._now, parse_moment(as_text(until.value), zone, self._now, "until"))
         except InvalidDocument as error:
-            raise ExpressionError(str(error.problems[0])) from None
+            reason = "until: is not a time" if until.is_sensitive else str(error.problems[0])
+            raise ExpressionError(reason) from None
 
-    def _fan_out(self, name: str, values: Any) -> None:
+    def _fan_out(self, name: str, values: Any, shown: Any) -> None:
         if not isinstance(values, list):
             raise ExpressionError(
-                f"the step's 'each' expression evaluated to {as_text(values)[:60]!r}, "
+                f"the step's 'each' expression evaluated to {as_text(shown)[:60]!r}, "
                 "which is not a list"
             )
         if len(values) > ITEMS_MAX:
@@ -245,9 +250,14 @@ class _RunPlan:
                 f"is {ITEMS_MAX:,}"
             )
         if values:
-            self.spreads.append(Spread(self.run, name, values))
+            entries = map(Masked, values, shown if isinstance(shown, list) else repeat(HIDDEN))
+            self.spreads.append(Spread(self.run, name, [*map(self._stored_entry, entries)]))
         else:
             self._settle(name, StepStatus.SUCCESS, output="[]")
+
+    def _stored_entry(self, entry: Masked) -> Any:
+        stored = self._sealer.seal(entry)
+        return stored if stored is entry.value else stored | {"digest": entry_digest(entry.value)}
 
     def _workers_for(self, job: Job) -> list[str]:
         if names := matching_workers(self._view.workers(), job):
@@ -276,9 +286,7 @@ class _RunPlan:
             self.is_cut |= capacity < min(free, len(items.left))
             indexes = [*islice(items.left, min(capacity, free))]
         for index in indexes:
-            variables = self._variables
-            if items is not None:
-                variables = {**variables, "item": items.values[index], "index": index}
+            variables = entry_variables(self._view, self._progress, self._variables, name, index)
             change, inputs = self._step_arguments(node, job, variables)
             self.starting.append(StepStart(self.run, name, index, job.id, change, inputs))
             if self._is_slice_over():
@@ -305,18 +313,34 @@ class _RunPlan:
         return other_job
 
     def _step_arguments(
-        self, node: Node, job: Job, variables: Mapping[str, Any]
+        self, node: Node, job: Job, variables: Variables
     ) -> tuple[Change | None, dict[str, Any]]:
         """Return the request overrides and the workflow inputs for a step's run."""
         if is_inline_step(node):
             return allowed_change(self._view, job, variables, self._now), {}
-        inputs = resolve_expressions(OtherJob.model_validate(node.config).inputs, variables)
+        written = OtherJob.model_validate(node.config).inputs
+        inputs = {name: variables.resolve(value) for name, value in written.items()}
         if job.spec.is_workflow or self._view.level() >= 5:
-            return None, inputs
-        values = {**variables, "inputs": inputs}
+            return None, self._stored_inputs(self._view.requested_version(job), inputs)
+        values = variables.with_value("inputs", combined(inputs))
         return allowed_change(self._view, job, values, self._now) if inputs else None, {}
 
+    def _stored_inputs(self, job: Job, inputs: Mapping[str, Masked]) -> dict[str, Any]:
+        if job.spec.inputs:
+            from engine.model.jobs.inputs_document import check_input_names  # few jobs have any
+
+            check_input_names(job.spec, inputs)
+        sealer = self._view.sealer(job.id)
+        return {
+            name: sealer.seal(masked_input(self._view, job, name, given))
+            for name, given in inputs.items()
+        }
+
     # Context for steps
+
+    @cached_property
+    def _sealer(self) -> Sealer:
+        return self._view.sealer(self._progress.workflow.id)
 
     @cached_property
     def _graph(self) -> Graph:
@@ -327,9 +351,9 @@ class _RunPlan:
         return self._is_blocked(self._progress.workflow)
 
     @cached_property
-    def _variables(self) -> dict[str, Any]:
+    def _variables(self) -> Variables:
         """The variables available to the workflow's expressions."""
-        return workflow_variables(self._progress)
+        return workflow_variables(self._view, self._progress)
 
     def _is_blocked(self, job: Job) -> bool:
         """Return whether a pause or a policy prevents a job's runs from starting now."""

@@ -25,6 +25,7 @@ from engine.model.targets import PROTOCOLS
 from pages.jobs.job_alerts import alert_channels_card, save_job_alert_rule
 from pages.jobs.job_basics import basic_fields
 from pages.jobs.job_behaviour import behaviour_fields
+from pages.jobs.job_inputs import INPUT_FIELDS, input_fields
 from pages.jobs.job_preview import show_save_plan, show_schedule_preview
 from pages.jobs.job_timing import TIMING
 from pages.jobs.natural_language import describes_existing_job, job_description_input
@@ -67,6 +68,7 @@ FIELDS = (
     "dependencies",
     "region_config",
     "tags",
+    *INPUT_FIELDS,
 )
 
 
@@ -104,6 +106,8 @@ def render(console: Console) -> None:
         document = basic_fields(console, draft)
         document |= target(console, draft, document["namespace"])
         protocol = document.get("dispatch", {}).get("type", "http")
+        if protocol not in (HEARTBEAT, "report"):
+            document |= input_fields(draft)
         document |= behaviour_fields(
             draft, is_new_command=not identity and protocol in COMMAND_PROTOCOLS
         )

@@ -12,6 +12,7 @@ from app.console.session import Console
 from app.console.widgets.format import clock, health_label, plain, status_badge
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.pauses import pause_banner, pause_button
+from app.console.widgets.run_inputs import changed_inputs
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
 from app.formats.document import write_yaml
@@ -134,10 +135,12 @@ def _actions(console: Console, job: types.Job) -> None:
 def _confirm_run(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
     st.caption("The job runs once now. Its schedule is not affected.")
+    inputs = changed_inputs(job, key=job["id"])
+    body: types.RunInputs | None = {"inputs": inputs} if inputs else None
     if st.button("Run", type="primary", icon=":material/play_arrow:", key="really_run"):
         started = console.carry_out(
-            f"run_{job['id']}",
-            lambda key: console.client.jobs.trigger(job["id"], idempotency_key=key),
+            f"run_{job['id']}_{hash(str(inputs))}",
+            lambda key: console.client.jobs.trigger(job["id"], body, idempotency_key=key),
             "Started",
         )
         if started is not None:

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 
-def review_notice(console: Console, job: types.Job) -> None:
+def review_notice(console: Console, job: types.Job | types.Workflow) -> None:
     """Show whose changes need approval, with a button that approves the displayed version."""
     if not job.get("needs_review"):
         return

@@ -13,12 +13,12 @@ from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
+from app.console.widgets.run_inputs import changed_inputs
 from app.features.executions.output import output_lines
 from engine.model.workflows.workflow_document import as_workflow
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
 from pages.workflows.editor import PAGE, edit_step_link
-from pages.workflows.inputs import changed_inputs
 from pages.workflows.states import (
     COLORS,
     FAILED,
@@ -260,7 +260,7 @@ def _resume_button(console: Console, workflow: types.Workflow, run: types.Workfl
         st.markdown(
             f"It uses the current version of the workflow, **version {workflow['version']}**."
         )
-        inputs = changed_inputs(workflow["inputs"] | run["inputs"], key=identity)
+        inputs = changed_inputs(workflow, key=identity, earlier=run["inputs"])
         force = st.checkbox(
             "Force, even if this repeats work", key=f"force_{identity}", help=_FORCE
         )
@@ -270,7 +270,7 @@ def _resume_button(console: Console, workflow: types.Workflow, run: types.Workfl
     if force:  # older nodes reject the field
         request["force"] = True
     fresh = console.carry_out(
-        f"restart_{identity}_{inputs}_{force}",
+        f"restart_{identity}_{hash(str(inputs))}_{force}",
         lambda key: console.client.workflows.restart_run(
             ref, identity, request, idempotency_key=key
         ),

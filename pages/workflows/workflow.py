@@ -11,6 +11,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.layout import confirm_button, empty_state, header
 from app.console.widgets.rows import linked_table
+from app.console.widgets.run_inputs import run_button_with_inputs
 from app.console.widgets.started_by import started_by
 from engine.core.english import counted
 from pages.jobs.review import review_notice
@@ -18,7 +19,6 @@ from pages.triggers.job_trigger import new_trigger_button
 from pages.workflows.definition import workflow_graph, workflow_versions
 from pages.workflows.editor import MANUALLY, workflow_draft, workflow_editor
 from pages.workflows.grid import runs_grid
-from pages.workflows.inputs import run_button_with_inputs
 from pages.workflows.prerequisites import show_missing_prerequisites
 from pages.workflows.runs import workflow_run
 
@@ -155,13 +155,11 @@ def _back_button(console: Console) -> None:
 def _run_button(console: Console, stored: types.Workflow, *, is_changed: bool) -> None:
     """Show the button that runs the saved workflow, after asking for its inputs."""
     icon = ":material/play_arrow:"
-    inputs = run_button_with_inputs(
-        stored["inputs"], "Run", icon, key=stored["id"], disabled=is_changed
-    )
+    inputs = run_button_with_inputs(stored, "Run", icon, disabled=is_changed)
     if inputs is None:
         return
     run = console.carry_out(
-        f"run_{stored['id']}_{inputs}",
+        f"run_{stored['id']}_{hash(str(inputs))}",
         lambda key: console.client.workflows.trigger(
             stored["id"], {"inputs": inputs}, idempotency_key=key
         ),

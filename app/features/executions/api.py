@@ -64,7 +64,7 @@ from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Document
 from engine.model.runs.change import differences
 from engine.model.runs.execution import Status
-from engine.model.runs.public_request import redacted_options
+from engine.model.runs.sealed import shown_inputs
 from engine.model.runs.trace_context import TRACEPARENT
 
 if TYPE_CHECKING:
@@ -249,10 +249,12 @@ async def _context(services: Services, identity: str) -> RunContext | None:
     run = services.view.execution(identity)
     finished = {} if run else await run_in_threadpool(contexts_of, services.history, [identity])
     context = run.full_context if run else finished.get(identity)
-    return context and {
+    if context is None:
+        return None
+    return {
         "cause": context.cause.value,
         "initiator": context.initiator,
-        "inputs": redacted_options(context.inputs),
+        "inputs": shown_inputs(context.inputs),
         "events": [orjson.loads(event).get("id", "") for event in context.events],
         "first_run": context.first_run,
         "requested_by": context.requested_by,

@@ -283,7 +283,11 @@ def trigger(
 ) -> None:
     """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
     with connected(context) as client:
-        body: types.RunInputs | None = {"inputs": patch_of(inputs)} if inputs else None
+        body: types.RunInputs | None = None
+        if inputs:
+            from app.cli.run_inputs import inputs_of  # few runs have inputs
+
+            body = {"inputs": inputs_of(inputs, lambda: client.jobs.read(ref))}
         execution = client.jobs.trigger(ref, body, wait=wait or None, version=version or None)
     show(execution, output, [f"{execution['id']} {execution['status']}"])
     if wait is not None and execution["status"] != "success":

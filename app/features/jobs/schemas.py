@@ -59,6 +59,30 @@ class RegionConfig(ResponseModel):
     """Longitude of the job's data or callers, for nearest routing."""
 
 
+class DeclaredInput(ResponseModel):
+    """A value that a job's runs accept."""
+
+    name: str
+    """The name by which expressions read the value, as in `${{ inputs.NAME }}`."""
+    type: NotRequired[
+        Annotated[
+            Literal["string", "integer", "number", "boolean", "date", "list", "object", "any"],
+            Field(default="any"),
+        ]
+    ]
+    """The type of the value."""
+    default: NotRequired[Any]
+    """The value if a run is given none; it can be an expression. Without it, one is required."""
+    choices: NotRequired[Annotated[list[Any], Field(default=[])]]
+    """The only values that are allowed."""
+    description: NotRequired[Annotated[str, Field(default="")]]
+    """Help text for the form that starts a run."""
+    sensitive: NotRequired[bool | None]
+    """Whether the value is encrypted and redacted. By default, it is if its name or use is that of
+    a credential.
+    """
+
+
 class JobDocument(ResponseModel):
     """The user-editable fields of a job. Set either `webhook` or `dispatch`."""
 
@@ -105,6 +129,10 @@ class JobDocument(ResponseModel):
             ),
         ]
     ]
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[Annotated[dict[str, dict[str, Any]], Field(default={})]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[
         Annotated[
             RetryPolicy,

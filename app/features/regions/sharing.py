@@ -13,12 +13,14 @@ from msgspec import structs
 from engine.core.errors import ChronosError, InvalidDocument
 from engine.federation.region_choice import EffectivePlacement, Placements, choose_regions
 from engine.model.calendar import Calendar
+from engine.model.credentials.literal_secrets import with_placeholders
 from engine.model.credentials.redaction import redacted_body
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
 from engine.model.runs.public_request import redacted_options
+from engine.model.validation.texts import map_texts
 from engine.state.replicas import CALENDAR, JOB, SHARED, ReplicatedDocument
 from engine.state.view import View
 
@@ -168,16 +170,18 @@ def _check_secrets(job: Job, document: Document) -> None:
             "the job is not replicated to other regions because it contains a secret: "
             f"{error.problems[0].field}"
         ) from None
-    if structs.replace(spec, written=job.spec.written) != job.spec:
+    spec = structs.replace(spec, written=job.spec.written, has_expressions=job.spec.has_expressions)
+    if spec != job.spec:
         raise HoldsSecret(
             "the job is not replicated to other regions because its URL or headers contain a secret"
         )
     for part in job.spec.parts:
-        if redacted_body(part.webhook.body) != part.webhook.body:
+        body = with_placeholders("body", part.webhook.body)
+        if redacted_body(body) != body:
             raise HoldsSecret(
                 "the job is not replicated to other regions because its body contains a secret"
             )
-        options = part.target.options if part.target else {}
+        options = map_texts(part.target.options, with_placeholders, "") if part.target else {}
         if redacted_options(options) != options:
             raise HoldsSecret(
                 "the job is not replicated to other regions because "

@@ -357,7 +357,7 @@ async def capture_job_request(request: Request, ref: str) -> Reply[CaptureDocume
     services = services_of(request)
     job = find_job(services, str(fields.get("job") or ""))
     capture = preview_job_request(
-        job,
+        await services.gate.executions.preview(job),
         _base_url(request),
         BinSpec.address(request_bin),
         services.clock.now_us(),

@@ -9,13 +9,14 @@ from functools import partial
 
 import structlog
 
+from app.node.sensitive_requests import protected_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, new_request_id
+from engine.dispatch.dispatcher import Request
 from engine.dispatch.secrets.redactor import credentials_of, redact, redact_result
 from engine.dispatch.secrets.substitution import OpenConnection, OpenSecret, await_secrets
-from engine.model.runs.change import job_with_change
 from engine.model.runs.execution import AttemptResult
 from engine.state.messages.workers import AttemptOutput, ReportAttempts
 from engine.state.view import View
@@ -52,22 +53,29 @@ class TargetReports:
         Raises:
             ChronosError: there is no leader. The target must send the report again.
         """
+        text = report.text if isinstance(report, AttemptOutput) else report.error or report.response
+        request = await self._request(report.execution_id) if text else None
+        secrets = (token, *await self._secrets(request)) if request else (token,)
         if isinstance(report, AttemptOutput):
-            if report.text:
-                secrets = (token, *await self._secrets(report.execution_id))
-                report = report._replace(text=redact(report.text, secrets))
-        elif report.error or report.response:
-            report = redact_result(report, (token, *await self._secrets(report.execution_id)))
+            sensitive = request.sensitive if request else ()
+            report = report._replace(text=redact(text, (*secrets, *sensitive)))
+        elif text:
+            report = redact_result(report, secrets)
+            report = protected_result(self._view, request, report) if request else report
         return await self._batcher.take(report)
 
-    async def _secrets(self, execution_id: ExecutionId) -> list[str]:
-        """Return the current values of the secrets that a run has sent to its target."""
+    async def _request(self, execution_id: ExecutionId) -> Request | None:
+        """Return what an open run has sent to its target."""
         if self._view.execution(execution_id) is None:  # a follower may not know the run yet
             await self._proposer.barrier()
         execution = self._view.execution(execution_id)
         if execution is None or (job := self._view.sent_by(execution)) is None:
-            return []
-        spec = job_with_change(job, execution.change).spec
+            return None
+        return request_to_send(self._view, execution, job)
+
+    async def _secrets(self, request: Request) -> list[str]:
+        """Return the current values of the secrets in a request."""
+        spec, execution_id = request.job.spec, request.execution.id
         readers = [partial(self._secret, name) for name in spec.secrets]
         if spec.webhook.connection:
             readers.append(partial(self._credentials, spec.webhook.connection))

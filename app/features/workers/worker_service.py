@@ -14,13 +14,14 @@ import structlog
 
 from app.features.workers.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
 from app.node.event_stream import Follower
+from app.node.sensitive_requests import protected_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, order_of
-from engine.dispatch.dispatcher import Request, Unsendable
+from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
 from engine.dispatch.protocols.command import OnLive, result_of_run
 from engine.dispatch.secrets.substitution import (
@@ -33,7 +34,6 @@ from engine.guard.caller import access_of
 from engine.guard.need import target_needs
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
-from engine.model.runs.change import job_with_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
@@ -213,7 +213,7 @@ class WorkerService:
                     f"the worker's key needs {USE_SECRET_PERMISSION} {scope}"
                 )
                 raise Unsendable(reason, is_final=True)
-        request = Request(execution=execution, job=job_with_change(job, execution.change))
+        request = request_to_send(self._view, execution, job)
         worker = self._view.worker(name)
         if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
             reason = "it uses syntax that an outdated worker would pass on incorrectly"
@@ -288,11 +288,12 @@ class WorkerService:
         job = self._view.sent_by(execution) if execution else None
         if execution is None or job is None:
             return None
-        request = Request(execution=execution, job=job_with_change(job, execution.change))
+        request = request_to_send(self._view, execution, job)
         order, started_us = order_of(request), execution.attempt_started_us
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
-        return result_of_run(request, order, order.command, ended.ran, started_us, took_us)
+        result = result_of_run(request, order, order.command, ended.ran, started_us, took_us)
+        return protected_result(self._view, request, result)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.

@@ -48,6 +48,7 @@ from app.features.workflows.schemas import (
     Workflows,
 )
 from app.features.workflows.worker_results import open_results
+from app.node.sensitive_requests import stored_output
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core.errors import Problem
@@ -301,6 +302,7 @@ async def _resume(
     resumes = await _resumes_of(services, job, run)
     # Steps in namespaces that the caller cannot read must not be repeated either.
     planner = _planner(node_services(request))
+    inputs = inputs and await run_in_threadpool(planner.without_redacted, run, inputs)
     plan = await run_in_threadpool(planner.plan, job, ended, steps, inputs, marks)
     is_repeated_request = requested_execution_id(job.id, key) in {
         resume["id"] for resume in resumes
@@ -338,6 +340,7 @@ async def mark_step_done(
     output = "" if body.output is None else value_output(body.output)
     if output == TOO_LARGE:
         raise invalid("output", "is too large", "store the data elsewhere and give its location")
+    output, _ = stored_output(services_of(request).view, _find(request, ref), node, output)
     mark = StepMark(note=body.note, output=output)
     return await _mark_step(request, ref, run, node, key, mark, force=body.force)
 

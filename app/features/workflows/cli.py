@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
-from app.cli.assignments import patch_of
 from app.cli.documents import job_ref, read_documents
 from app.cli.options import RunLimit
 from app.cli.output import Output, OutputOption, rows, show
+from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
 from app.cli.times import TIME
 from app.client.actors import done_by
@@ -119,7 +119,8 @@ def run(
 ) -> None:
     """Run a workflow now."""
     with connected(context) as client:
-        data = client.workflows.trigger(job_ref(ref), {"inputs": patch_of(inputs or ())})
+        values = inputs_of(inputs, lambda: client.workflows.read(job_ref(ref)))
+        data = client.workflows.trigger(job_ref(ref), {"inputs": values})
     show(data, output, [f"{data['id']} {data['status']}"])
 
 
@@ -185,7 +186,8 @@ def restart(
 ) -> None:
     """Resume a workflow run. Steps that failed or were undone run again, with those after them."""
     with connected(context) as client:
-        request: types.Restart = {"from": steps or [], "inputs": patch_of(inputs or ())}
+        values = inputs_of(inputs, lambda: client.workflows.read(job_ref(ref)))
+        request: types.Restart = {"from": steps or [], "inputs": values}
         if force:  # older nodes reject the field
             request["force"] = True
         data = client.workflows.restart_run(job_ref(ref), run, request)

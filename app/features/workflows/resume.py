@@ -15,12 +15,13 @@ from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import LaterRun, later_runs
-from engine.history.queries.run_contexts import contexts_of
+from engine.history.queries.run_contexts import contexts_of, inputs_of
 from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.context import RunContext
+from engine.model.runs.sealed import is_sealed, shown_value
 from engine.model.workflows.checkpoint import (
     NO_ENTRY,
     Checkpoint,
@@ -159,6 +160,15 @@ class ResumePlanner:
             for identity, status in statuses.items()
         ]
 
+    def without_redacted(self, run: ExecutionId, inputs: Mapping[str, Any]) -> dict[str, Any]:
+        """Drop the inputs that a caller sends back redacted, so that they keep their values."""
+        earlier = inputs_of(self._history, run)
+        return {
+            name: value
+            for name, value in inputs.items()
+            if not (is_sealed(earlier.get(name)) and value == shown_value(earlier[name]))
+        }
+
     def plan(
         self,
         job: Job,
@@ -186,7 +196,11 @@ class ResumePlanner:
         sub_runs = dict[str, dict[str, Checkpoint]]()
         restarted = graph.with_descendants(restart_from)
         earlier = {**graph.workflow.inputs, **context.inputs}
-        changed = [name for name, value in (overrides or {}).items() if value != earlier.get(name)]
+        changed = [
+            name
+            for name, value in (overrides or {}).items()
+            if value != self._view.sealer(job.id).open(earlier.get(name)).value
+        ]
         affected = input_readers(graph, changed)
         for node in incomplete:
             risks += self._ambiguous_ends(job, node, work.unfinished[node].values())

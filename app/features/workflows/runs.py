@@ -18,8 +18,9 @@ from engine.history.queries.workflow_records import RunRecords, records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Job
+from engine.model.runs.sealed import shown_inputs
 from engine.model.workflows.checkpoint import StepMark
-from engine.model.workflows.step_output import NestedTooDeeply, parse_output
+from engine.model.workflows.step_output import NestedTooDeeply, parse_output, shown_output
 from engine.model.workflows.workflow import Graph, Step, StepStatus, graph_of, is_instant_step
 from engine.state.flow_progress import Progress
 from engine.state.flows import Items
@@ -38,7 +39,7 @@ _NOT_REACHED: Final = Step(
 def describe_open_run(progress: Progress) -> WorkflowRun:
     """Describe a workflow run that is in progress, including the state of each step."""
     run = describe_execution(progress.run, progress.workflow)
-    inputs = graph_of(progress.workflow).workflow.inputs | progress.inputs
+    inputs = graph_of(progress.workflow).workflow.inputs | shown_inputs(progress.inputs)
     cleaning_up = progress.abort.reason if progress.abort else ""
     states = open_step_states(progress)
     document = _run_fields(run, progress.workflow.version)
@@ -74,7 +75,8 @@ def describe_finished_run(history: Readable, run: Execution, workflow: Job) -> W
     steps, records = steps_of(history, run["id"]), records_of(history, run["id"])
     states = finished_step_states(graph_of(workflow), steps, records)
     document = summary(run)
-    document.update({"inputs": inputs_of(history, run["id"]), "node_states": states})
+    inputs = shown_inputs(inputs_of(history, run["id"]))
+    document.update({"inputs": inputs, "node_states": states})
     return document
 
 
@@ -205,6 +207,7 @@ def _node_status(status: str) -> NodeStatus:
 
 def _display_output(output: str) -> Any:
     """Return a step's output for display: parsed if it is JSON, truncated if it is long."""
+    output = shown_output(output)
     if not output or len(output) > OUTPUT_SHOWN:
         return output[:OUTPUT_SHOWN] or None
     try:

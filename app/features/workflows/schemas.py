@@ -8,7 +8,7 @@ from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import Status
-from app.features.jobs.schemas import Job, JobDocument
+from app.features.jobs.schemas import DeclaredInput, Job, JobDocument
 from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
 
 NodeStatus = Literal[
@@ -43,8 +43,6 @@ class WorkflowDocument(JobDocument):
     ]
     timeout: NotRequired[Annotated[str, Field(default="24h")]]
     """Timeout for the whole workflow run, including delays and approvals."""
-    inputs: NotRequired[Annotated[dict[str, Any], Field(default={})]]
-    """The inputs that a run accepts, with their default values."""
     variables: NotRequired[Annotated[dict[str, Any], Field(default={})]]
     """Variables that are available to all steps."""
     nodes: dict[str, Node]
@@ -61,7 +59,7 @@ class Workflow(Job):
     """A workflow stored in the cluster."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
-    inputs: dict[str, Any]
+    inputs: list[DeclaredInput] | dict[str, Any]  # type: ignore[misc]  # always present
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]

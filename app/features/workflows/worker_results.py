@@ -9,6 +9,7 @@ from app.features.executions.schemas import Status
 from app.features.workflows.schemas import WorkerResult
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
+from engine.model.workflows.step_output import shown_output
 from engine.state.flow_progress import Progress
 from engine.state.view import View
 
@@ -29,7 +30,7 @@ def recorded_results(
         result = _result(worker, statuses[index])
         if step := latest.get(index):
             result = _result(worker, step.status, step.execution_id)
-            result |= {"error": step.error, "output": step.output[-OUTPUT_SHOWN:]}
+            result |= {"error": step.error, "output": shown_output(step.output)[-OUTPUT_SHOWN:]}
         results.append(result)
     return results
 

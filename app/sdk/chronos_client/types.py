@@ -2444,6 +2444,27 @@ class Decision(TypedDict):
     """
 
 
+class DeclaredInput(TypedDict):
+    """A value that a job's runs accept."""
+
+    name: str
+    """The name by which expressions read the value, as in `${{ inputs.NAME }}`."""
+    type: NotRequired[
+        Literal["string", "integer", "number", "boolean", "date", "list", "object", "any"]
+    ]
+    """The type of the value."""
+    default: NotRequired[Any]
+    """The value if a run is given none; it can be an expression. Without it, one is required."""
+    choices: NotRequired[list[Any]]
+    """The only values that are allowed."""
+    description: NotRequired[str]
+    """Help text for the form that starts a run."""
+    sensitive: NotRequired[bool | None]
+    """Whether the value is encrypted and redacted. By default, it is if its name or use is that
+    of a credential.
+    """
+
+
 class Deletion(TypedDict):
     """Who deleted a resource, and when."""
 
@@ -2874,6 +2895,10 @@ class EditedJob(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -4132,6 +4157,10 @@ class Job(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -4255,6 +4284,10 @@ class JobDocument(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -4316,6 +4349,8 @@ class JobDocumentPatch(TypedDict):
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
+    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
@@ -4380,6 +4415,10 @@ class JobOptions(TypedDict):
     """What happens to a fire time at which the job's calendar is closed: it is skipped, or
     moved to the next or previous open time.
     """
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"]]
@@ -4873,6 +4912,10 @@ class ListedJob(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -10312,6 +10355,9 @@ class Workflow(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: list[DeclaredInput] | dict[str, Any]
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -10384,7 +10430,6 @@ class Workflow(TypedDict):
     approved_by: NotRequired[str]
     """Who approved the job's current definition."""
     kind: NotRequired[Literal["workflow"]]
-    inputs: dict[str, Any]
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]
@@ -10428,6 +10473,10 @@ class WorkflowDocument(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    """The inputs that a run accepts: a list of declarations, or a map of default values."""
+    schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
+    """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
     """How failed attempts are retried."""
     timeout: NotRequired[str]
@@ -10472,8 +10521,6 @@ class WorkflowDocument(TypedDict):
     enabled: NotRequired[bool]
     """Whether the job runs on its schedule."""
     kind: NotRequired[Literal["workflow"]]
-    inputs: NotRequired[dict[str, Any]]
-    """The inputs that a run accepts, with their default values."""
     variables: NotRequired[dict[str, Any]]
     """Variables that are available to all steps."""
     nodes: dict[str, dict[str, Any]]
@@ -10505,6 +10552,8 @@ class WorkflowDocumentPatch(TypedDict):
     on_closed: NotRequired[Literal["skip", "next", "previous"] | None]
     webhook: NotRequired[WebhookPatch | None]
     dispatch: NotRequired[DispatchPatch | None]
+    inputs: NotRequired[list[DeclaredInput] | dict[str, Any] | None]
+    schedule_inputs: NotRequired[dict[str, dict[str, Any] | None] | None]
     retry_policy: NotRequired[RetryPolicyPatch | None]
     timeout: NotRequired[str | None]
     concurrency: NotRequired[Literal["allow", "forbid", "replace", "queue"] | None]
@@ -10523,7 +10572,6 @@ class WorkflowDocumentPatch(TypedDict):
     window_start: NotRequired[Literal["drawn", "fixed"] | None]
     enabled: NotRequired[bool | None]
     kind: NotRequired[Literal["workflow"] | None]
-    inputs: NotRequired[dict[str, Any] | None]
     variables: NotRequired[dict[str, Any] | None]
     nodes: NotRequired[dict[str, dict[str, Any] | None] | None]
     edges: NotRequired[list[Edge | str] | None]

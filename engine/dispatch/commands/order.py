@@ -28,7 +28,7 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
 
     `options` are the job's options as stored in the log, with secrets as references. `secrets`
     holds their values by `namespace/name`. The machine that runs the command substitutes them and
-    redacts them from the output, so only `secrets` must be kept out of logs. With
+    redacts them from the output, as it does the `sensitive` values that `options` contain. With
     `captures_output`, standard output is also returned separately, for later workflow steps.
     """
 
@@ -45,6 +45,12 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     root: ExecutionId = ""
     semaphores: tuple[str, ...] = ()
     captures_output: bool = False
+    sensitive: tuple[str, ...] = ()
+
+    @property
+    def redacted_texts(self) -> tuple[str, ...]:
+        """The texts that must be kept out of logs."""
+        return *self.secrets.values(), *self.sensitive
 
     @property
     def command(self) -> Command:
@@ -138,6 +144,7 @@ def order_of(request: Request) -> Order:
         timeout_us=spec.timeout_us,
         options=spec.target.options,
         secrets=dict(request.secrets),
+        sensitive=request.sensitive,
         is_sampled=request.is_sampled,
         root=execution.root,
         semaphores=spec.semaphores,

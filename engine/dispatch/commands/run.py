@@ -73,12 +73,12 @@ async def _wait_for_result(
     process: Process,
     box: SandboxedCommand | None = None,
 ) -> Ran:
-    output = Output(command.output, on_output, order.secrets.values())
+    output = Output(command.output, on_output, order.redacted_texts)
     try:
         transports = [await _connect(process.reading, output)]
         stdout = None
         if process.stdout is not None:
-            stdout = StdoutReader(output, order.secrets.values())
+            stdout = StdoutReader(output, order.secrets.values(), order.sensitive)
             transports.append(await _connect(process.stdout, stdout))
         try:
             await (box or process).wait()

@@ -44,13 +44,14 @@ class StdoutReader(asyncio.Protocol):
         log: receives standard error directly. Each stream is decoded and redacted separately,
             because a character or a secret can span two chunks.
         secrets: are redacted.
+        sensitive: are redacted only in the log.
     """
 
-    def __init__(self, log: Output, secrets: Iterable[str]):
+    def __init__(self, log: Output, secrets: Iterable[str], sensitive: Iterable[str] = ()):
         secrets = tuple(secrets)
         self._log = log
         self._buffer = StdoutBuffer(secrets)
-        self._redactor = StreamRedactor(secrets)
+        self._redactor = StreamRedactor((*secrets, *sensitive))
         self._decode = codecs.getincrementaldecoder("utf-8")(errors="replace").decode
         self._source: Source | None = None
         self.closed = asyncio.Event()

@@ -61,6 +61,7 @@ def log_exception(event: str, error: Exception, secrets: Iterable[str], **fields
 
 def log_protocol_failure(request: Request, error: Exception, secrets: Iterable[str]) -> None:
     """Log an unexpected error raised by a request's protocol, with secrets redacted."""
+    secrets = (*secrets, *request.sensitive)
     log_exception("a protocol failed", error, secrets, protocol=request.job.spec.protocol)
 
 

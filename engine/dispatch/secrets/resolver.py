@@ -7,7 +7,7 @@ from typing import Final
 
 from msgspec import UNSET, structs
 
-from engine.dispatch.dispatcher import Unsendable
+from engine.dispatch.dispatcher import Request, Unsendable
 from engine.dispatch.fair_queue import QueuedAttempt
 from engine.dispatch.http.async_targets import (
     Callbacks,
@@ -51,6 +51,7 @@ class Resolver:
         callbacks: lets targets that keep working after they respond report their result later.
         report_rejection: called with the names and values of secrets that a target rejected.
             Returns whether a retry might get different values.
+        protect_result: removes a run's own sensitive values from a result.
     """
 
     def __init__(
@@ -63,7 +64,9 @@ class Resolver:
         residency_violation: Callable[[Job], str] = lambda _: "",
         callbacks: Callbacks = NO_CALLBACKS,
         report_rejection: Callable[[Mapping[str, str]], bool] = lambda _: False,
+        protect_result: Callable[[Request, AttemptResult], AttemptResult] | None = None,
     ):
+        self._protect_result = protect_result
         self._open_secret = open_secret
         self._open_connection = open_connection
         self._cloud_login = cloud_login
@@ -107,10 +110,12 @@ class Resolver:
             result = structs.replace(result, output=UNSET)
         if taken.secrets:
             result = redact_result(result, taken.secrets)
+        request = taken.request
+        if (request.sensitive or request.execution.captures_output) and self._protect_result:
+            result = self._protect_result(request, result)
         if result.lease is not UNSET:
             return seal_status_url(result, self._callbacks)
         if taken.secrets and result.status_code in AUTH_FAILURE_CODES:
-            request = taken.request
             sent = dict(zip(request.job.spec.secrets, taken.secrets, strict=False))
             is_renewed = False
             if (server := request.server) is not None:

@@ -12,6 +12,7 @@ import msgspec
 import orjson
 
 from engine.core.ids import Instant, JobId
+from engine.history.queries.events import EVENT_MAX
 from engine.history.storage.row_values import Row, clean_text, make_row, to_json
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Job, JobSpec
@@ -108,6 +109,8 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
 def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     """Return the row with a finished run's context. Fields without a column are in `data`."""
     run, context = event.execution, event.execution.full_context
+    if any(len(text) > EVENT_MAX for text in context.events):  # it ended before they were encrypted
+        context = msgspec.structs.replace(context.without_event_data(), is_partial=True)
     names = ("work", "cause", "initiator", "requested_by", "first_run")
     values = msgspec.to_builtins(context).items()
     data = {name: value for name, value in values if name not in (*names, "fire_us")}

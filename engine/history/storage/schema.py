@@ -442,7 +442,7 @@ RUN_CONTEXTS: Final = Table(
         Column("initiator", "VARCHAR", "Who started the first run; empty for a schedule"),
         Column("requested_by", "VARCHAR", "Who asked for the repeat; empty for a first run"),
         Column("first_run", "VARCHAR", "ID of the first run; empty for that run itself"),
-        Column("data", "JSON", "The run's inputs, events, their senders and previous fire time"),
+        Column("data", "JSON", "Inputs, events and previous fire time; partly encrypted"),
     ),
 )
 

@@ -15,7 +15,7 @@ from msgspec import structs
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.references import REFERENCE
 from engine.model.expressions.expression import EXPRESSION
-from engine.model.jobs.job import Document, JobSpec
+from engine.model.jobs.job import Document, JobSpec, Target
 from engine.model.jobs.target_document import webhook_document
 from engine.model.runs.public_request import redacted_options
 from engine.model.validation.texts import map_texts
@@ -32,24 +32,28 @@ _UNQUOTED_JSON_VALUE: Final = re.compile(rf'(?<=":)\s*{_VALUE}')
 def secret_fields(spec: JobSpec) -> Iterator[str]:
     """Yield the request fields that contain a literal secret, ignoring an HTTP body."""
     if spec.target is not None:
-        # The key of a Kafka message, a Redis key and a SQL parameter `key` are not credentials.
-        options = _without_key(spec.target.options)
-        if spec.protocol == "sql":
-            options["parameters"] = _without_key(options.get("parameters", {}))
-        options = map_texts(options, _with_placeholders, "")
+        options = map_texts(credential_options(spec.target), with_placeholders, "")
         redacted = redacted_options(options)
         yield from (name for name, value in options.items() if redacted[name] != value)
         return
     webhook = structs.replace(
         spec.webhook,
-        url=_with_placeholders("url", spec.webhook.url),
-        headers=map_texts(spec.webhook.headers, _with_placeholders, "headers"),
+        url=with_placeholders("url", spec.webhook.url),
+        headers=map_texts(spec.webhook.headers, with_placeholders, "headers"),
         body="",
     )
     yield from (name for name, value in webhook_document(webhook).items() if HIDDEN in str(value))
 
 
-def _with_placeholders(_field: str, text: str) -> str:
+def credential_options(target: Target) -> Document:
+    """Return a target's options without a Kafka, Redis or SQL `key`, which is no credential."""
+    options = _without_key(target.options)
+    if target.protocol == "sql":
+        options["parameters"] = _without_key(options.get("parameters", {}))
+    return options
+
+
+def with_placeholders(_field: str, text: str) -> str:
     """Replace each value that is supplied later, and the name that labels it, by a placeholder."""
     text = REFERENCE.sub(_PLACEHOLDER, EXPRESSION.sub(_PLACEHOLDER, text))
     if _NAMED_VALUES.fullmatch(text):

@@ -156,7 +156,7 @@ def used_variables(expressions: Iterable[str], variables: Mapping[str, Any]) -> 
     """Return only those parts of the variables that some expressions refer to."""
     from engine.model.expressions.value_selection import selected, selection_of
 
-    paths = [path for text in expressions for path in _paths(text, has_loops=_analyze(text)[2])]
+    paths = [path for text in expressions for path in referenced_paths(text)]
     used: dict[str, Any] = _to_json(selected(variables, selection_of(paths), variables))
     return used
 
@@ -265,7 +265,7 @@ def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
     from engine.model.expressions.value_selection import selected, selection_of
 
     path, loops = _PATH.fullmatch(text), _LOOPS.search(text)
-    selection = selection_of(_paths(text, has_loops=loops is not None))
+    selection = selection_of(referenced_paths(text))
     return (
         path,
         lambda variables: selected(variables, selection, variables),
@@ -274,7 +274,12 @@ def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
     )
 
 
-def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
+def is_path(text: str) -> bool:
+    """Return whether an expression only looks up a value, as `inputs.day` does."""
+    return _PATH.fullmatch(text) is not None
+
+
+def referenced_paths(text: str) -> Iterator[list[Key]]:
     """Yield the paths that an expression uses, as far as they are known before evaluation."""
     from engine.model.expressions.value_selection import Variable
 
@@ -291,7 +296,7 @@ def _paths(text: str, *, has_loops: bool) -> Iterator[list[Key]]:
                 path.append(int(inner))
             else:
                 yield [inner]
-                if has_loops:  # a loop variable can have the same name
+                if _LOOPS.search(text):  # a loop variable can have the same name
                     break
                 path.append(Variable(inner))
         yield path

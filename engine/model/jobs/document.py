@@ -6,6 +6,7 @@ The parser collects all errors at once, each with the field's path, the reason a
 from __future__ import annotations
 
 from collections.abc import Mapping
+from copy import copy
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -16,12 +17,14 @@ from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.calendar import NAME as CALENDAR_NAME
+from engine.model.credentials.literal_secrets import secret_fields
 from engine.model.credentials.references import (
     has_escapes,
     is_level_4_name,
     secrets_in_options,
     secrets_in_webhook,
 )
+from engine.model.expressions.expression import expressions_in, is_path
 from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.jobs.job import (
@@ -377,6 +380,20 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
 # ---- writing ------------------------------------------------------------------------------------
 
 
+def _target_with_expressions(spec: JobSpec) -> Document:
+    """Return a job's target. A credential that is only an expression is not redacted."""
+    document = target_document(spec)
+    if webhook := document.get("webhook"):
+        for name in {"url", "headers"}.difference(secret_fields(spec)):
+            written = getattr(spec.webhook, name)
+            # Any other expression could contain a literal secret.
+            if all(
+                is_path(found) for _, text in texts_in(written) for found in expressions_in(text)
+            ):
+                webhook[name] = copy(written)
+    return document
+
+
 def job_document(
     job: Job, *, next_us: Instant | None = None, last_us: Instant | None = None
 ) -> Document:
@@ -395,7 +412,7 @@ def job_document(
         "ends_at": rfc3339(spec.ends_us),
         "calendar": spec.calendar,
         "on_closed": str(spec.on_closed),
-        **target_document(spec),
+        **(_target_with_expressions(spec) if spec.has_expressions else target_document(spec)),
         "retry_policy": retry_policy_document(spec.retry_policy),
         "timeout": format_duration(spec.timeout_us),
         "concurrency": str(spec.concurrency),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import date
 from itertools import combinations
 from typing import Any, Final
@@ -14,10 +14,17 @@ from msgspec import UNSET, structs
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.version import BUILT_US
 from engine.model.expressions.expression import ExpressionError, check, expressions_in
-from engine.model.jobs.declared_inputs import Input, InputType
+from engine.model.jobs.declared_inputs import (
+    Input,
+    InputType,
+    declarations_in,
+    looks_like_declaration,
+)
 from engine.model.jobs.job import JobSpec
+from engine.model.runs.masking import paths_below, redacted_value
+from engine.model.runs.sensitive_paths import sensitive_paths
 from engine.model.validation.reader import Reader, one_of, shown
-from engine.model.validation.texts import texts_in
+from engine.model.validation.texts import map_texts, texts_in
 from engine.timing.parse import MANUALLY, schedule_of
 from engine.timing.union import expressions_of
 
@@ -39,7 +46,7 @@ _TYPES: Final[dict[InputType, tuple[Any, str]]] = {
 }
 
 
-def typed_value(declared: Input, value: Any, field: str) -> Any:
+def typed_value(declared: Input, value: Any, field: str, *, is_sensitive: bool = False) -> Any:
     """Return a value in its input's type. Text, as from a command line, is parsed as that type.
 
     >>> typed_value(Input(name="n", type=InputType.INTEGER), "3", "n")
@@ -51,17 +58,28 @@ def typed_value(declared: Input, value: Any, field: str) -> Any:
     if value is None and declared.default is None:
         return None
     kind, hint = _TYPES[declared.type]
+    quoted = "the value" if is_sensitive else shown(value)
     try:
         if isinstance(value, str) and kind not in (str, date, Any):
             value = msgspec.json.decode(value, type=kind)
         value = msgspec.to_builtins(msgspec.convert(value, kind))
     except msgspec.DecodeError:
-        reason = f"{shown(value)} is not of the type {declared.type}"
+        reason = f"{quoted} is not of the type {declared.type}"
         raise InvalidDocument([Problem(field, reason, hint)]) from None
     if declared.choices and value not in declared.choices:
         hint = one_of(value, map(str, declared.choices))
-        raise InvalidDocument([Problem(field, f"{shown(value)} is not allowed", hint)])
+        raise InvalidDocument([Problem(field, f"{quoted} is not allowed", hint)])
     return value
+
+
+def check_input_names(spec: JobSpec, names: Iterable[str]) -> None:
+    """Raise `InvalidDocument` if a job does not declare all of some inputs."""
+    declared = [known.name for known in spec.declared_inputs]
+    reason = f"is not an input of this {'workflow' if spec.is_workflow else 'job'}"
+    if unknown := [name for name in names if name not in declared]:
+        raise InvalidDocument(
+            Problem(f"inputs.{name}"[:100], reason, one_of(name, declared)) for name in unknown
+        )
 
 
 def with_declared_inputs(reader: Reader, spec: JobSpec) -> JobSpec:
@@ -77,15 +95,16 @@ def with_declared_inputs(reader: Reader, spec: JobSpec) -> JobSpec:
     spec = structs.replace(spec, schedule_inputs=_read_schedule_inputs(reader, spec))
     if not reader.problems:
         _check_schedules(reader, spec)
+        _check_literal_secrets(reader, spec)
     return spec
 
 
 def _read_inputs(reader: Reader) -> tuple[Input, ...]:
     written = reader.take("inputs") or []
     if isinstance(written, Mapping):  # the short form, which has only defaults
-        if any(isinstance(value, Mapping) and "type" in value for value in written.values()):
+        if any(map(looks_like_declaration, written.values())):
             reader.add_problem("inputs", "types can only be declared in a list", _EXAMPLE)
-        written = [{"name": name, "default": default} for name, default in written.items()]
+        written = declarations_in({"inputs": written})
     if not isinstance(written, list) or len(written) > INPUTS_MAX:
         reader.add_problem("inputs", f"is not a list of at most {INPUTS_MAX} inputs", _EXAMPLE)
         return ()
@@ -102,6 +121,7 @@ def _read_input(reader: Reader) -> Input:
         type=reader.choice("type", InputType, InputType.ANY),
         default=default if "default" in reader.document else UNSET,
         description=reader.text("description"),
+        sensitive=None if reader.take("sensitive") is None else reader.flag("sensitive", False),
     )
     reader.close()
     if not _NAME.fullmatch(declared.name):
@@ -150,6 +170,24 @@ def _read_values(reader: Reader, inputs: Sequence[Input]) -> dict[str, Any]:
         for declared, value in written
         if declared.name in reader.document
     }
+
+
+def _check_literal_secrets(reader: Reader, spec: JobSpec) -> None:
+    """Check that a job's definition, which its readers see, has no value of a sensitive input."""
+    paths = sensitive_paths(spec)
+    for index, declared in enumerate(spec.inputs):
+        scheduled = [values.get(declared.name) for values in spec.schedule_inputs.values()]
+        values = [declared.default, *declared.choices, *scheduled]
+        literal = map_texts(
+            [value for value in values if value is not UNSET],
+            lambda _, text: "" if expressions_in(text) else text,
+            "",
+        )
+        parts = paths_below(paths, "inputs", declared.name)
+        if parts and any(redacted_value(value, parts) != value for value in literal):
+            reason = f"{declared.name} is sensitive, so the job cannot contain a value for it"
+            hint = "write ${secret:NAME} in the request instead, or set sensitive: false"
+            reader.add_problem(f"inputs[{index}]", reason, hint)
 
 
 def _check_schedules(reader: Reader, spec: JobSpec) -> None:

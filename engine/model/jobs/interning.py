@@ -72,7 +72,9 @@ def _initial_cache(field: FieldInfo) -> dict[Any, Any]:
 _JOB: Final = _FieldInterner(
     Job, {"id", "spec", "enabled", "version", "generation", "updated_at", "ping_key"}
 )
-_SPEC: Final = _FieldInterner(JobSpec, {"name", "webhook", "report", "target", "steps"})
+_SPEC: Final = _FieldInterner(
+    JobSpec, {"name", "webhook", "report", "target", "steps", "inputs", "schedule_inputs"}
+)
 _WEBHOOK: Final = _FieldInterner(Webhook, {"url"})
 _NONE: Final[Mapping[JobId, JobId]] = {}
 

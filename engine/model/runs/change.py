@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 from msgspec import structs
 
@@ -18,6 +18,9 @@ from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.execution import Change
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, redacted_options
+
+if TYPE_CHECKING:
+    from engine.model.runs.sealed import Sealer
 
 REQUEST_FIELDS: Final = ("url", "method", "headers", "body")
 FIELDS: Final = (*REQUEST_FIELDS, "timeout")
@@ -69,6 +72,14 @@ def job_with_change(job: Job, change: Change | None) -> Job:
         job.spec, webhook=webhook, timeout_us=timeout_us, has_escapes=has_escapes
     )
     return structs.replace(job, spec=spec)
+
+
+def opened_change(change: Change | None, sealer: Sealer) -> tuple[Change | None, list[str]]:
+    """Return a stored change with its real values, and the sensitive texts in it."""
+    if change is None or not change.sealed:
+        return change, []
+    real, texts = sealer.decrypt(change.sealed, tuple[Change, list[str]])
+    return real, texts
 
 
 def merged_change(first: Change | None, second: Change | None) -> Change | None:

@@ -11,7 +11,7 @@ from enum import StrEnum
 from itertools import accumulate
 from typing import Any
 
-from msgspec import field, structs
+from msgspec import field, json, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
@@ -42,13 +42,15 @@ class RunContext(Value, frozen=True, kw_only=True):
         previous_us: the job's fire time before that one; 0 if it has none or does not use it.
         work: identifies the work. Runs with the same key have one outcome.
         initiator: the user or API key that started the first run; empty for a schedule.
-        inputs: the input values. Defaults are added before the first attempt.
+        inputs: the input values, sensitive ones encrypted. Preparation adds the defaults.
         events: the events that started the first run, each as JSON.
         sent_by: the authenticated senders of those events. The first is the initiator.
         scope: for a job that a step runs, the workflow's values that the job's expressions use.
+        sealed: the encrypted events and scope, once the run is prepared. `events` then has only
+            their IDs, because the readers of a run may not be allowed to see its values' sources.
         first_run: the run that this one repeats, directly or through other repeats.
         requested_by: the user or API key that asked for this repeat.
-        is_partial: set if the first run had values that an earlier release did not record.
+        is_partial: set if the first run had values that were not recorded.
     """
 
     cause: Trigger = Trigger.MANUAL
@@ -60,6 +62,7 @@ class RunContext(Value, frozen=True, kw_only=True):
     events: tuple[str, ...] = ()
     sent_by: tuple[str, ...] = ()
     scope: dict[str, Any] = field(default_factory=dict)
+    sealed: str = ""
     first_run: ExecutionId = ""
     requested_by: str = ""
     is_partial: bool = False
@@ -71,6 +74,11 @@ class RunContext(Value, frozen=True, kw_only=True):
     def with_inputs(self, inputs: Mapping[str, Any]) -> RunContext:
         """Return the context with more or other input values."""
         return structs.replace(self, inputs={**self.inputs, **inputs})
+
+    def without_event_data(self) -> RunContext:
+        """Return the context with only the ID of each event."""
+        ids = [json.decode(text).get("id", "") for text in self.events]
+        return structs.replace(self, events=tuple(json.encode({"id": i}).decode() for i in ids))
 
 
 def fire_time_key(job_id: JobId, fire_us: Instant) -> str:

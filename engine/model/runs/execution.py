@@ -107,6 +107,8 @@ class Change(Record, frozen=True, kw_only=True):
     body: str | None = None
     timeout_us: int | None = None
     options: dict[str, Any] | None = None
+    sealed: str | UnsetType = UNSET
+    """The encrypted change to send, if it has sensitive values. The other fields are redacted."""
 
 
 class Lease(Record, frozen=True, kw_only=True):

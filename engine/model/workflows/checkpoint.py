@@ -12,6 +12,7 @@ from msgspec import field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Value
+from engine.model.runs.sealed import is_sealed
 from engine.model.workflows.workflow import Graph
 
 NO_ENTRY: Final = ""
@@ -76,10 +77,15 @@ def entry_keys(values: Sequence[Any]) -> list[str]:
     """
     keys, seen = [], Counter[str]()
     for value in values:
-        digest = blake2b(msgspec.json.encode(value, order="sorted"), digest_size=10).hexdigest()
+        digest = str(value.get("digest")) if is_sealed(value) else entry_digest(value)
         keys.append(f"{digest}.{seen[digest]}")
         seen[digest] += 1
     return keys
+
+
+def entry_digest(value: Any) -> str:
+    """Return the hash of a fan-out entry. An encrypted entry carries that of its value."""
+    return blake2b(msgspec.json.encode(value, order="sorted"), digest_size=10).hexdigest()
 
 
 def index_key(index: int) -> str:

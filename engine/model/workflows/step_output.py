@@ -7,9 +7,12 @@ because its work is done and must not be repeated. Any step that refers to it fa
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, Final
 
 import msgspec
+
+from engine.model.runs.sealed import SEALED, shown_value
 
 OUTPUT_BYTES_MAX: Final = 1 << 20
 """The largest output of one step or list entry. Outputs are replicated through the log."""
@@ -97,6 +100,22 @@ def parse_output(output: str) -> Any:
     if output.count("[") + output.count("{") > DEPTH_MAX and _depth(value) > DEPTH_MAX:
         raise NestedTooDeeply
     return value
+
+
+def read_sealed(output: Any, read: Callable[[Any], Any]) -> Any:
+    """Apply `read` to a parsed output, or to each entry of a fan-out, which may be encrypted."""
+    return [*map(read, output)] if type(output) is list else read(output)
+
+
+def shown_output(output: str) -> str:
+    """Return a stored output as users see it."""
+    if SEALED not in output:
+        return output
+    try:
+        shown = read_sealed(parse_output(output), shown_value)
+    except NestedTooDeeply:
+        return output
+    return shown if isinstance(shown, str) else msgspec.json.encode(shown).decode()
 
 
 def _depth(value: Any) -> int:

@@ -17,6 +17,7 @@ from engine.model.runs.change import job_with_change
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
 from engine.model.runs.reason import Obstacle
+from engine.model.runs.sealed import is_sealed
 from engine.model.workflows.checkpoint import Checkpoint
 from engine.state.event_documents import (
     EventContext,
@@ -89,6 +90,8 @@ class TriggerJob(Command, frozen=True, kw_only=True):
             yield from target_needs(job_with_change(job, self.change).spec)
             if self.repeats:  # the caller's own change, which nobody can review
                 yield Need("job:enable", job.namespace, job.spec.tags, is_new=True)
+                if any(map(is_sealed, self.repeats.inputs.values())):  # it could redirect them
+                    yield Need("secret:use", job.namespace)
         # Below level 5, a repeat lists inputs that were checked when they were first given.
         if self.inputs and (self.repeats or not self.replay_of) and job is not None:
             yield from input_needs(known.requested_version(job, self.version), self.inputs, known)
@@ -187,6 +190,7 @@ class PreparedRun(Value, frozen=True, kw_only=True):
     previous_us: Instant = 0
     inputs: dict[str, Any] = field(default_factory=dict)
     scope: dict[str, Any] = field(default_factory=dict)
+    sealed: str = ""
     change: Change | None = None
     error: str = ""
 
@@ -195,6 +199,8 @@ class PreparedRun(Value, frozen=True, kw_only=True):
         context = run.full_context.with_inputs(self.inputs)
         previous_us, scope = self.previous_us or context.previous_us, self.scope or context.scope
         context = structs.replace(context, previous_us=previous_us, scope=scope)
+        if self.sealed:
+            context = structs.replace(context.without_event_data(), scope={}, sealed=self.sealed)
         return structs.replace(run, context=context, change=self.change, prepared_for=self.version)
 
 

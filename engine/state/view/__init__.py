@@ -15,15 +15,15 @@ from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.runs import RunPolicies
 from engine.state.replicated import ReplicationView
 from engine.state.state import State
-from engine.state.view.cluster import ClusterView
 from engine.state.view.events import EventView
 from engine.state.view.health import HealthView
 from engine.state.view.resources import ResourceView
+from engine.state.view.run_values import RunValueView
 from engine.state.view.security import SecurityView
 from engine.state.view.workers import WorkerView
 
 
-class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, ClusterView):
+class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, RunValueView):
     """A read-only view of this node's current state. It shares `lock` with the writer.
 
     Looking up one key, or copying a map's values, is atomic without the lock. Frequent queries rely
@@ -42,6 +42,8 @@ class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, Cluste
         self._changes = 0
         self._resource_changes = 0
         self._closures = {}
+        self._sensitive_paths = {}
+        self.cipher = None
         self._suspensions = -1, {}
         book = PolicyCache(self.resources, lambda: self.resource_changes)
         self._policies = RunPolicies(book, suspensions=self.suspensions)
@@ -70,4 +72,5 @@ class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, Cluste
         if jobs:
             self._sorted = {}
             self._self_deleting_jobs = None
+            self._sensitive_paths = {}
             self._job_changes += 1

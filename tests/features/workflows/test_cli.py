@@ -125,3 +125,14 @@ def test_get_lists_the_workflows_of_all_pages(run: Run, monkeypatch: pytest.Monk
     run("apply", "-f", "-", stdin="\n---\n".join(documents))
     listed = json.loads(run("get", "workflow", "-o", "json").output)
     assert [workflow["name"] for workflow in listed] == list("abc")
+
+
+@pytest.mark.slow
+def test_declared_inputs_are_applied_compared_and_exported(run: Run, tmp_path: Path) -> None:
+    file = tmp_path / "nightly.yaml"
+    for default, result in [("a", "created"), ("a", "unchanged"), ("b", "inputs")]:
+        inputs = [{"name": "day", "type": "string", "default": default}]
+        file.write_text(json.dumps({"kind": "workflow"} | NIGHTLY | {"inputs": inputs}))
+        assert result in run("apply", "-f", str(file)).output
+    file.write_text(run("get", "workflow", "nightly", "-o", "yaml").output)
+    assert "unchanged" in run("apply", "-f", str(file)).output

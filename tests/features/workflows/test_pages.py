@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime
+from datetime import UTC, date, datetime
 from typing import Any
 
 import pytest
@@ -318,3 +318,18 @@ def test_a_failed_step_is_skipped_with_a_note(module_pages: Pages, leader: FakeL
     leader.finish()
     at = module_pages.open(PAGE, **module_pages.went[-1][1])
     assert at.info[0].value == "Skipped: no data"
+
+
+def test_declared_inputs_get_fields_of_their_type(module_pages: Pages) -> None:
+    kinds = {"n": "integer", "v": "string", "day": "date", "dry": "boolean"}
+    inputs = [{"name": name, "type": kind, "default": None} for name, kind in kinds.items()]
+    workflow = create(module_pages, "typed", inputs=inputs)["id"]
+    at = module_pages.open(PAGE, id=workflow)
+    _labelled(at.text_input, "n").set_value("5")
+    _labelled(at.text_input, "v").set_value("3.10")
+    _labelled(at.date_input, "day").set_value(date(2027, 1, 31))
+    _labelled(at.selectbox, "dry").set_value(False)
+    press(at, "Run now")
+    ((_, params),) = module_pages.went
+    run = module_pages.client.workflows.read_run(workflow, params["run"])
+    assert run["inputs"] == {"n": "5", "v": "3.10", "day": "2027-01-31", "dry": False}

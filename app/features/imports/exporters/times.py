@@ -82,6 +82,8 @@ def _unsupported(job: Job) -> list[str]:
         "ends_at": spec.ends_us,
         "calendar": spec.calendar,
         "dependencies": spec.dependencies,
+        "inputs": spec.inputs,
+        "${{ ... }}": spec.has_expressions,
         "semaphores": spec.semaphores,
         "region_config": spec.region_config,
     }

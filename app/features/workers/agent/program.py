@@ -325,13 +325,13 @@ class WorkerProgram:
                     attempt, began_us, Ran(began=True, error="terminated", output=running.end)
                 )
         except Exception as error:
-            secrets = order.secrets.values()
+            secrets = order.redacted_texts
             log_exception("failed to run a command", error, secrets, run=attempt.execution_id)
             reason = redact(f"{type(error).__name__}: {error}", secrets)
             self._record_result(attempt, began_us, Ran(began=False, error=reason))
         else:
             # The output is redacted as it is read. The node does not redact a worker's report.
-            reason = redact(ran.error, order.secrets.values())
+            reason = redact(ran.error, order.redacted_texts)
             self._record_result(attempt, began_us, structs.replace(ran, error=reason))
         finally:
             del self._running[attempt]

@@ -48,7 +48,7 @@ class ContainerRun(RemoteWork[str]):
         self._options = options
         self._request = request
         self._show = show
-        self._output = Output(options.output, show, request.secrets.values())
+        self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
         self._flow_control = _FlowControl()
         self._output.connection_made(self._flow_control)
         self._name = remote_work_name(request.execution)

@@ -56,7 +56,7 @@ class KubernetesRun(RemoteWork[JobHandle]):
         self._options = options
         self._request = request
         self._show = show
-        self._output = Output(options.output, show, request.secrets.values())
+        self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
         self._logs: dict[tuple[str, str, int], StdoutBuffer] = {}
         """The log of each container, if a workflow step refers to the output."""
         self._core = f"api/v1/namespaces/{options.effective_namespace}"

@@ -64,10 +64,10 @@ class SshDispatcher(PooledDispatcher[SshClient]):
     async def _run_command(self, request: Request, order: Order, options: Options) -> Ran:
         assert request.server is not None
         secrets = secrets_of(request)
-        output = Output(
-            options.output, partial(self._on_live, order.execution_id, order.attempt), secrets
-        )
-        session = Session(output, StdoutReader(output, secrets) if order.captures_output else None)
+        show = partial(self._on_live, order.execution_id, order.attempt)
+        output = Output(options.output, show, (*secrets, *order.sensitive))
+        stdout = StdoutReader(output, secrets, order.sensitive) if order.captures_output else None
+        session = Session(output, stdout)
         try:
             async with (
                 asyncio.timeout(order.timeout_us / 1e6),

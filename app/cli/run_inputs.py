@@ -1,0 +1,49 @@
+"""Converts `--input NAME=VALUE` options to the inputs of a run."""
+
+from __future__ import annotations
+
+import json
+import math
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+from app.cli.assignments import patch_of
+from app.sdk.chronos_client import ApiError
+from engine.model.jobs.declared_inputs import declarations_in
+
+
+def inputs_of(
+    assignments: Sequence[str] | None, read_job: Callable[[], Mapping[str, Any]]
+) -> dict[str, Any]:
+    """Return the inputs for a job. A value is read as JSON, unless that would change it.
+
+    >>> inputs_of(["n=3", "v=3.10", "id=84512e3", "x=NaN", "all=[1]", "db.port=5"], dict)
+    {'n': 3, 'v': '3.10', 'id': '84512e3', 'x': 'NaN', 'all': [1], 'db': {'port': 5}}
+    """
+    if not assignments:
+        return {}
+    try:
+        declared = {entry["name"]: entry for entry in declarations_in(read_job())}
+    except ApiError as error:
+        if error.status not in (403, 404):  # a key may run a job that it cannot read
+            raise
+        declared = {}
+    quoted = []
+    for assignment in assignments:
+        name, equals, text = assignment.partition("=")
+        is_text = equals and _is_text(text, declared.get(name, {}))
+        quoted.append(f"{name}={json.dumps(text)}" if is_text else assignment)
+    return patch_of(quoted)
+
+
+def _is_text(text: str, declared: Mapping[str, Any]) -> bool:
+    if declared.get("type") in ("string", "date"):
+        return True
+    try:
+        value = json.loads(text)
+    except ValueError:
+        return True
+    if isinstance(value, float) and not math.isfinite(value):
+        return True
+    is_respelled = type(value) in (int, float) and str(value) != text
+    return is_respelled and type(declared.get("default")) not in (int, float)
