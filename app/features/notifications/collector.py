@@ -64,8 +64,8 @@ class AlertCollector:
 
     Attributes:
         index: the last log entry whose alerts were collected.
-        skipped_through: the last log entry that this subscriber never received because a snapshot
-            replaced it, or 0 if there is none.
+        gaps: the ranges (after, through] of log entries that this subscriber never received, as
+            when a snapshot replaced them. The notifier removes those that it has recalled.
     """
 
     def __init__(self, view: View) -> None:
@@ -73,7 +73,7 @@ class AlertCollector:
         self._lock = threading.Lock()
         self._number = count(1)
         self.index = 0
-        self.skipped_through = 0
+        self.gaps: list[tuple[int, int]] = []
         self._entries: dict[str, _Entry] = {}
         self._success_rules: list[Rule] | None = None
         self._streaks: MissStreaks | None = None
@@ -81,7 +81,8 @@ class AlertCollector:
     def on_committed(self, committed: Committed) -> None:
         """Collect the alerts of a committed log entry. Called in the Raft tick thread."""
         if committed.index > self.index + 1:
-            self.skipped_through, self._success_rules = committed.index - 1, None
+            self.gaps.append((self.index, committed.index - 1))
+            self._success_rules = None
         if not committed.event_types.isdisjoint(_RESOURCE_EVENTS):
             self._success_rules = None
         if not committed.event_types.isdisjoint(_ALERTING_EVENTS):
@@ -106,13 +107,13 @@ class AlertCollector:
                 if is_automatic:
                     self._remember(rollback_alert(event, committed.at), committed.index)
 
-    def recall(self, failures: Sequence[PastFailure]) -> None:
-        """Collect the alerts of log entries that were lost to compaction."""
+    def recall(self, failures: Sequence[PastFailure], through: int = 0) -> None:
+        """Collect the alerts of the gap that ends at the log entry `through`."""
         from app.features.notifications.past_failures import failure_event  # not at start-up
 
         for failure in failures:
             if event := failure_event(self._view, failure):
-                self._examine(event, failure.recorded_us, self.skipped_through)
+                self._examine(event, failure.recorded_us, through)
 
     def _examine(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant, index: int) -> None:
         if isinstance(event, FiresSkipped):

@@ -12,7 +12,7 @@ from functools import cached_property
 from itertools import count, takewhile
 from typing import Final
 
-from app.features.notifications.alerts import Alert, AlertGroup, job_in
+from app.features.notifications.alerts import PAUSE_TOPIC, Alert, AlertGroup, job_in
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
@@ -28,6 +28,8 @@ RESPONSIVE_US: Final = 300_000_000
 """A target is not reported as down if a job's latest run succeeded there within this time."""
 _FAILED: Final = "failed:"
 """The prefix of the keys of incidents about failed runs."""
+_GRADUAL_TOPICS: Final = ("lost", PAUSE_TOPIC)
+"""Like failures at one target, these problems are grouped even if they occur one by one."""
 
 
 def is_shared(incident: Incident) -> bool:
@@ -83,7 +85,7 @@ class Grouper:
     def _in_current_incident(self, alert: Alert) -> Alert:
         """Assign an alert to the incident in which its job is already failing, if any.
 
-        A failure that is read from the history has neither its group nor its failed step.
+        A failure that is read from the history does not have its failed step.
         """
         own_incident = self._incidents.get(alert.key)
         if not alert.key.startswith(_FAILED) or (own_incident is not None and own_incident.is_open):
@@ -191,21 +193,24 @@ class Grouper:
             is_down = all(member.is_down for member in groups.values())
             if is_down and not is_open and target not in self._responsive_targets:
                 title = f"{target} is not responding"
-        elif not target or not (
-            is_open or len(groups) + self._failing_alone[target, namespace] > SEPARATE_MAX
+        elif not (target or group.key in _GRADUAL_TOPICS) or not (
+            is_open
+            or len(groups) + self._failing_alone[target or group.key, namespace] > SEPARATE_MAX
         ):
             return ""
         return title if namespace == "default" else f"{title} ({namespace})"
 
     @cached_property
     def _failing_alone(self) -> Counter[tuple[str, str]]:
-        """The number of jobs that have their own open incident, by target and namespace."""
-        jobs = (
-            self._view.job(incident.jobs[0])
-            for key, incident in self._incidents.items()
-            if incident.is_open and incident.jobs and key == f"failed:{incident.jobs[0]}"
-        )
-        return Counter((job_server_name(job.spec), job.namespace) for job in jobs if job)
+        """The number of jobs with their own open incident, by target or topic, and namespace."""
+        counts = Counter[tuple[str, str]]()
+        for key, incident in self._incidents.items():
+            topic, _, job_id = key.partition(":")
+            is_own = incident.is_open and incident.jobs[:1] == (job_id,)
+            if is_own and (job := self._view.job(job_id)):
+                cause = job_server_name(job.spec) if key.startswith(_FAILED) else topic
+                counts[cause, job.namespace] += 1
+        return counts
 
     @cached_property
     def _responsive_targets(self) -> set[str]:

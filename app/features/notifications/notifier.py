@@ -90,7 +90,6 @@ class Notifier:
         self._budget_alerts = spent
         self._past_failures = past_failures
         self._history = history
-        self._recalled_through = 0
         self._collector = AlertCollector(store.view)
         self.on_committed = self._collector.on_committed
         self._failed_epoch: int | None = None
@@ -198,8 +197,7 @@ class Notifier:
     def _collected_index(self) -> int:
         """Return the log index up to which all alerts are collected, or 0 to store none."""
         index = self._collector.index
-        is_complete = self._collector.skipped_through == self._recalled_through
-        return index if is_complete and self._level() >= OUTCOME_LEVEL else 0
+        return index if not self._collector.gaps and self._level() >= OUTCOME_LEVEL else 0
 
     def _as_news(self, alerts: list[Alert], now: Instant) -> list[Alert]:
         """Date alerts after the recorded recoveries, and drop those from before the first channel.
@@ -218,21 +216,22 @@ class Notifier:
             if alert.observed_at >= since_us
         ]
 
-    async def _recall_skipped_entries(self, after: int) -> None:
+    async def _recall_skipped_entries(self, alerted_index: int) -> None:
         """Read from the history any unreported failures whose log entries were compacted away."""
-        through = self._collector.skipped_through
-        if through == self._recalled_through:
-            return
-        failures: Sequence[PastFailure] | None = ()
-        with contained("history query", "recent failures"):
-            if self._store.view.resources("channel"):
-                since_us = 0 if after else self._clock.now_us() - FRESH_US
-                failures = await asyncio.to_thread(self._past_failures, since_us, through, after)
-            if failures:
-                self._collector.recall(failures)
-                self._planned_us = 0
-            if failures is not None:
-                self._recalled_through = through
+        since_us = 0 if alerted_index else self._clock.now_us() - FRESH_US
+        for gap in self._collector.gaps.copy():
+            after, through = max(gap[0], alerted_index), gap[1]
+            failures: Sequence[PastFailure] | None = ()
+            with contained("history query", "recent failures"):
+                if after < through and self._store.view.resources("channel"):
+                    failures = await asyncio.to_thread(
+                        self._past_failures, since_us, through, after
+                    )
+                if failures:
+                    self._collector.recall(failures, through)
+                    self._planned_us = 0
+                if failures is not None:
+                    self._collector.gaps.remove(gap)
 
     def _tallies(self, rules: Sequence[Rule], now: Instant) -> Mapping[JobId, Tally]:
         """Return cached 30-day run counts, refreshed only if an alert rule has an SLO."""

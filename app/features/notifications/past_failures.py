@@ -44,6 +44,7 @@ def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSki
         trigger=Trigger(failure.trigger),
         scheduled_us=fire_us,
         status=Status.RUNNING,
+        attempt_started_us=ended_us if failure.error else 0,
         epoch=EXTERNAL_EPOCH if job.spec.runs_elsewhere else 0,
     )
     if failure.experiment:

@@ -33,6 +33,7 @@ UNFILTERED_MEMBERS = frozenset(
             "request_digest",
             "changes",
             "resource_changes",
+            "alerted_index",
             "applied_index",
             "record_change",
         ),

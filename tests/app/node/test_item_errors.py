@@ -14,7 +14,7 @@ from app.features.autoscaling.wiring import decider
 from app.features.canaries import controller
 from app.features.costs import budget_monitor, budgets
 from app.features.gitops.controller import GitOpsController
-from app.features.notifications import alerts, planning, routing
+from app.features.notifications import conditions, planning, routing
 from app.features.notifications.planning import GROUP_WAIT_US
 from app.features.triggers import writes as events
 from app.features.triggers.new_files import FileWatcher
@@ -75,10 +75,10 @@ def test_failing_alert_rules_and_incidents_do_not_suppress_notifications(injecto
     invalid = Draft(kind="rule", namespace="default", name="a", body={"after": "never"})
     story.log.ok(ApplyResources(save=(invalid,)))
     story.define("rule", "b", longer_than="1h")
-    injector.fail(alerts, "_long_run_alerts", lambda *_: True)
+    injector.fail(conditions, "_long_run_alerts", lambda *_: True)
     injector.fail(routing, "_reported_jobs", lambda _view, rule, *_: rule.key.endswith("/b"))
     injector.fail(
-        planning, "_with_alerts", lambda _, found, __: found[:1] and "bad" in found[0].key
+        planning, "_with_alerts", lambda _, found, *__: found[:1] and "bad" in found[0].key
     )
     for name in NAMES:
         story.run(name, 400)

@@ -137,6 +137,14 @@ def test_jobs_that_fail_one_by_one_cause_few_messages_and_none_is_left_out():
     assert [job.notified for job in jobs] == [("channel/default/ops",)] * len(names)
 
 
+def test_jobs_that_miss_runs_one_by_one_share_an_incident_after_the_first_five():
+    story = NotifierScenario(*"abcdefghij")
+    for name in "abcdefghij":
+        tick(story, name, skip="no room: it would have waited for a permit")
+        story.round()
+    assert [incident.jobs_total for incident in story.view.incidents()] == [1] * 5 + [5]
+
+
 def test_jobs_beyond_the_incident_size_limit_go_into_a_new_incident(monkeypatch):
     monkeypatch.setattr("app.features.notifications.grouping.JOBS_MAX", 4)
     story = NotifierScenario(*SIX)
