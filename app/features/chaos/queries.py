@@ -23,7 +23,7 @@ from engine.state.view import View
 from engine.timing.schedule import Every, Schedule
 
 EXCLUDED: Final = [Reason.PAUSE.value, Reason.POLICY.value, Reason.OTHER_REGION.value]
-"""Matches the reasons of deliberate skips. Every other skip counts against an experiment."""
+"""The reasons of deliberate skips. Every other skip counts against an experiment."""
 
 
 class RunCountPoint(NamedTuple):

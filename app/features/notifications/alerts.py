@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.incident import AlertKind, Incident
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.state.view import View
 from engine.timing.parse import MANUALLY
 
@@ -114,16 +114,7 @@ def recorded_job(job_id: JobId, name: str, tags: dict[str, str]) -> Job:
     """Return a stand-in for a job of which only the `namespace/name` and tags were recorded."""
     namespace, _, name = name.partition("/")
     spec = JobSpec(name=name, namespace=namespace, schedule=MANUALLY, tags=tags)
-    return Job(
-        id=job_id,
-        spec=spec,
-        enabled=True,
-        version=0,
-        generation=0,
-        created_at=0,
-        updated_at=0,
-        updated_by="",
-    )
+    return unsaved_job(spec, job_id=job_id)
 
 
 def job_in(view: View, incident: Incident, job_id: JobId) -> Job | None:

@@ -23,6 +23,7 @@ from engine.state.messages.redrives import (
     StartRedrive,
 )
 from engine.state.outcomes import recent_outcome
+from engine.state.pause_index import pauses_for
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.runs import add_run, new_run
@@ -89,7 +90,7 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
             yield RedriveAdvanced(id=redrive.id, run=run, begun=False, next_us=redrive.next_us)
             continue
         # The leader may have proposed the run before it saw the pause.
-        is_paused = context.level >= 5 and pause_of(state.pauses.values(), job, context.at)
+        is_paused = context.level >= 5 and pause_of(pauses_for(state, job.id), job, context.at)
         is_busy = job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
         if outcome or is_paused or is_busy:
             continue

@@ -23,6 +23,8 @@ def version_of(checkout):
 def record(checkout, name=None):
     folder = ROOT / "tests" / "data" / "released" / (name or version_of(checkout))
     (folder / "data").mkdir(parents=True, exist_ok=True)
+    commit = subprocess.check_output(["git", "rev-parse", "HEAD"], cwd=checkout)
+    (folder / "commit").write_bytes(commit)
     manual.record(checkout, folder / "manual")
     # `tests` is a namespace package: test modules that the release lacks come from this checkout.
     paths = os.pathsep.join(map(str, (checkout, checkout / "app" / "sdk", ROOT)))
