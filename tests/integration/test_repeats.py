@@ -204,3 +204,19 @@ def test_a_failed_rerun_does_not_make_finished_work_a_dead_letter(servers, start
     failing_rerun(case)
     case.ended("failed")
     assert case.call("GET", f"dead-letters?job=default/{case.name}")["total"] == 0
+
+
+@pytest.mark.parametrize(("kind", "repair"), [("job", redrive), ("workflow", resume)])
+def test_a_resume_does_not_repeat_a_step_that_was_repaired_separately(servers, kind, repair):
+    def repaired_step(case):
+        step(case)
+        failed = case.ended("failed", path=f"{case.path}-parent")
+        repair(case)
+        case.ended("success")
+        return failed["id"]
+
+    case = Case(servers, kind, repaired_step, repair)
+    run = repaired_step(case)
+    case.call("POST", f"workflows/default/{case.name}-parent/runs/{run}/restart", {})
+    case.ended("success", path=f"{case.path}-parent")
+    assert len(case.received("charge")) == 2

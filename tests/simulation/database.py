@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import re
-from functools import cache
+from functools import lru_cache
+from itertools import count
 from typing import Any
 
 import duckdb
@@ -12,6 +13,10 @@ from engine.history.storage.columns import arrow_table
 from engine.history.storage.inserter import BatchInserter
 from engine.history.storage.schema import STORED
 from engine.history.storage.sqlfiles import migrations
+
+QUERIES_MAX = 500
+"""The database is replaced after this many queries, because deleted rows slow it down."""
+_queries = count()
 
 
 class _Database:
@@ -29,20 +34,22 @@ class _Database:
         """Make a table hold exactly these rows."""
         loaded = self._loaded[table.name]
         if rows[: len(loaded)] != loaded:
-            name = table.name  # deleted rows would stay in memory and slow down later seeds
-            self.connection.execute(f"CREATE OR REPLACE TABLE {name} AS FROM {name} LIMIT 0")
+            self.connection.execute(f"TRUNCATE {table.name}")
             loaded.clear()
         if added := rows[len(loaded) :]:
             self._inserter.insert(table.name, arrow_table(table, added, marks_json=True))
             loaded += added
 
 
-_database = cache(_Database)
+@lru_cache(maxsize=1)
+def _database(_generation: int) -> _Database:
+    return _Database()
 
 
 def run_query(rows: dict[str, list[Any]], query: str, parameters: Any) -> Any:
     """Run a query on a history that has these rows, by table."""
-    database, names = _database(), re.findall(r"(?:FROM|JOIN) (\w+)", query)
+    database = _database(next(_queries) // QUERIES_MAX)
+    names = re.findall(r"(?:FROM|JOIN) (\w+)", query)
     for table in STORED:
         if table.name in names:
             database.load(table, rows[table.name])

@@ -1,7 +1,7 @@
 -- The run $run, the other runs of its work $work, and the runs of their `job` steps, in log order. Only a
 -- successful repeat comes with its response.
 SELECT
-    id, coalesce(work, $work), trigger, status, started_at IS NOT NULL,
+    id, coalesce(work, $work::VARCHAR), trigger, status, started_at IS NOT NULL,
     if(trigger = 'replay' AND status = 'success', response, '') AS output,
     strlen(output) >= 65536 OR regexp_matches(output, '\n\[ *\d+ characters left out\]\n')
 FROM executions LEFT JOIN (
