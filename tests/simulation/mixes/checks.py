@@ -255,6 +255,8 @@ class Alerting(Check):
                 self._succeeded[job.id] = max(run.scheduled_us, self._succeeded.get(job.id, 0))
                 self._skips.pop(job.id, None)
                 self._failing.pop(job.id, None)
+            case ExecutionEnded(reason=reason) if "a user stopped it" in reason:
+                pass  # a user's decision needs no alert
             case ExecutionEnded(status=Status.FAILED | Status.UNKNOWN, execution=run, job=job):
                 self._fail(job, run.scheduled_us, at)
                 for workflow in self._parents[run.part.run] if run.part else ():

@@ -45,7 +45,7 @@ def check_alerts(records: Records) -> list[Finding]:
 def _alert_kind(run: Run) -> str:
     """Return the kind of alert that a history row must raise, or an empty string."""
     if run.status in ("failed", "unknown"):
-        return "failed"
+        return "" if "a user stopped it" in run.reason else "failed"
     return "missed" if run.status == "skipped" and run.reason.startswith("missed") else ""
 
 
