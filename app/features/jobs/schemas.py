@@ -129,7 +129,7 @@ class JobDocument(ResponseModel):
             ),
         ]
     ]
-    inputs: NotRequired[list[DeclaredInput] | dict[str, Any]]
+    inputs: NotRequired[Annotated[list[DeclaredInput] | dict[str, Any], Field(default={})]]
     """The inputs that a run accepts: a list of declarations, or a map of default values."""
     schedule_inputs: NotRequired[Annotated[dict[str, dict[str, Any]], Field(default={})]]
     """Input values for each of the job's schedules, by its expression."""

@@ -60,7 +60,12 @@ from engine.model.validation.reader import one_of
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import TOO_LARGE, value_output
 from engine.model.workflows.workflow import graph_of
-from engine.model.workflows.workflow_document import as_job, as_workflow, workflow_field_paths
+from engine.model.workflows.workflow_document import (
+    as_job,
+    as_workflow,
+    with_inputs_list,
+    workflow_field_paths,
+)
 
 router = ApiRouter(
     prefix="/api/v1/workflows",
@@ -154,7 +159,7 @@ async def patch_workflow(
     dry_run: bool = False,
 ) -> Reply[Workflow]:
     """Update some fields of a workflow or its nodes with a JSON merge patch (RFC 7396)."""
-    patch = await read_object(request)
+    patch = with_inputs_list(await read_object(request))
 
     async def edit(name: str) -> Reply[Workflow]:
         job = _find(request, ref)
@@ -445,7 +450,10 @@ def _find(request: Request, ref: str) -> Job:
 
 
 def _workflow_document(services: Services, job: Job) -> Workflow:
-    return cast("Workflow", as_workflow(job_response(services, job)))
+    document = as_workflow(job_response(services, job))
+    if job.spec.inputs:  # released clients expect a map in `inputs`
+        document |= {"inputs": {}, "declared_inputs": document["inputs"]}
+    return cast("Workflow", document)
 
 
 def _location_header(job: Job, run: str) -> dict[str, str]:

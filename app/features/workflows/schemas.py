@@ -59,7 +59,10 @@ class Workflow(Job):
     """A workflow stored in the cluster."""
 
     kind: NotRequired[Annotated[Literal["workflow"], Field(default="workflow")]]
-    inputs: list[DeclaredInput] | dict[str, Any]  # type: ignore[misc]  # always present
+    inputs: dict[str, Any]  # type: ignore[misc]  # unlike a job's, always a map
+    """The inputs that were written as a map of default values."""
+    declared_inputs: NotRequired[list[DeclaredInput]]
+    """The inputs that were written as a list of declarations."""
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]

@@ -10355,7 +10355,8 @@ class Workflow(TypedDict):
     """The HTTP request to send."""
     dispatch: NotRequired[Dispatch | None]
     """The protocol and options of the target, as an alternative to `webhook`."""
-    inputs: list[DeclaredInput] | dict[str, Any]
+    inputs: dict[str, Any]
+    """The inputs that were written as a map of default values."""
     schedule_inputs: NotRequired[dict[str, dict[str, Any]]]
     """Input values for each of the job's schedules, by its expression."""
     retry_policy: NotRequired[RetryPolicy]
@@ -10430,6 +10431,8 @@ class Workflow(TypedDict):
     approved_by: NotRequired[str]
     """Who approved the job's current definition."""
     kind: NotRequired[Literal["workflow"]]
+    declared_inputs: NotRequired[list[DeclaredInput]]
+    """The inputs that were written as a list of declarations."""
     variables: dict[str, Any]
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]

@@ -8,6 +8,7 @@ from engine.core.ids import ExecutionId
 from engine.history.queries.workflow_steps import NOT_CAPTURED, PastStep
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.context import RunContext
 
 
@@ -40,7 +41,7 @@ def later_runs(
         is_repair = trigger == "replay" and status == "success"
         is_later = index > ends.get(work, ends.get(context.work, -1))
         if is_later and (is_repair or (has_started and not path)):
-            later.append(
-                LaterRun(identity, path, status, has_started, NOT_CAPTURED if is_cut else output)
-            )
+            is_intact = not is_cut and HIDDEN not in output  # a response is stored redacted
+            reusable = output if is_intact else NOT_CAPTURED
+            later.append(LaterRun(identity, path, status, has_started, reusable))
     return later

@@ -55,7 +55,7 @@ def looks_like_declaration(default: Any) -> bool:
 def declarations_in(document: Mapping[str, Any]) -> list[dict[str, Any]]:
     """Return the inputs of a job or workflow document as a list, however they are written."""
     workflow = (document.get("dispatch") or {}).get("workflow") or {}
-    written = document.get("inputs") or workflow.get("inputs") or []
+    written = document.get("inputs") or document.get("declared_inputs") or workflow.get("inputs")
     if isinstance(written, Mapping):
         return [{"name": name, "default": default} for name, default in written.items()]
-    return [*written]
+    return list(written or ())

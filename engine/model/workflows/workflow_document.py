@@ -55,6 +55,7 @@ def as_job(document: Mapping[str, Any]) -> Document:
     >>> as_job({"kind": "workflow", "name": "a", "nodes": {}})["dispatch"]
     {'type': 'workflow', 'workflow': {'nodes': {}}}
     """
+    document = with_inputs_list(document)
     workflow_fields = {name: document[name] for name in FIELDS if name in document}
     job_fields = {name: value for name, value in document.items() if name not in (*FIELDS, "kind")}
     if isinstance(workflow_fields.get("inputs"), list):  # declarations, as for any job
@@ -66,6 +67,15 @@ def as_job(document: Mapping[str, Any]) -> Document:
         **job_fields,
         "dispatch": {"type": WORKFLOW, WORKFLOW: workflow_fields},
     }
+
+
+def with_inputs_list(document: Mapping[str, Any]) -> Document:
+    """Move the `declared_inputs` of a workflow that was read from the API to `inputs`."""
+    fields = dict(document)
+    if "declared_inputs" in fields:
+        declared = fields.pop("declared_inputs")
+        fields["inputs"] = fields.get("inputs") or declared
+    return fields
 
 
 def as_workflow(document: Mapping[str, Any]) -> Document:

@@ -7,11 +7,15 @@ import random
 import msgspec
 import pytest
 
+from app.cli.rehearsal import Rehearsal
+from app.features.gitops.rewriting import _parsed, _rewrite_job
 from app.features.regions.sharing import body_of
+from app.formats.document import write_yaml
+from app.formats.yaml_fields import read_object
 from app.node.keyring import Keyring
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.declared_inputs import InputType
-from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.document import Defaults, job_document, parse_job
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import JobSpec, unsaved_job
@@ -95,3 +99,16 @@ async def test_a_copied_ciphertext_is_not_decrypted(tmp_path):
     assert sealer.open(sealer.seal(Masked(stored, stored))).value == stored
     with pytest.raises(Undecryptable):
         sealer._replace(job_id="job_b").open(stored)
+
+
+def test_a_rehearsal_prepares_the_runs_of_a_job_with_inputs():
+    job = JOB | {"inputs": {"day": "${{ run.date }}"}, "enabled": True}
+    run = next(Rehearsal(1_800_000_000_000_000, [job]).advance(1_800_100_000_000_000))
+    assert run.context.inputs == {"day": "2027-01-16"}
+
+
+def test_git_sync_writes_changed_inputs_back():
+    original = {"kind": "job", "inputs": {"n": 1}} | JOB
+    spec, _ = parse_job(JOB | {"inputs": {"n": 2}, "schedule_inputs": {"@daily": {"n": 3}}})
+    text = _rewrite_job(write_yaml(original), original, unsaved_job(spec), Defaults())
+    assert _parsed(read_object(text), Defaults())[0] == spec

@@ -161,9 +161,10 @@ def test_form_follows_other_edits_but_a_draft_does_not_overwrite_them(node: Page
 @pytest.mark.parametrize(
     ("name", "fields", "expanded"),
     [
-        ("defaults", {}, [False, False]),
-        ("dialect", {"dialect": "robfig"}, [True, False]),
-        ("overlapping", {"concurrency": "allow"}, [False, True]),
+        ("defaults", {}, [False, False, False]),
+        ("dialect", {"dialect": "robfig"}, [True, False, False]),
+        ("inputs", {"inputs": {"shop": "north"}}, [False, True, False]),
+        ("overlapping", {"concurrency": "allow"}, [False, False, True]),
     ],
 )
 def test_editor_expands_sections_with_non_default_values(

@@ -130,7 +130,7 @@ def test_get_lists_the_workflows_of_all_pages(run: Run, monkeypatch: pytest.Monk
 @pytest.mark.slow
 def test_declared_inputs_are_applied_compared_and_exported(run: Run, tmp_path: Path) -> None:
     file = tmp_path / "nightly.yaml"
-    for default, result in [("a", "created"), ("a", "unchanged"), ("b", "inputs")]:
+    for default, result in [("a", "created"), ("a", "unchanged"), ("b", "updated")]:
         inputs = [{"name": "day", "type": "string", "default": default}]
         file.write_text(json.dumps({"kind": "workflow"} | NIGHTLY | {"inputs": inputs}))
         assert result in run("apply", "-f", str(file)).output
