@@ -31,9 +31,19 @@ def inputs_of(
     quoted = []
     for assignment in assignments:
         name, equals, text = assignment.partition("=")
-        is_text = equals and _is_text(text, declared.get(name, {}))
+        is_text = equals and _is_text(text, _declaration(name, declared))
         quoted.append(f"{name}={json.dumps(text)}" if is_text else assignment)
     return patch_of(quoted)
+
+
+def _declaration(name: str, declared: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return an input's declaration. A member such as `db.port` has only its default."""
+    first, *members = name.split(".")
+    found: Mapping[str, Any] = declared.get(first, {})
+    for member in members:
+        default = found.get("default")
+        found = {"default": default.get(member)} if isinstance(default, Mapping) else {}
+    return found
 
 
 def _is_text(text: str, declared: Mapping[str, Any]) -> bool:

@@ -47,7 +47,7 @@ class CurrentJobs:
         if self._run_states_at != view.changes:
             self._run_states_at = view.changes
             running = {run.job_id for run in map(view.execution, view.flows()) if run}
-            waiting = filter(view.awaits_approval, filter(None, map(view.job, running)))
+            waiting = filter(view.pending_approvals, filter(None, map(view.job, running)))
             health_of = view.health_lookup(now)
             jobs = (*view.failing_jobs(now), *waiting)
             self._run_states = {job.id: health_of(job) for job in jobs}

@@ -27,6 +27,7 @@ from engine.model.runs.execution import Change, Execution, Status, Trigger
 from engine.model.runs.inputs import takes_values
 from engine.model.runs.sealed import Masked, is_sealed
 from engine.model.runs.trace_context import valid_traceparent
+from engine.model.validation.texts import map_texts
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import is_step
 from engine.scheduler.preparation import request_of
@@ -240,11 +241,20 @@ class Executions:
         """Encrypt the sensitive ones of a caller's inputs, before they reach the Raft log."""
         sealer, stored = self._view.sealer(job.id), {}
         for name, value in inputs.items():
+            self._check_not_redacted(job, name, value)
             given = masked_input(self._view, job, name, Masked(value, value))
             if sealer.cipher and sealer.is_enabled and (given.is_sensitive or is_sealed(value)):
                 await sealer.cipher.ready()
             stored[name] = sealer.seal(given)
         return stored
+
+    def _check_not_redacted(self, job: Job, name: str, value: Any) -> None:
+        """Refuse an input that has `***` where a run shows it in place of a sensitive value."""
+        filled = map_texts(value, lambda _, text: text.replace(HIDDEN, "value"), "")
+        shown = masked_input(self._view, job, name, Masked(filled, filled)).shown
+        if filled != value and shown == value:
+            hint = "give the real value, or rerun the run that had it"
+            raise InvalidDocument([Problem(f"inputs.{name}", f"is redacted ({HIDDEN})", hint)])
 
     async def _repeat(
         self, run: str, request_id: str, change: Any = None

@@ -24,7 +24,7 @@ from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.runs.inputs import evaluates_expressions
+from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
 from engine.model.workflows.workflow import jobs_run_by
@@ -314,6 +314,11 @@ class Jobs:
             reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
             hint = "once all nodes are upgraded, edit the request or declare inputs"
             warn(spec, Problem("inputs", reason, hint))
+        elif spec.inputs or (enabled and spec.has_schedule):
+            for name in undeclared_inputs(spec):
+                reason = f"the input {name} is not declared, so runs without it will fail"
+                hint = f"declare it, or write {ESCAPED_MARK} to send the expression as text"
+                warn(spec, Problem(f"inputs.{name}", reason, hint))
         return spec, enabled
 
     def _warn_about_missing_jobs(self, specs: Sequence[JobSpec]) -> None:

@@ -87,7 +87,7 @@ class WorkerLimits:
 
     def response_limit(self, execution: Execution) -> int:
         """Return how many bytes of a response to read into memory for a run."""
-        if execution.part is None:
+        if execution.part is None and not execution.captures_output:
             return self.response_bytes_max
         needed = OUTPUT_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
         return max(self.response_bytes_max, needed)

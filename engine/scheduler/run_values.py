@@ -25,31 +25,33 @@ from engine.scheduler.step_values import StepValues
 from engine.scheduler.variables import Variables, combined
 from engine.state.flow_progress import Progress
 from engine.state.view import View
-from engine.timing.parse import is_reboot
-from engine.timing.zones import find_zone
+from engine.timing.parse import fixed_start_interval, is_reboot
+from engine.timing.union import expressions_of
+from engine.timing.zones import Zone, find_zone
 
 
 def variables_of(
     view: View, job: Job, run: ExecutionId, context: RunContext, attempt: int = 1
 ) -> Variables:
     """Return the variables of a run's expressions."""
+    zone = find_zone(context.timezone or job.spec.timezone)
     facts: dict[str, Any] = {
         "id": run,
-        "job": job.name,
-        "namespace": job.namespace,
         "scheduled_time": rfc3339(context.fire_us),
-        "date": _local_date(job, context.fire_us),
+        "date": _local_date(zone, context.fire_us),
     }
     if context.previous_us:
         facts["previous_time"] = rfc3339(context.previous_us)
-        facts["previous_date"] = _local_date(job, context.previous_us)
+        facts["previous_date"] = _local_date(zone, context.previous_us)
     if job.spec.is_workflow:
         facts |= {"workflow": job.name, "attempt": attempt}
     sealer = view.sealer(job.id)
     texts, scope, shown = context.events, context.scope, dict[str, Any]()
     if context.sealed:
         texts, scope, shown = sealer.decrypt(context.sealed)
-    values = scope | {"run": facts | scope.get("run", {})}
+    values = scope | {
+        "run": facts | scope.get("run", {}) | {"job": job.name, "namespace": job.namespace}
+    }
     if texts:
         events = [orjson.loads(text) for text in texts]
         values |= {"event": events[-1], "events": events}
@@ -117,16 +119,18 @@ def completed_context(view: View, job: Job, run: ExecutionId, context: RunContex
     from engine.model.jobs.inputs_document import typed_value  # few jobs declare inputs
 
     variables, sealer, inputs = variables_of(view, job, run, context), view.sealer(job.id), {}
+    _check_not_renamed(job, context)
+    known = {name: sealer.open(stored) for name, stored in context.inputs.items()}
     scheduled = _schedule_values(view, job, context)
     for declared in job.spec.declared_inputs:
         name, field = declared.name, f"inputs.{declared.name}"
         default = scheduled.get(name, declared.default)
         if name in context.inputs:
-            given = sealer.open(context.inputs[name])
+            given = known[name]
         elif name in ("event", "events") and context.events:
             given = variables.evaluate(name)
         else:
-            given = variables.resolve(default)
+            given = variables.with_value("inputs", combined(known)).resolve(default)
         if given.value is UNSET:
             hint = f"give it a value of the type {declared.type}"
             raise InvalidDocument([Problem(field, "is required", hint)])
@@ -134,14 +138,32 @@ def completed_context(view: View, job: Job, run: ExecutionId, context: RunContex
         value = typed_value(declared, given.value, field, is_sensitive=given.is_sensitive)
         if value != given.value:  # it was parsed from text
             given = Masked(value, HIDDEN if given.is_sensitive else value)
-        inputs[name] = sealer.seal(Masked(value, given.shown))
+        known[name] = Masked(value, given.shown)
+        inputs[name] = sealer.seal(known[name])
     return context.with_inputs(inputs)
 
 
+def _check_not_renamed(job: Job, context: RunContext) -> None:
+    """Refuse to drop one of a run's inputs while another one gets its default."""
+    if context.cause is Trigger.WORKFLOW and not context.first_run:
+        return  # a step may pass more inputs than its sub-workflow lists
+    names = {declared.name for declared in job.spec.declared_inputs}
+    dropped, added = context.inputs.keys() - names, names - context.inputs.keys()
+    if dropped and added:
+        reason = f"is no longer an input, and {min(added)} would get its default instead"
+        hint = "declare the former input again, or start a new run"
+        raise InvalidDocument([Problem(f"inputs.{min(dropped)}", reason, hint)])
+
+
 def previous_fire_time(view: View, job: Job, before_us: Instant) -> Instant:
-    """Return the fire time before an instant, even one before `starts_at`; 0 if there is none."""
+    """Return the fire time before an instant, even before the job's start; 0 if there is none."""
     unbounded = structs.replace(job.spec, starts_us=None)
-    return view.fires_of(unbounded, job.id).last_before(before_us) or 0
+    previous_us = view.fires_of(unbounded, job.id).last_before(before_us)
+    interval = fixed_start_interval(expressions_of(job.spec.schedule)[0])
+    if previous_us is None and interval:
+        endless = interval.schedule(find_zone(job.spec.timezone), job.spec.dst).schedule
+        previous_us = endless.last_before(before_us)
+    return previous_us or 0
 
 
 def _schedule_values(view: View, job: Job, context: RunContext) -> Mapping[str, Any]:
@@ -158,6 +180,6 @@ def _schedule_values(view: View, job: Job, context: RunContext) -> Mapping[str, 
     return matching[0] if matching else {}
 
 
-def _local_date(job: Job, instant: Instant) -> str:
-    offset_us = find_zone(job.spec.timezone).offset_at(instant // SECOND_US) * SECOND_US
+def _local_date(zone: Zone, instant: Instant) -> str:
+    offset_us = zone.offset_at(instant // SECOND_US) * SECOND_US
     return rfc3339(instant + offset_us).partition("T")[0]

@@ -221,7 +221,7 @@ def needs_preparation(job: Job, run: Execution) -> bool:
 
 def _pause(state: State, job: Job, run: Execution, at: Instant) -> Obstacle | None:
     """Return the pause that holds a run. A user may start a run by hand during a pause."""
-    for covered in (job, *map(state.job_of, state.lineage(run)[1:2])) if state.pauses else ():
+    for covered in (job, *map(state.job_of, state.lineage(run)[1:])) if state.pauses else ():
         pauses = pauses_for(state, covered.id)
         if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
             since_us = run.requested_us

@@ -68,7 +68,7 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((1, "a random start time within a window"))
     if spec.webhook.cloudevent:
         requirements.append((3, "a webhook that sends CloudEvents"))
-    if spec.schedule.strip().lower() == MANUALLY:
+    if not spec.has_schedule:
         requirements.append((3, f"the schedule {MANUALLY}"))
     if spec.dialect is Dialect.AWS and has_wrapping_range(spec.schedule):
         requirements.append((3, "a range that wraps around, such as 20-2"))

@@ -1,69 +1,25 @@
-"""Outcomes in the state: each job's latest result, and the work that was repaired recently.
-
-The history has all other outcomes. A backfill or redrive is planned from the history, and checks
-here what has changed since then.
-"""
+"""Records each job's latest result and unrepaired losses, which decide its health."""
 
 from __future__ import annotations
 
-from itertools import islice
 from typing import Final
 
 from msgspec import UNSET, structs
 
-from engine.core.ids import Instant, JobId
+from engine.core.ids import Instant
 from engine.model.jobs.health import LastRun, Loss, LostWork
 from engine.model.jobs.job import AfterLastRun
-from engine.model.runs.context import enclosing_work
 from engine.model.runs.execution import Execution, Status, Trigger
-from engine.model.runs.outcome import Outcome, is_decisive, outcome_of, reason_of
+from engine.model.runs.outcome import Outcome, outcome_of, reason_of
 from engine.model.runs.reason import Reason
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.repairs import decides_work, record_repair, settles_work
 from engine.state.state import State
 
-REPAIRS_MAX: Final = 1_000
-"""How many repairs are remembered while no backfill or redrive may need the older ones."""
 UNREPAIRED_MAX: Final = 7
 """How many of a job's losses are stored separately. Older ones are merged into a range."""
 
 _SUCCESS: Final = Status.SUCCESS
-
-
-def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
-    """Return whether some work is open, or was repaired since a time; otherwise None."""
-    marks = (f"{key}/*" for key in enclosing_work(work) if "/" in work)
-    if any(state.repairs.get(key, -1) >= since_us for key in (work, *marks)):
-        return Outcome.SUCCEEDED
-    runs = (state.executions[key] for key in state.open_by_job.get(job_id, ()))
-    is_open = any(run.full_context.work == work for run in runs) or _is_due_as_step(state, work)
-    return Outcome.OPEN if is_open else None
-
-
-def _is_due_as_step(state: State, work: str) -> bool:
-    """Return whether an open workflow run may still do some work, in this attempt or a retry."""
-    for key, flow in state.flows.items() if "/" in work else ():
-        run = state.executions[key]
-        if (path := work.removeprefix(f"{run.full_context.work}/")) != work:
-            has_retry = run.failures + 1 < state.job_of(run).spec.retry_policy.max_attempts
-            if (
-                has_retry
-                or run.status is Status.PENDING
-                or path.partition("/")[0] not in flow.failed
-            ):
-                return True
-    return False
-
-
-def is_repeated_since(state: State, work: str, since_us: Instant) -> bool:
-    """Return whether any part of a workflow's work is open, or was repeated after a time."""
-    others = [key for key, at in state.repairs.items() if at > since_us]
-    others += (run.context.work for run in state.executions.values() if run.context)
-    return any(f"{key}/".startswith(f"{work}/") for key in others) or _is_due_as_step(state, work)
-
-
-def record_mark(state: State, run: Execution, *step: str) -> None:
-    """Remember that a user marked a workflow run or a step as done, with all the work inside it."""
-    _remember(state, "/".join((run.full_context.work, *step, "*")))
 
 
 def record_skip(state: State, event: FiresSkipped) -> None:
@@ -99,14 +55,15 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
     outcome = outcome_of(event.status, event.reason)
     was_repaired = run.is_repeat and run.full_context.work in state.repairs
     if state.level >= 5 and (run.is_repeat or run.part):
-        _record_repair(state, run, outcome)
-    is_repair = run.is_repeat and outcome is Outcome.SUCCEEDED and not is_injected
-    if is_repair and last and last.loss and last.loss.unrepaired and (run.context or run.backfill):
-        state.last_runs[run.job_id] = _repaired(
-            last, last.loss, run.scheduled_us, is_again=was_repaired
-        )
+        record_repair(state, event)
+    is_repair = run.is_repeat and _needs_repair(run) and settles_work(event) and not is_injected
+    if is_repair and last and last.loss and last.loss.unrepaired:
+        state.last_runs[run.job_id] = _repaired(last, last.loss, event, is_again=was_repaired)
         return
-    if run.is_repeat and not _concerns_latest_result(last, run, outcome):
+    if run.is_repeat and not _concerns_latest_result(last, event):
+        if run.backfill and outcome is Outcome.FAILED and state.level >= 5 and not is_injected:
+            last = last or LastRun(run.scheduled_us, event.status)
+            state.last_runs[run.job_id] = _with_lost_run(state, last, run, outcome)
         return
     result = _following(last, run.scheduled_us, event.status, is_injected=is_injected)
     state.last_runs[run.job_id] = result if is_injected else _judged(state, result, event, outcome)
@@ -124,32 +81,46 @@ def _following(
 
 def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outcome) -> LastRun:
     """Return a job's latest result with the failures and the loss that a run's outcome leaves."""
-    run, loss = event.execution, result.loss
+    run = event.execution
     if outcome is Outcome.SUCCEEDED:
-        # The success of a long run does not make up for the fire times that were lost meanwhile.
-        lost = loss.unrepaired if loss and run.trigger is Trigger.SCHEDULE else ()
-        later = [work for work in lost if run.scheduled_us < work.last_us <= state.now]
-        return _with_only(result, later)
+        return _after_success(state, result, run)
     if outcome is Outcome.FAILED:
         result = structs.replace(result, failures=result.failures + 1)
         if state.level >= 5 and state.jobs[run.job_id].spec.pause_after_failures:
             state.failed_jobs.append(run.job_id)
     elif outcome is Outcome.SKIPPED or not run.full_context.cause.has_fire_time:
         return result
-    if state.level < 5:
-        return result
-    is_unattended = run.full_context.cause in (Trigger.EVENT, Trigger.WORKFLOW)
-    is_disabled = not (state.jobs[run.job_id].enabled or run.is_reported)
+    return result if state.level < 5 else _with_lost_run(state, result, run, outcome)
+
+
+def _needs_repair(run: Execution) -> bool:
+    """Return whether a run's work is a fire time or an event, for which only its repeats count."""
+    return run.full_context.cause in (Trigger.SCHEDULE, Trigger.BACKFILL, Trigger.EVENT)
+
+
+def _after_success(state: State, result: LastRun, run: Execution) -> LastRun:
+    """Return a result after a success, which does not make up for work that was due later."""
+    if not (loss := result.loss):
+        return _with_only(result, [])
+    since_us = run.started_us if run.part else run.scheduled_us
+    later = [work for work in loss.unrepaired if since_us < work.last_us <= state.now]
+    if not later and since_us < loss.fire_us <= state.now:
+        return structs.replace(result, loss=structs.replace(loss, unrepaired=()))
+    return _with_only(result, later)
+
+
+def _with_lost_run(state: State, result: LastRun, run: Execution, outcome: Outcome) -> LastRun:
+    job, fire_us = state.jobs[run.job_id], run.scheduled_us
+    is_automatic = run.full_context.cause in (Trigger.EVENT, Trigger.WORKFLOW)
+    is_in_use = (is_automatic or not job.spec.has_schedule) and not run.is_reported
     loss = Loss(
-        outcome=outcome,
-        fire_us=run.scheduled_us,
-        run=run.id,
-        while_disabled=is_unattended and is_disabled,
+        outcome=outcome, fire_us=fire_us, run=run.id, while_disabled=is_in_use and not job.enabled
     )
-    needs_repair = run.full_context.cause not in (Trigger.MANUAL, Trigger.WORKFLOW, Trigger.REPLAY)
-    is_listed = run.is_repeat and result.loss and result.loss.fire_us == run.scheduled_us
-    first_us = run.scheduled_us if needs_repair and not is_listed else None
-    return _with_loss(state, result, loss, first_us)
+    listed = result.loss.unrepaired if result.loss and run.is_repeat else ()
+    is_listed = any(work.first_us <= fire_us <= work.last_us for work in listed)
+    return _with_loss(
+        state, result, loss, fire_us if _needs_repair(run) and not is_listed else None
+    )
 
 
 def _with_loss(state: State, result: LastRun, loss: Loss, first_us: Instant | None) -> LastRun:
@@ -169,21 +140,28 @@ def _with_loss(state: State, result: LastRun, loss: Loss, first_us: Instant | No
         oldest, second = lost[:2]
         since_us = min(oldest.first_us, second.first_us)
         lost[:2] = [structs.replace(second, first_us=since_us, fires=oldest.fires + second.fires)]
+    if result.loss and loss.fire_us < result.loss.fire_us <= state.now:
+        loss = result.loss
     loss = structs.replace(loss, count=count, recorded_us=state.now, unrepaired=tuple(lost))
     return structs.replace(result, loss=loss)
 
 
-def _repaired(last: LastRun, loss: Loss, fire_us: Instant, *, is_again: bool) -> LastRun:
+def _repaired(last: LastRun, loss: Loss, repair: ExecutionEnded, *, is_again: bool) -> LastRun:
     """Return a job's latest result after a repair, which makes up for its own fire time only."""
-    lost = [*loss.unrepaired]
+    lost, fire_us = [*loss.unrepaired], repair.execution.scheduled_us
     for position, work in enumerate(lost):
         # A range only counts its repairs, so it must not count the same one twice.
         is_counted = is_again and work.first_us < work.last_us
         if work.first_us <= fire_us <= work.last_us and not is_counted:
             lost[position] = structs.replace(work, fires=work.fires - 1)
             remaining = [work for work in lost if work.fires]
+            # Unlike a success, a mark does not show that later manual runs would work.
+            if not (remaining or repair.execution.started_us) and work.last_us < loss.fire_us:
+                return structs.replace(last, loss=structs.replace(loss, unrepaired=()))
             return (
-                _with_only(last, remaining) if remaining else LastRun(last.scheduled_us, _SUCCESS)
+                _with_only(last, remaining)
+                if remaining
+                else LastRun(last.scheduled_us, repair.status)
             )
     return last
 
@@ -205,51 +183,16 @@ def _with_only(result: LastRun, lost: list[LostWork]) -> LastRun:
     return structs.replace(result, failures=min(failures, result.failures), loss=loss)
 
 
-def _concerns_latest_result(last: LastRun | None, repeat: Execution, outcome: Outcome) -> bool:
+def _concerns_latest_result(last: LastRun | None, event: ExecutionEnded) -> bool:
     """Return whether a repeat changes its job's latest result, unlike one of older work."""
+    repeat = event.execution
     if repeat.context is UNSET or last is None:
         return not repeat.backfill
-    if outcome not in (Outcome.SUCCEEDED, Outcome.FAILED):
+    was_done = last.status is _SUCCESS and last.scheduled_us == repeat.scheduled_us
+    if not decides_work(Outcome.SUCCEEDED if was_done else Outcome.FAILED, event):
         return False
     if last.loss:
         return repeat.scheduled_us >= last.loss.fire_us
-    # Below level 5, the fire time of a failure was not recorded.
-    return bool(last.failures) or repeat.scheduled_us >= last.scheduled_us
-
-
-def _record_repair(state: State, run: Execution, outcome: Outcome) -> None:
-    repairs, work = state.repairs, run.full_context.work
-    if is_decisive(Outcome.SUCCEEDED, outcome, run.trigger):
-        repairs.pop(work, None)
-    if outcome is Outcome.SUCCEEDED:
-        _remember(state, work)
-        if not run.started_us:
-            record_mark(state, run)
-    elif run.started_us and state.jobs[run.job_id].spec.is_workflow:
-        _remember(state, f"{work}/")  # some of its steps may have succeeded
-
-
-def _remember(state: State, key: str) -> None:
-    repairs = state.repairs
-    repairs[key] = state.now
-    if len(repairs) >= 2 * REPAIRS_MAX and not len(repairs) % REPAIRS_MAX:
-        _forget_repairs(state)
-
-
-def _forget_repairs(state: State) -> None:
-    """Forget the older repairs, except those that a backfill or redrive has yet to reach."""
-    redriven = {
-        work
-        for redrive in state.redrives.values()
-        for context in redrive.contexts.values()
-        for work in enclosing_work(context.work)
-    }
-    cursors: dict[JobId, Instant] = {}
-    for backfill in state.backfills.values():
-        if backfill.skips_done and (next_us := backfill.next_us) is not None:
-            cursors[backfill.job_id] = min(next_us, cursors.get(backfill.job_id, next_us))
-    for work in [*islice(state.repairs, len(state.repairs) - REPAIRS_MAX)]:
-        job_id, _, fire = work.partition("@")
-        is_ahead = job_id in cursors and fire.isdigit() and int(fire) >= cursors[job_id]
-        if not is_ahead and work.removesuffix("/*") not in redriven:
-            del state.repairs[work]
+    # Below level 5, a skip replaced the fire time of the failure before it.
+    is_unknown = bool(last.failures) and last.status in (Status.SKIPPED, Status.CANCELLED)
+    return is_unknown or repeat.scheduled_us >= last.scheduled_us

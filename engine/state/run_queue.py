@@ -32,11 +32,14 @@ def competing_runs(state: State, run: Execution) -> list[Execution]:
 def _is_other_work(run: Execution, other: Execution) -> bool:
     if run.is_repeat or other.is_repeat:
         return run.full_context.work != other.full_context.work
-    context = other.full_context
-    is_requested = other.trigger is Trigger.EVENT or (
-        other.trigger is not Trigger.SCHEDULE and bool(context.inputs)
-    )
-    return run.trigger is Trigger.SCHEDULE and is_requested
+    if run.trigger is Trigger.SCHEDULE:
+        return _has_own_values(other)
+    return other.trigger is Trigger.SCHEDULE and _has_own_values(run)
+
+
+def _has_own_values(run: Execution) -> bool:
+    has_inputs = run.trigger is not Trigger.SCHEDULE and bool(run.full_context.inputs)
+    return has_inputs or run.trigger is Trigger.EVENT
 
 
 def runs_ahead(state: State, execution: Execution) -> Iterator[ExecutionId]:

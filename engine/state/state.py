@@ -132,7 +132,7 @@ class State:
             resource key.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
-            all work inside a workflow or step that was marked as done, and `KEY/` for some of it.
+            all work in a workflow or step that was marked or repeated, and `KEY/` for some of it.
     """
 
     format: int = 2

@@ -152,6 +152,20 @@ def failed_workflow(scene):
     scene.call("POST", f"workflows/default/failed/runs/{run}/restart", {})
 
 
+def failed_job_step(scene):
+    scene.job("charge", retry_policy={"max_attempts": 1})
+    scene.workflow("order", {"type": "job", "config": {"job": "charge"}})
+    scene.sink.failures["/charge"] = 1
+    scene.run("default/order")
+    run = scene.wait_for_run("default/order", "failed")
+    yield ["/order/before/0", "/charge", "/charge", "/order/after/0"]
+    scene.call("PATCH", "workflows/default/order", {"inputs": {"n": 9}})
+    scene.call("POST", "redrives", {"job": "default/charge"})
+    scene.wait_for_run("default/charge", "success")
+    assert scene.call("GET", "dead-letters?job=default/charge")["total"] == 0
+    scene.call("POST", f"workflows/default/order/runs/{run}/restart", {})
+
+
 def retry_delay_window_and_rate_quota(scene):
     scene.sink.failures["/retry/5"] = 1
     scene.job("retry", "/${{ inputs.n }}", retry_policy={"initial_interval": TIMED_WAIT})
@@ -172,6 +186,7 @@ WAITS = (
     worker,
     paused_event_backfill_redrive_and_step,
     failed_workflow,
+    failed_job_step,
     retry_delay_window_and_rate_quota,
 )
 

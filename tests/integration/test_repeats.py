@@ -8,6 +8,7 @@ import pytest
 
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from tests.kit.cluster import cluster, target, wait_for
+from tests.kit.receiver import receiver
 
 pytestmark = [pytest.mark.slow, pytest.mark.delivery]
 
@@ -220,3 +221,25 @@ def test_a_resume_does_not_repeat_a_step_that_was_repaired_separately(servers, k
     case.call("POST", f"workflows/default/{case.name}-parent/runs/{run}/restart", {})
     case.ended("success", path=f"{case.path}-parent")
     assert len(case.received("charge")) == 2
+
+
+def test_a_resume_uses_the_whole_output_of_a_step_that_was_rerun(servers):
+    def rerun_then_resume(case):
+        case.call("POST", f"executions/{case.ended('failed')['id']}/replay")
+        case.ended("success")
+        run = case.ended("failed", path="jobs/default/reader")["id"]
+        case.call("POST", f"workflows/default/reader/runs/{run}/restart", {})
+
+    case = Case(servers, "job", step, rerun_then_resume)
+    with receiver(500, (200, {}, b"x" * 100_000), 200) as (host, received):
+        request = {"url": f"http://{host}/", "method": "POST", "body": "list"}
+        case.create(webhook=request)
+        nodes = {
+            "a": {"type": "job", "config": {"job": case.name}},
+            "b": {"type": "http", "config": request | {"body": "${{ size(steps.a.output) }}"}},
+        }
+        case.call("POST", "workflows", {"name": "reader", "nodes": nodes, "edges": ["a -> b"]})
+        case.call("POST", "jobs/default/reader/trigger")
+        rerun_then_resume(case)
+        case.ended("success", path="jobs/default/reader")
+    assert [body for _, _, body in received] == [b"list", b"list", b"100000"]

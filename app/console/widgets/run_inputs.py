@@ -11,8 +11,9 @@ import streamlit as st
 
 from app.console.widgets.format import plain
 from app.console.widgets.schema_form import read_yaml
-from engine.model.credentials.redaction import HIDDEN, is_sensitive
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.declared_inputs import declarations_in
+from engine.model.runs.masking import is_credential_name
 
 Json = dict[str, Any]
 
@@ -53,7 +54,7 @@ def _field(declared: Json, usual: Any, key: str) -> Any:
     if choices := declared.get("choices") or ([True, False] if kind == "boolean" else []):
         index = choices.index(usual) if usual in choices else None
         return st.selectbox(label, choices, index, _as_text, placeholder=text or None, **options)
-    if HIDDEN in text or declared.get("sensitive", is_sensitive(name) and not text):
+    if HIDDEN in text or declared.get("sensitive", is_credential_name(name) and not text):
         hint = "unchanged" if HIDDEN in text else text
         typed = st.text_input(label, type="password", placeholder=hint, **options)
         return _parsed(typed, kind, usual or "") if typed else None

@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
+from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import usual_duration_ms
-from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes
+from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes, partly_repaired
 from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
@@ -102,7 +103,22 @@ def _is_selected(decided: FireTimeOutcome, which: Which) -> bool:
         return which is not Which.SKIPPED
     if which is Which.UNDONE and reason_of(decided.reason) is Reason.OTHER_REGION:
         return False
-    return which is not Which.FAILED and decided.status == Status.SKIPPED
+    did_not_run = decided.status == Status.SKIPPED or decided.outcome is Outcome.MISSED
+    return which is not Which.FAILED and did_not_run
+
+
+def _check_finished_steps(
+    history: Readable, workflow: Job, outcomes: list[FireTimeOutcome]
+) -> None:
+    """Refuse to start failed workflow runs again if that repeats steps that must not be."""
+    fires = [decided.first_us for decided in outcomes if decided.outcome is Outcome.FAILED]
+    cause = "is at_most_once"
+    if not workflow.spec.has_at_most_once_request:
+        fires, cause = partly_repaired(history, workflow.id, fires), "was repaired"
+    if fires:
+        reason = f"the failed run for {rfc3339(min(fires))} would repeat a step that {cause}"
+        hint = "resume that run first, or set which: failed to start it from the beginning"
+        raise InvalidDocument([Problem("which", reason, hint)])
 
 
 def _parallel(job: Job, requested: int) -> int:
@@ -117,6 +133,8 @@ def _spans(
     outcomes = fire_time_outcomes(
         history, [job.id], request.since_us, request.until_us, omits_usual=True
     )
+    if job.spec.is_workflow and request.which is Which.UNDONE:
+        _check_finished_steps(history, job, outcomes[job.id])
     incomplete = [
         (decided.first_us, decided.last_us + 1)
         for decided in outcomes[job.id]

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Literal, NamedTuple
+from typing import Final, Literal, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.runs.context import enclosing_work
+from engine.model.runs.context import Trigger, enclosing_work
+
+_MAY_BE_STEPS: Final = (Trigger.WORKFLOW, Trigger.REPLAY)
 
 
 class DeadLetter(NamedTuple):
@@ -52,15 +55,23 @@ def dead_letters(
         return [DeadLetter(*row) for row in db.execute(sql("dead_letters"), parameters).fetchall()]
 
 
-def without_marked_steps(history: Readable, letters: list[DeadLetter]) -> list[DeadLetter]:
-    """Leave out the runs whose workflow or step was marked as done after they failed."""
+def without_superseded_steps(history: Readable, letters: list[DeadLetter]) -> list[DeadLetter]:
+    """Leave out the steps that were marked as done, or whose workflow has run again since.
+
+    The later run decides which steps are still needed. Those that fail again are new dead letters.
+    """
+    unlinked = [run.id for run in letters if run.trigger in _MAY_BE_STEPS and "/" not in run.work]
+    works = {run: context.work for run, context in contexts_of(history, unlinked).items()}
+    letters = [letter._replace(work=works.get(letter.id, letter.work)) for letter in letters]
     failures = [letter.completed_us for letter in letters if "/" in letter.work]
     if not failures:
         return letters
     with history.cursor() as db:
-        marks = dict(db.execute(sql("marked_work"), {"since": min(failures)}).fetchall())
+        rows = db.execute(sql("superseded_work"), {"since": min(failures)}).fetchall()
+    contexts = contexts_of(history, {run for run, _, _ in rows})
+    latest = {contexts[run].work + path: at for run, path, at in rows if run in contexts}
     return [
         letter
         for letter in letters
-        if all(marks.get(work, 0) < letter.completed_us for work in enclosing_work(letter.work))
+        if all(latest.get(work, 0) < letter.completed_us for work in enclosing_work(letter.work))
     ]

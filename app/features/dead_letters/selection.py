@@ -9,7 +9,7 @@ from typing import Final, NamedTuple
 
 from msgspec import json
 
-from app.features.dead_letters.queries import DeadLetter, dead_letters, without_marked_steps
+from app.features.dead_letters.queries import DeadLetter, dead_letters, without_superseded_steps
 from app.writes.refused import values_not_stored
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
@@ -73,7 +73,7 @@ def find_dead_letters(
     )
     busy, target = _being_resent(view), normalize_target_name(chosen.target)
     letters = []
-    for run in without_marked_steps(history, runs[:RUNS_MAX]):
+    for run in without_superseded_steps(history, runs[:RUNS_MAX]):
         job = view.job(run.job_id)
         # a workflow is restarted instead
         if job is None or not job.spec.has_target or is_step(job.id):

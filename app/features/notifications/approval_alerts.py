@@ -10,10 +10,8 @@ from app.features.notifications.alerts import (
     job_alert,
 )
 from app.features.notifications.rules import Rule
-from engine.core.ids import ExecutionId, Instant
+from engine.core.ids import Instant
 from engine.model.incident import AlertKind
-from engine.model.jobs.job import Job
-from engine.model.workflows.workflow import StepStatus, graph_of
 from engine.state.view import View
 
 
@@ -35,17 +33,6 @@ def approval_alerts(view: View, rules: Sequence[Rule], now: Instant) -> Iterator
         if job.needs_review:
             cause = f"version {job.version} does not run until another user approves it"
             yield alert("approval", cause=cause)
-        for run, step, message in pending_approvals(view, job):
+        for run, step, message in view.pending_approvals(job):
             cause = f"step {step}: {message or 'approve or reject it'}"
             yield alert(f"approval:{run}:{step}", cause=cause, execution_id=run)
-
-
-def pending_approvals(view: View, job: Job) -> Iterator[tuple[ExecutionId, str, str]]:
-    """Yield the run ID, step name and message of each workflow step awaiting approval."""
-    for run in view.open_executions(job.id) if job.spec.is_workflow else ():
-        if (flow := view.flow(run.id)) is None:
-            continue
-        for name, step in flow.steps.items():
-            node = graph_of(flow.workflow).nodes[name]
-            if step.status is StepStatus.WAITING and node.type == "approval":
-                yield run.id, name, str(node.config.get("message", ""))

@@ -37,7 +37,6 @@ from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.outcomes import outcome_of_skip
 from engine.state.view import View
-from engine.timing.parse import MANUALLY
 
 if TYPE_CHECKING:
     from app.features.notifications.failed_steps import FailedSteps
@@ -164,7 +163,7 @@ class AlertCollector:
         if job.enabled or job.spec.runs_elsewhere:
             return job.enabled
         is_by_hand = run.trigger in (Trigger.MANUAL, Trigger.REPLAY)
-        return not is_by_hand or job.spec.schedule.strip().lower() == MANUALLY
+        return not is_by_hand or not job.spec.has_schedule
 
     def _is_tolerated(self, event: ExecutionEnded | FiresSkipped, seen_us: Instant) -> bool:
         """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""

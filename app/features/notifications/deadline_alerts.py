@@ -22,7 +22,6 @@ from engine.model.jobs.job_references import job_started_by
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.state.view import View
-from engine.timing.parse import MANUALLY
 
 FREQUENT_US: Final = 3_600_000_000
 """A job that is due again within this time may have a run open at the deadline."""
@@ -62,7 +61,7 @@ def _doubtful_jobs(
             or view.locator.other_runners(job)  # rules are shared, so those regions check it
         ):
             continue
-        is_manual = job.spec.schedule.strip().lower() == MANUALLY
+        is_manual = not job.spec.has_schedule
         start_us = max(since, job.created_at)
         latest = view.last_run(job.id)
         last = latest.real if latest and not latest.loss else None

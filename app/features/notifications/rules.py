@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from fnmatch import fnmatchcase
 from typing import Final, NamedTuple
 
 from engine.core.clock import DAY_US
@@ -48,14 +47,13 @@ class Rule(NamedTuple):
     def may_notify(self, channel: str, namespace: str) -> bool:
         """Return whether a channel may be notified about a namespace, or the cluster if it is "".
 
-        A channel outside `default` is limited to its own namespace, unless the rule explicitly asks
-        for more: with a namespace in `jobs`, or for the cluster with `on`.
+        A team's rule without selectors reports only the team's namespace to the team's channels,
+        and the cluster only if it sets `on`. Any other rule says explicitly what it wants.
         """
-        if channel.split("/")[1] in (GLOBAL_CHANNEL_NAMESPACE, namespace):
+        is_teams = channel.split("/")[1] == self.namespace != GLOBAL_CHANNEL_NAMESPACE
+        if not is_teams or self.spec.jobs or self.spec.tags:
             return True
-        if not namespace:
-            return not self.spec.has_default_alerts
-        return any(fnmatchcase(namespace, text.rpartition("/")[0]) for text in self.spec.jobs)
+        return namespace == self.namespace if namespace else not self.spec.has_default_alerts
 
     def covers(self, job: Job) -> bool:
         """Return whether the alert rule selects a job, and may notify a channel about it.

@@ -94,7 +94,7 @@ class PastWork:
             key, self.keys[node] = NO_ENTRY, [NO_ENTRY]
         else:  # only the index tells equal entries apart
             listed = dict(enumerate(self.keys.get(node, ()))).get(int(entry[1]), "")
-            key = listed if listed.partition(".")[0] == entry[0].partition(".")[0] else entry[0]
+            key = listed if listed.startswith(entry[0].partition(".")[0]) else entry[0]
         self.outputs[node].setdefault(key, repair.output)
         self.unfinished[node].pop(key, None)
 
@@ -191,6 +191,7 @@ class ResumePlanner:
         risks = self._add_later_runs(
             job, work, later_runs(self._history, run["id"], context, steps)
         )
+        repaired = {*filter(work.is_complete, failed)}
         complete = [node for node in graph.nodes if work.is_complete(node)]
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs = dict[str, dict[str, Checkpoint]]()
@@ -229,12 +230,12 @@ class ResumePlanner:
         )
         repeats = steps_to_repeat(
             graph,
-            failed,
+            [node for node in failed if node not in repaired],
             {*filter(work.had_effect, graph.nodes)},
             partial=partly_done(sub_runs),
             requested=restart_from,
             changed=affected,
-            marked=work.marks,
+            marked={*work.marks, *repaired},
         )
         checkpoint = done.without(graph, repeats.steps.difference(marks))
         checkpoint.marks.update(marks)

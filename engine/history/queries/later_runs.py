@@ -5,11 +5,12 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from engine.core.ids import ExecutionId
+from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import NOT_CAPTURED, PastStep
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.runs.context import RunContext
+from engine.model.runs.context import RunContext, enclosing_work
 
 
 class LaterRun(NamedTuple):
@@ -33,15 +34,18 @@ def later_runs(
     parameters = {"run": run, "work": context.work, "fire": context.fire_us}
     with history.cursor() as db:
         rows = db.execute(sql("related_runs"), parameters).fetchall()
+    rebuilt = contexts_of(history, [identity for identity, work, *_ in rows if work is None])
+    rows = [(identity, work or rebuilt[identity].work, *rest) for identity, work, *rest in rows]
+    rows = [row for row in rows if context.work in enclosing_work(row[1])]
     own = {run, *(step.execution_id for step in steps)}
     ends = {work: index for index, (identity, work, *_) in enumerate(rows) if identity in own}
     later = []
-    for index, (identity, work, trigger, status, has_started, output, is_cut) in enumerate(rows):
+    for index, (identity, work, trigger, status, has_started, output) in enumerate(rows):
         path = work.removeprefix(context.work).split("/")[1:]
         is_repair = trigger == "replay" and status == "success"
         is_later = index > ends.get(work, ends.get(context.work, -1))
         if is_later and (is_repair or (has_started and not path)):
-            is_intact = not is_cut and HIDDEN not in output  # a response is stored redacted
+            is_intact = output is not None and HIDDEN not in output
             reusable = output if is_intact else NOT_CAPTURED
             later.append(LaterRun(identity, path, status, has_started, reusable))
     return later

@@ -68,6 +68,13 @@ def latest_successes(
         return dict(rows.fetchall())
 
 
+def partly_repaired(history: Readable, workflow: JobId, fires: list[Instant]) -> list[Instant]:
+    """Return those fire times of a workflow in which a user repaired or marked a single step."""
+    with history.cursor() as db:
+        rows = db.execute(sql("repaired_steps"), {"job": workflow, "fires": fires}).fetchall()
+    return [fire_us for (fire_us,) in rows]
+
+
 def _deciding(runs: list[FireTimeOutcome]) -> Iterator[FireTimeOutcome]:
     """Yield the run that decides each fire time, and what repeats have left of skipped ranges."""
     single: dict[Instant, FireTimeOutcome] = {}
@@ -77,7 +84,7 @@ def _deciding(runs: list[FireTimeOutcome]) -> Iterator[FireTimeOutcome]:
         if run.first_us < run.last_us:
             ranges.append(run)
         elif (before is None and run.trigger == "schedule") or is_decisive(
-            before.outcome if before else Outcome.OPEN, run.outcome, run.trigger
+            before.outcome if before else Outcome.OPEN, run.status, run.reason, run.trigger
         ):
             single[run.first_us] = run
     yield from single.values()

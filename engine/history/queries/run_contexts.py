@@ -2,15 +2,33 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
-from typing import Any
+from collections.abc import Collection, Mapping
+from typing import Any, NamedTuple
 
 import msgspec
 
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.context import RunContext, Trigger, first_context
+from engine.model.runs.inputs import MARK
+
+
+class _Origin(NamedTuple):
+    """What is known about a run that has no recorded context. `start` and `defaults` are JSON."""
+
+    id: ExecutionId
+    job_id: JobId
+    trigger: str
+    scheduled_us: Instant
+    replay_of: ExecutionId
+    start: str
+    defaults: str
+    events: list[str]
+    has_change: bool
+    parent: ExecutionId
+    step: str
 
 
 def contexts_of(history: Readable, runs: Collection[ExecutionId]) -> dict[ExecutionId, RunContext]:
@@ -18,35 +36,50 @@ def contexts_of(history: Readable, runs: Collection[ExecutionId]) -> dict[Execut
 
     For a run from before log format level 5, it is rebuilt from what was recorded.
     """
+    contexts = {
+        run: msgspec.convert(msgspec.json.decode(data) | columns, RunContext)
+        for run, columns, data in _rows(history, "run_contexts", runs)
+    }
+    origins = [_Origin(*row) for row in _rows(history, "run_origins", {*runs} - contexts.keys())]
+    sources = {origin.replay_of or origin.parent for origin in origins} - {""}
+    earlier = contexts_of(history, sources) if sources else {}
+    return contexts | {origin.id: _rebuilt(origin, earlier) for origin in origins}
+
+
+def _rows(history: Readable, query: str, runs: Collection[ExecutionId]) -> list[Any]:
+    if not runs:
+        return []
     with history.cursor() as db:
-        rows = db.execute(sql("run_contexts"), {"ids": [*runs]}).fetchall()
-    contexts, replays = {}, {}
-    for run, job_id, trigger, fire_us, replay_of, columns, data, texts, is_changed in rows:
-        values = msgspec.json.decode(data)
-        if columns:
-            contexts[run] = msgspec.convert(values | columns | {"fire_us": fire_us}, RunContext)
-            continue
-        cause, events = Trigger(trigger), tuple(texts or ())
-        # The history omits the data of a large event.
-        has_events = bool(events) and all("data" in msgspec.json.decode(text) for text in events)
-        contexts[run] = first_context(
-            cause,
-            job_id,
-            run,
-            values.get("scheduled_us", fire_us),
-            inputs=values.get("inputs", {}),
-            events=events,
-            is_partial=(is_changed and not has_events)
-            or cause in (Trigger.WORKFLOW, Trigger.REPLAY),
-        )
-        if cause is Trigger.REPLAY and replay_of:
-            replays[run] = replay_of
-    originals = contexts_of(history, {*replays.values()}) if replays else {}
-    for run, original in replays.items():
-        if original in originals:
-            repeat = originals[original].for_repeat(original, "")
-            contexts[run] = repeat.with_inputs(contexts[run].inputs)
-    return contexts
+        return db.execute(sql(query), {"ids": [*runs]}).fetchall()
+
+
+def _rebuilt(origin: _Origin, earlier: Mapping[ExecutionId, RunContext]) -> RunContext:
+    """Rebuild a context, given that of the run's workflow or of the run that it repeats."""
+    start, cause = msgspec.json.decode(origin.start), Trigger(origin.trigger)
+    if original := earlier.get(origin.replay_of):
+        return original.for_repeat(origin.replay_of, "").with_inputs(start.get("inputs", {}))
+    literal_defaults = {
+        name: value
+        for name, value in msgspec.json.decode(origin.defaults).items()
+        if MARK not in str(value) and HIDDEN not in str(value)
+    }
+    # The history omits the data of a large event.
+    has_events = origin.events and all(
+        "data" in msgspec.json.decode(text) for text in origin.events
+    )
+    context = first_context(
+        cause,
+        origin.job_id,
+        origin.id,
+        start.get("scheduled_us", origin.scheduled_us),
+        inputs=literal_defaults | start.get("inputs", {}),
+        events=tuple(origin.events),
+        is_partial=(origin.has_change and not has_events)
+        or cause in (Trigger.WORKFLOW, Trigger.REPLAY),
+    )
+    if parent := earlier.get(origin.parent):
+        return msgspec.structs.replace(context, work=f"{parent.work}/{origin.step}")
+    return context
 
 
 def inputs_of(history: Readable, run: ExecutionId) -> dict[str, Any]:

@@ -10,7 +10,9 @@ from engine.history.storage.sqlfiles import sql
 from engine.model.workflows.checkpoint import StepMark
 from engine.model.workflows.step_output import unavailable
 
-NOT_CAPTURED: Final = unavailable("was truncated in the earlier run; restart from that step")
+NOT_CAPTURED: Final = unavailable(
+    "was truncated or redacted in the earlier run; restart from that step"
+)
 
 
 class PastStep(NamedTuple):

@@ -15,8 +15,8 @@ latest AS (
     FROM linked WHERE {outcome} IN ('succeeded', 'failed')
     WINDOW same_work AS (PARTITION BY job_id, work)
     QUALIFY row_number() OVER (same_work ORDER BY raft_index DESC, raft_pos DESC) = 1
-        -- A failed rerun leaves an earlier success in place.
-        AND arg_max(status, raft_index) FILTER (status = 'success' OR trigger <> 'replay') OVER same_work
+        -- Only a failed backfill overrides a success; see `is_decisive`.
+        AND arg_max(status, raft_index) FILTER (status = 'success' OR trigger = 'backfill') OVER same_work
             IS DISTINCT FROM 'success'
 )
 SELECT

@@ -1,11 +1,11 @@
--- The run $run, the other runs of its work $work, and the runs of their `job` steps, in log order. Only a
--- successful repeat comes with its response.
+-- The runs that may share the work $work of the workflow run $run, or a part of it, in log order. Those without
+-- a recorded context have no work here. Only a successful repeat with a context comes with its output.
 SELECT
-    id, coalesce(work, $work::VARCHAR), trigger, status, started_at IS NOT NULL,
-    if(trigger = 'replay' AND status = 'success', response, '') AS output,
-    strlen(output) >= 65536 OR regexp_matches(output, '\n\[ *\d+ characters left out\]\n')
-FROM executions LEFT JOIN (
-    SELECT execution_id AS id, work FROM run_contexts WHERE starts_with(work || '/', $work || '/')
-) USING (id)
-WHERE scheduled_time = make_timestamp($fire) AND (work IS NOT NULL OR id = $run)
-ORDER BY raft_index, raft_pos
+    id, work, trigger, status, started_at IS NOT NULL,
+    if(trigger = 'replay' AND status = 'success' AND work IS NOT NULL, coalesce(data ->> 'output', response), NULL)
+FROM executions LEFT JOIN run_contexts ON execution_id = id
+WHERE scheduled_time >= make_timestamp($fire) AND NOT contains(executions.job_id, '.') AND coalesce(
+    starts_with(work || '/', $work::VARCHAR || '/'),
+    id = $run OR trigger = 'replay' OR (trigger IN ('backfill', 'workflow') AND scheduled_time = make_timestamp($fire))
+)
+ORDER BY executions.raft_index, executions.raft_pos

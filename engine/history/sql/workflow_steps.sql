@@ -10,9 +10,10 @@ SELECT
     s.error,
     s.changed_by,
     coalesce(e.attempts, 0),
-    -- Whether the output is a response that was truncated, at its end or, for a command, within.
+    -- Whether the output is a response that was redacted, or truncated at its end or, for a command, within.
     s.output = '' AND coalesce(
-        strlen(e.response) >= 65536 OR regexp_matches(e.response, '\n\[ *\d+ characters left out\]\n'),
+        strlen(e.response) >= 65536 OR contains(e.response, '***')
+            OR regexp_matches(e.response, '\n\[ *\d+ characters left out\]\n'),
         false
     )
 FROM workflow_steps s

@@ -114,6 +114,8 @@ def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded)
     names = ("work", "cause", "initiator", "requested_by", "first_run")
     values = msgspec.to_builtins(context).items()
     data = {name: value for name, value in values if name not in (*names, "fire_us")}
+    if run.captures_output and run.part is None and event.result and event.result.output:
+        data["output"] = clean_text(event.result.output)
     columns = (*(getattr(context, name) for name in names), msgspec.json.encode(data).decode())
     return make_row(head, position, (run.id, run.job_id, event.job.namespace, *columns))
 

@@ -53,7 +53,7 @@ class Loss(Value, frozen=True, kw_only=True):
 
     Attributes:
         count: the number of consecutive fire times and other runs that were lost.
-        while_disabled: the job was disabled, and an event or a workflow started it.
+        while_disabled: the job was disabled, but has no schedule or was started automatically.
         recorded_us: when the latest loss happened.
         unrepaired: the fire times and events among the losses that no repeat has made up for.
     """
@@ -97,7 +97,7 @@ def health_of(job: Job, last: LastRun | None, *, is_paused: bool, awaits_approva
     """Return a job's health. A pause does not hide a failure, which still has to be repaired."""
     loss = last.loss if last else UNSET
     if last is not None and (job.enabled or (loss and loss.while_disabled)):
-        if last.failures:
+        if last.failures or (loss and loss.outcome is Outcome.FAILED):
             return Health.FAILING
         if loss and not is_paused:
             return Health.MISSED

@@ -16,7 +16,7 @@ from engine.model.jobs.region_config import RegionConfig
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
 from engine.timing.dialects import Dialect
-from engine.timing.parse import Timing, schedule_of
+from engine.timing.parse import MANUALLY, Timing, schedule_of
 from engine.timing.schedule import Schedule
 from engine.timing.windows import jittered_start
 from engine.timing.zones import find_zone
@@ -313,6 +313,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return Timing(
             self.schedule, self.timezone, self.dialect, self.dst, self.starts_us, self.ends_us
         )
+
+    @property
+    def has_schedule(self) -> bool:
+        """Whether the job's schedule is anything but `@manually`."""
+        return self.schedule.strip().lower() != MANUALLY
 
     @property
     def depends_on(self) -> tuple[str, ...]:

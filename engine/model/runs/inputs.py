@@ -25,8 +25,10 @@ from engine.model.expressions.expression import (
     evaluate,
     expressions_in,
     interpolate,
+    is_path,
     json_pieces_of,
     pieces_of,
+    referenced_paths,
     split_request_text,
     url_pieces_of,
     variable_names,
@@ -39,6 +41,7 @@ from engine.model.validation.checked import problem_of
 from engine.model.validation.texts import map_texts, request_texts, texts_in
 
 MARK: Final = "${{"
+ESCAPED_MARK: Final = "${{ '$' }}{{"
 _SINGLE_EXPRESSION: Final = re.compile(r"\s*\$\{\{((?:(?!\}\}).)*)\}\}\s*", re.DOTALL)
 _PLACEHOLDER: Final = re.compile(f"{EXPRESSION.pattern}|{REFERENCE.pattern}", re.DOTALL)
 _CONTROL: Final = re.compile(r"[\x00-\x08\x0a-\x1f\x7f]")
@@ -47,7 +50,7 @@ CODE: Final = {"run": "env, and use it as a variable", "statement": "parameters"
 _RUN_FACT: Final = re.compile(
     r"\$\{\{\s*run\.(id|date|scheduled_time|previous_(?:date|time))\s*\}\}"
 )
-"""The expressions whose values are safe in code: no user chooses them, and they need no quotes."""
+"""The expressions whose values are safe in code: no user chooses them, and none needs escaping."""
 _RUN_VARIABLES: Final = frozenset({"run", "inputs", "event", "events"})
 
 
@@ -81,7 +84,16 @@ def evaluates_expressions(spec: JobSpec, stored: JobSpec | None) -> bool:
         return uses_dates or any(step.has_expressions for step in spec.parts)
     if stored and stored.has_same_request(spec) and not spec.inputs:
         return stored.has_expressions
-    return not _RUN_VARIABLES.isdisjoint(variables_read(spec))
+    has_escape = any(ESCAPED_MARK in text for _, text in _texts(spec))
+    return has_escape or not _RUN_VARIABLES.isdisjoint(variables_read(spec))
+
+
+def undeclared_inputs(spec: JobSpec) -> list[str]:
+    """Return the inputs that a job's request needs but that the job does not declare."""
+    lookups = filter(is_path, request_expressions(spec))
+    paths = (path for lookup in lookups for path in referenced_paths(lookup))
+    names = {str(name) for path in paths if path[0] == "inputs" for name in path[1:2]}
+    return sorted(names - {declared.name for declared in spec.inputs})
 
 
 def has_run_facts(spec: JobSpec) -> bool:

@@ -11,6 +11,11 @@ Path: TypeAlias = tuple[str | int | None, ...]
 """The keys that lead to a part of a value. None stands for every key."""
 
 
+def is_credential_name(name: str) -> bool:
+    """Return whether a value is named like a credential. A plain `key` usually names a record."""
+    return name.lower() != "key" and is_sensitive(name)
+
+
 def paths_below(paths: Collection[Path], *keys: str | int) -> set[Path]:
     """Return paths relative to a part of their value. The empty path covers all of that part."""
     for key in keys:
@@ -30,7 +35,7 @@ def redacted_value(value: Any, paths: Collection[Path] = ()) -> Any:
         return HIDDEN
     if isinstance(value, dict):
         return {
-            key: redacted_value(part, [()] if is_sensitive(key) else paths_below(paths, key))
+            key: redacted_value(part, [()] if is_credential_name(key) else paths_below(paths, key))
             for key, part in value.items()
         }
     if isinstance(value, list):

@@ -99,12 +99,14 @@ def outcome_of(status: str, reason: str) -> Outcome:
     return Outcome.OPEN
 
 
-def is_decisive(before: Outcome, repeat: Outcome, trigger: str) -> bool:
-    """Return whether the outcome of a repeat replaces the outcome that its work had before.
+def is_decisive(before: Outcome, status: str, reason: str, trigger: str) -> bool:
+    """Return whether the end of a repeat replaces the outcome that its work had before.
 
-    A repeat that did not run to its end changes nothing. A success stands, unless a backfill was
-    told to do the work again and failed.
+    A repeat that did not run to its end changes nothing, but a rejected approval is an end. A
+    success stands, unless a backfill was told to do the work again and failed.
     """
-    if repeat is Outcome.FAILED:
-        return before is not Outcome.SUCCEEDED or trigger == Trigger.BACKFILL
-    return repeat is Outcome.SUCCEEDED
+    if status in (Status.SKIPPED, Status.CANCELLED):
+        return False
+    if before is not Outcome.SUCCEEDED or status == Status.SUCCESS:
+        return True
+    return trigger == Trigger.BACKFILL and outcome_of(status, reason) is Outcome.FAILED

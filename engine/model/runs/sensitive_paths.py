@@ -9,10 +9,9 @@ from collections.abc import Callable, Collection, Iterator
 from typing import Any, Final
 
 from engine.model.credentials.literal_secrets import credential_options
-from engine.model.credentials.redaction import is_sensitive
 from engine.model.expressions.expression import EXPRESSION, is_path, referenced_paths
 from engine.model.jobs.job import JobSpec
-from engine.model.runs.masking import Path, paths_below
+from engine.model.runs.masking import Path, is_credential_name, paths_below
 from engine.model.runs.public_request import redacted_options
 from engine.model.validation.texts import map_texts
 from engine.model.workflows.workflow import job_run_by
@@ -31,7 +30,7 @@ def sensitive_paths(
     waiting: list[Path] = [
         ("inputs", declared.name)
         for declared in spec.declared_inputs
-        if declared.sensitive or (declared.sensitive is None and is_sensitive(declared.name))
+        if declared.sensitive or (declared.sensitive is None and is_credential_name(declared.name))
     ]
     definitions: dict[str, Any] = {
         "inputs": {declared.name: declared.default for declared in spec.declared_inputs}

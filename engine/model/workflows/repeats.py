@@ -42,17 +42,20 @@ def steps_to_repeat(
         partial: the failed steps whose sub-workflows did some of their work.
         requested: the steps that the user wants repeated.
         changed: the steps that read a changed input. Decisions among them are made again.
-        marked: the steps that a user marked as done or skipped.
+        marked: the steps that a user marked as done, skipped or repaired separately.
     """
-    affected = graph.with_descendants(failed)
     succeeded = {*effective, *marked}.difference(failed)
+    unblocked = {
+        edge.node for name in marked for edge in graph.after.get(name, ()) if edge.when != "failure"
+    }
+    affected = graph.with_descendants([*failed, *(unblocked - succeeded)])
     expected = graph.with_descendants(requested) | _reactions(graph, affected, succeeded)
     undone = {name for name, compensation in graph.undoing.items() if compensation in effective}
     decisions = [name for name in changed if graph.nodes[name].type in ("condition", "approval")]
     repeated = expected | graph.with_descendants([*undone, *decisions])
     while setups := _needed_setups(graph, repeated & effective, affected | repeated) - undone:
         undone |= setups
-        repeated |= graph.with_descendants(setups)
+        repeated |= graph.with_descendants(setups).difference(marked) | setups
     duplicated = (repeated & {*effective, *partial}) - expected - undone
     stale = graph.following([*failed, *marked]).difference(marked).union(changed)
     return Repeats(repeated | computed_steps(graph, stale), duplicated)

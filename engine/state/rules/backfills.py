@@ -20,7 +20,7 @@ from engine.state.messages.backfills import (
     CancelBackfill,
     StartBackfill,
 )
-from engine.state.outcomes import recent_outcome
+from engine.state.repairs import recent_outcome
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import backfill_cancellation, stop
 from engine.state.rules.jobs import job_not_found, reject_stale_generation

@@ -18,7 +18,8 @@ from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
-from engine.state.outcomes import record_end, record_mark
+from engine.state.outcomes import record_end
+from engine.state.repairs import record_mark
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage

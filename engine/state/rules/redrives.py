@@ -22,8 +22,8 @@ from engine.state.messages.redrives import (
     RedriveStarted,
     StartRedrive,
 )
-from engine.state.outcomes import recent_outcome
 from engine.state.pause_index import pauses_for
+from engine.state.repairs import recent_outcome
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.runs import add_run, new_run

@@ -15,7 +15,7 @@ from engine.state.messages.executions import (
     MarkRunDone,
     TriggerJob,
 )
-from engine.state.outcomes import recent_outcome
+from engine.state.repairs import is_due_as_step, recent_outcome
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.endings import end_execution
 from engine.state.rules.jobs import job_not_found
@@ -41,6 +41,10 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
     if refusal := _reject_start(state, job):
         return refusal
+    if command.repeats and not command.force and is_due_as_step(state, command.repeats.work):
+        message = f"run {command.replay_of} is a step that its open workflow run may still repeat"
+        hint = "wait for the workflow run to end, or cancel it"
+        return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
     run = _requested_run(state, state.requested_version(job, command.version), command, context)
     yield from replace_runs(state, job, run, context)
     inputs = run.context.inputs if run.context else command.inputs

@@ -29,7 +29,7 @@ from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
 from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
-from engine.state.outcomes import is_repeated_since
+from engine.state.repairs import is_repeated_since
 from engine.state.rules.registry import evolves
 from engine.state.state import State
 
@@ -43,7 +43,8 @@ def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None
         return None
     run, since_us = command.replay_of, command.planned_us or state.now
     if first := state.resumed.get(run):
-        message, hint = f"run {run} was already resumed as {first}", "set force to resume it again"
+        message = f"run {run} was already resumed as {first}"
+        hint = "set force to resume it again"
     elif (
         state.level >= 5
         and command.repeats

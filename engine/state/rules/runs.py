@@ -40,6 +40,8 @@ def new_run(
         "status": Status.PENDING,
         "due_us": state.now,
         "planned_us": state.now if context.first_run else 0,
+        # If a workflow's step is repeated on its own, a resume of the workflow needs its output.
+        "captures_output": bool(context.first_run) and context.cause is Trigger.WORKFLOW,
         "context": context if stores_context and state.level >= 5 else UNSET,
     }
     return Execution(

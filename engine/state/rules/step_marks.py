@@ -9,7 +9,7 @@ from engine.state.flows import Flow
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.executions import USER_CANCELLATION
 from engine.state.messages.workflows import InternalStepResult, MarkStep, StepSettled
-from engine.state.outcomes import record_mark
+from engine.state.repairs import record_mark
 from engine.state.rules.cleanup import cancel_run
 from engine.state.rules.registry import Context, Decision, decides
 from engine.state.rules.steps import FINAL, set_step

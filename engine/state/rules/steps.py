@@ -29,6 +29,7 @@ from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
+from engine.state.repairs import supersede_steps
 from engine.state.rules.resumes import prepare_retry, remember_for_retry
 from engine.state.state import State
 
@@ -54,6 +55,8 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
         flow.keeps_all_outputs = bool(graph.dynamic_readers)
     if flow.steps:
         prepare_retry(flow, graph, state.level)
+    elif execution.is_repeat and state.level >= 5:
+        supersede_steps(state, execution)
     flow.abort, flow.injected = None, {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}

@@ -141,7 +141,7 @@ def _start_step(
         state,
         state.stable_version(job),
         identity,
-        _step_context(flow, run, going, identity),
+        _step_context(state, run, going, identity),
         stores_context=not is_own and going.change is None,
         planned_us=context.at,
         change=going.change,
@@ -165,9 +165,9 @@ def _start_step(
     return [identity]
 
 
-def _step_context(flow: Flow, run: Execution, going: StepStart, identity: str) -> RunContext:
+def _step_context(state: State, run: Execution, going: StepStart, identity: str) -> RunContext:
     """Return a step's context. The same step of a repeated workflow run does the same work."""
-    parent = run.full_context
+    parent, flow = run.full_context, state.flows[run.id]
     work = f"{parent.work}/{going.node}"
     if going.item >= 0 and not is_step(going.job_id):
         work += f"/{entry_keys([flow.items[going.node].values[going.item]])[0]}/{going.item}"
@@ -176,6 +176,7 @@ def _step_context(flow: Flow, run: Execution, going: StepStart, identity: str) -
         going.job_id,
         identity,
         flow.scheduled_us or run.scheduled_us,
+        timezone=parent.timezone or state.dispatched_version(run).spec.timezone,
         work=work,
         initiator=parent.initiator,
         requested_by=parent.requested_by,

@@ -38,6 +38,6 @@ class HealthView(ScheduleView):
         ]
 
     def _health(self, job: Job, *, is_paused: bool) -> Health:
-        awaits_approval = job.spec.is_workflow and self.awaits_approval(job)
+        awaits_approval = job.spec.is_workflow and bool(self.pending_approvals(job))
         last = self.last_run(job.id)
         return health_of(job, last, is_paused=is_paused, awaits_approval=awaits_approval)

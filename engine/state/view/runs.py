@@ -17,7 +17,7 @@ from engine.state.dependencies import fire_outcome_at, runs_to_recheck
 from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress, progress_of
 from engine.state.long_waits import long_waits
-from engine.state.outcomes import recent_outcome
+from engine.state.repairs import recent_outcome
 from engine.state.slots import (
     SemaphoreUsage,
     semaphore_usage,
@@ -86,15 +86,16 @@ class RunView(BaseView):
         with self._lock:
             return recent_outcome(self._state, job_id, work, since_us)
 
-    def awaits_approval(self, job: Job) -> bool:
-        """Return whether an open run of a workflow waits for a user to approve one of its steps."""
+    def pending_approvals(self, job: Job) -> list[tuple[ExecutionId, str, str]]:
+        """Return the run, name and message of each workflow step that waits for approval."""
         runs = self.open_executions(job.id) if job.spec.is_workflow else ()
-        return any(
-            graph_of(progress.workflow).nodes[step].type == "approval"
+        return [
+            (run.id, step, str(node.config.get("message", "")))
             for run in runs
             if (progress := self.flow(run.id))
             for step in progress.waits
-        )
+            if (node := graph_of(progress.workflow).nodes[step]).type == "approval"
+        ]
 
     def open_executions(self, job_id: JobId | None = None) -> list[Execution]:
         """Return the open runs of one job or of all jobs, oldest first."""

@@ -71,8 +71,8 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *("is_step_blocked", "deadlock", "has_queued_runs", "long_waits", "enclosing_runs"),
         *("job_changes", "denial_of_change", "is_active", "delegations"),
-        *("pauses_for", "failing_jobs", "awaits_approval"),
-        *("alerted_index", "worker_restrictions", "begin_command"),
+        *("pauses_for", "failing_jobs", "pending_approvals"),
+        *("alerted_index", "worker_restrictions", "begin_command", "sealer", "sensitive_paths"),
     }
 )
 """`View` members that need no filter: cluster-wide, public or built on filtered ones."""

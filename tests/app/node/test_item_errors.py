@@ -22,7 +22,7 @@ from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
 from engine.model.runs.execution import Status
 from engine.scheduler import events as event_runs
-from engine.scheduler import preparation
+from engine.scheduler import variables
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.engine.scheduler.test_item_errors import running
 from tests.features.autoscaling.test_scale_applier import make_applier, wait_for_status
@@ -116,7 +116,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
 async def test_an_event_run_that_cannot_be_prepared_fails_with_the_cause(node, injector):
     door, client = node
     await post_ok(client, "triggers", TRIGGER)
-    injector.fail(preparation, "evaluate_request", lambda _, known: known["event"]["id"] == "bad")
+    injector.fail(variables, "evaluate_request", lambda _, known: known["event"]["id"] == "bad")
     sent = await send(client, [ORDER | {"id": name} for name in NAMES])
     bad, good = (event["results"][0]["execution_id"] for event in sent)
     view = door.store.view

@@ -145,7 +145,7 @@ async def test_jobs_fire_while_an_expression_is_being_evaluated(monkeypatch):
         is_evaluating.set()
         return may_finish.wait(30)
 
-    monkeypatch.setattr(workflows, "evaluate", slow_expression)
+    monkeypatch.setattr("engine.scheduler.variables.evaluate", slow_expression)
     spec = workflow_spec({"slow": {"type": "condition", "config": {"expression": "true"}}})
     async with running_scheduler("ignore") as leader:
         job = NewJob(id="job_w", spec=spec, enabled=True, next_us=None)

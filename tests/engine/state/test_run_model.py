@@ -1,14 +1,17 @@
 """Tests for the admission check and for outcomes, across the ways in which runs wait."""
 
+from datetime import UTC, datetime
+
 import duckdb
 import pytest
 
+from engine.core.clock import from_datetime
 from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import OUTCOME_SQL, OVERRUN_SUFFIX, STOPPED_SUFFIX, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.messages.executions import FiresSkipped, MarkRunDone
-from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE
+from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE, job_step
 from tests.kit.jobs import SECOND
 
 # Each function yields a waiting run, and then ends its wait.
@@ -178,3 +181,115 @@ def test_python_and_sql_agree_on_outcomes(status, reason, outcome):
     with duckdb.connect() as db:
         assert db.execute(query, [status, reason]).fetchone() == (outcome,)
     assert outcome_of(status, reason) == outcome
+
+
+def health(machine):
+    return machine.view.health(machine.state.jobs["job_a"], machine.now)
+
+
+def manual_run(machine, **fields):
+    machine.now += SECOND
+    return machine.start(machine.trigger(**fields))
+
+
+def rerun(machine, run):
+    context = machine.end(run).execution.full_context
+    return manual_run(machine, trigger=Trigger.REPLAY, replay_of=run, repeats=context)
+
+
+@pytest.mark.parametrize("start_later", [manual_run, lambda machine: machine.fire()])
+def test_an_older_success_does_not_hide_a_newer_failure(machine, start_later):
+    machine.add(next_us=machine.now + MINUTE, **ONCE)
+    older = manual_run(machine)
+    machine.report(start_later(machine), "failed")
+    machine.report(older)
+    assert health(machine) == "failing"
+
+
+@pytest.mark.parametrize("repeated", [0, 1])
+def test_a_job_recovers_after_a_failed_fire_time_and_a_failed_manual_run(machine, repeated):
+    machine.add(**ONCE)
+    runs = [machine.fire(), manual_run(machine)]
+    for run in runs:
+        machine.report(run, "failed")
+    machine.report(rerun(machine, runs[repeated]))
+    assert health(machine) == "healthy"
+
+
+def test_a_failed_rerun_leaves_a_success_in_place(machine):
+    machine.add(**ONCE)
+    machine.report(run := machine.fire())
+    machine.report(rerun(machine, run), "failed")
+    assert health(machine) == "healthy"
+
+
+def test_each_failed_run_of_a_backfill_needs_its_own_repair(machine):
+    machine.add(**ONCE)
+    machine.report(machine.fire())
+    machine.backfill(parallel=2)
+    machine.lead(BeginBackfill, id="bf", fires=((10 * SECOND, 20 * SECOND), (20 * SECOND, None)))
+    runs = [*machine.runs]
+    for run in runs:
+        machine.report(machine.start(run), "failed")
+    for run in reversed(runs):
+        assert health(machine) == "failing"
+        machine.report(rerun(machine, run))
+    assert health(machine) == "healthy"
+
+
+def test_older_work_does_not_repair_a_failure_from_before_the_upgrade(machine):
+    machine.level = 4
+    machine.add(**ONCE)
+    machine.report(machine.fire(), "failed")
+    machine.level = 5
+    machine.backfill()
+    begin_backfill(machine)
+    machine.report(machine.start(*machine.runs))
+    assert health(machine) == "failing"
+
+
+def test_a_run_with_inputs_does_not_replace_a_fire_time(machine):
+    machine.add(concurrency="replace", inputs={"shop": "all"})
+    runs = [machine.fire(), manual_run(machine, inputs={"shop": "one"})]
+    machine.prepare()
+    assert [machine.runs[run].wait_reason for run in runs] == [None, Reason.OVERLAP]
+
+
+def test_a_repeat_does_not_get_the_default_of_a_renamed_input(machine):
+    machine.add(inputs={"stage": "prod"}, **ONCE)
+    run = manual_run(machine, inputs={"stage": "test"})
+    machine.prepare()
+    machine.report(run, "failed")
+    machine.edit(inputs={"environment": "prod"})
+    repeat = rerun(machine, run)
+    machine.prepare()
+    assert "inputs.stage: is no longer an input" in machine.end(repeat).reason
+
+
+@pytest.mark.parametrize("inputs", [{}, {"unrelated": 1}])
+def test_a_step_has_the_date_of_its_workflow(machine, inputs):
+    machine.add(webhook={"url": "http://h/${{ run.date }}"})
+    machine.now += 10 * HOUR
+    machine.launch({"only": job_step("a", inputs=inputs)}, timezone="Asia/Tokyo")
+    machine.prepare()
+    assert machine.runs[machine.steps("only")[0]].change.url == "http://h/1970-01-02"
+
+
+@pytest.mark.parametrize(
+    ("body", "sent"),
+    [
+        ("${{ run.previous_date }}", "2026-12-25"),
+        ("${{ inputs.b }}", "x-y"),
+        ("${{ '$' }}{{ inputs.other }}", "${{ inputs.other }}"),
+    ],
+)
+def test_values_in_the_first_run_of_an_interval(machine, body, sent):
+    machine.add(
+        next_us=from_datetime(datetime(2027, 1, 8, 9, tzinfo=UTC)),
+        schedule="@every 2w from 2027-01-08 09:00",
+        inputs={"a": "x", "b": "${{ inputs.a }}-y"},
+        webhook={"url": "http://h/", "body": body},
+    )
+    run = machine.fire()
+    machine.prepare()
+    assert machine.runs[run].change.body == sent

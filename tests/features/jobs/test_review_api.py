@@ -68,9 +68,7 @@ async def test_an_author_cannot_rerun_with_changes(cluster):
     key, run = await key_of(cluster, "a"), await cluster.call("POST", f"{PATH}/trigger")
     cluster.leader.finish()
     replay = f"executions/{run['id']}/replay"
-    await cluster.call(
-        "POST", replay, {"change": EDIT["webhook"]}, key=key, status=403
-    )
+    await cluster.call("POST", replay, {"change": EDIT["webhook"]}, key=key, status=403)
     await cluster.call("POST", replay, key=key)
 
 

@@ -242,14 +242,19 @@ async def test_during_an_upgrade_only_the_third_skipped_run_is_reported(cluster)
 
 
 @pytest.mark.parametrize(
-    ("jobs", "expected"), [([], FAILED), (["a"], FAILED), (["default/a"], ["chat: a failed"])]
+    ("namespace", "jobs", "expected"),
+    [
+        ("team", [], FAILED),
+        ("team", ["a"], ["chat: a failed"]),
+        ("default", ["a"], ["chat: a failed"]),
+    ],
 )
 async def test_a_team_channel_gets_another_namespace_only_if_a_rule_names_it(
-    cluster, jobs, expected
+    cluster, namespace, jobs, expected
 ):
     cluster.save("channel/team/chat")
     cluster.save("rule/default/default")
-    cluster.save("rule/team/own", channels=["chat"], jobs=jobs)
+    cluster.save(f"rule/{namespace}/own", channels=["team/chat"], jobs=jobs)
     cluster.add()
     cluster.fail(cluster.fire())
     assert await cluster.notified() == expected

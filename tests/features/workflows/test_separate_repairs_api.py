@@ -72,6 +72,8 @@ async def test_a_redrive_leaves_a_step_to_the_retry_of_its_workflow(workflows, c
     run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"charge"}
     while door.store.view.execution(run["id"]).attempt == 1:
         workflows.step()
+    (letter,) = await dead_letters(client)
+    assert (await client.post(f"/api/v1/executions/{letter}/replay")).status_code == 409
     await repair(client, *await dead_letters(client), "redrive")
     assert (finish(workflows), finish(workflows)) == (["charge"], [])
 
@@ -110,3 +112,63 @@ async def test_a_run_is_not_resumed_after_a_backfill_of_its_fire_time(workflows,
     _, failed = (await response_data(client.get(f"{PATH}/runs")))["runs"]
     assert "was already repeated" in await workflows.rejection(failed)
     assert (await workflows.resume(failed, force=True))["status"] == "success"
+
+
+async def test_a_resume_with_another_list_leaves_no_dead_letters(workflows, client):
+    await workflows.create({"a": CHARGE | {"each": "inputs.ids"}}, inputs={"ids": [1, 2]})
+    run = await workflows.start(broken=["charge"])
+    await repair(client, (await dead_letters(client))[0], "redrive")
+    await workflows.resume(run, inputs={"ids": [2]})
+    assert (finish(workflows), await dead_letters(client)) == ([], [])
+
+
+async def test_a_failed_compensation_is_obsolete_after_a_resume(workflows, client):
+    nodes = {"a": call("order"), "b": call("ship"), "c": CHARGE | {"compensates": "a"}}
+    await workflows.create(nodes, "a -> b")
+    run = await workflows.start(broken=["ship", "charge"])
+    assert len(await dead_letters(client)) == 1
+    await workflows.resume(run)
+    assert await dead_letters(client) == []
+
+
+@pytest.mark.parametrize("repaired", ["run", "step"])
+async def test_the_steps_after_a_repair_get_their_setup_again(workflows, client, repaired):
+    cleanup = call("unmount") | {"undoes": "a", "condition": "all_complete"}
+    nodes = {"a": call("mount"), "b": CHARGE, "c": call("verify"), "d": cleanup}
+    await workflows.create(nodes, "a -> b", "b -> c", "c -> d")
+    run = await workflows.start(broken=["charge"])
+    if repaired == "run":
+        await repair(client, *await dead_letters(client), "mark-done")
+        await workflows.resume(run)
+    else:
+        await client.post(f"{PATH}/runs/{run['id']}/nodes/b/mark-done", json=NOTE)
+        finish(workflows)
+    assert workflows.called == ["mount", "verify", "unmount"]
+
+
+@pytest.mark.parametrize(("action", "refusal"), [("repair", "was repaired"), ("reject", "no fire")])
+async def test_a_backfill_respects_repairs_and_rejections(workflows, client, door, action, refusal):
+    await workflows.create({"a": CHARGE, "b": {"type": "approval"}}, "a -> b", schedule="@daily")
+    path = "/api/v1/jobs/default/nightly/backfill"
+    period = {"from": rfc3339(door.store.now_us() - DAY_US)}
+    await client.post(path, json=period | {"which": "all"})
+    finish(workflows, ["charge"])
+    if action == "repair":
+        await repair(client, *await dead_letters(client), "mark-done")
+    else:
+        run = await workflows.resume(*(await response_data(client.get(f"{PATH}/runs")))["runs"])
+        await client.post(f"{PATH}/runs/{run['id']}/nodes/b/reject")
+        finish(workflows)
+    assert door.history.wait_for(door.store.index, 60)
+    assert refusal in (await client.post(path, json=period)).text
+
+
+async def test_redacted_values_are_never_sent(workflows, client):
+    await workflows.create({"a": call("list"), "b": call("mail")}, "a -> b", inputs={"token": ""})
+    copied = await client.post(f"{PATH}/trigger", json={"inputs": {"token": "***"}})
+    assert "is redacted" in copied.text
+    workflows.responses["list"] = "***"
+    run = await workflows.start(broken=["mail"])
+    await client.patch(PATH, json={"nodes": {"b": call("mail${{ steps.a.output }}")}})
+    assert "redacted" in (await workflows.resume(run))["error"]
+    assert workflows.called == []

@@ -9,7 +9,6 @@ from starlette.concurrency import run_in_threadpool
 from app.features.chatops.formatting import pause_status_line
 from app.features.chatops.registry import ID_SHOWN, SHOWN_MAX, ChatContext, command
 from app.features.chatops.replies import Button, ChatReply, ChatTime, Line, Link, chat_reply
-from app.features.notifications.approval_alerts import pending_approvals
 from engine.model.incident import Incident
 from engine.model.jobs.job import Job
 
@@ -35,7 +34,7 @@ def _job_status(context: ChatContext, job: Job) -> ChatReply:
         lines.append(("Last run: ", last.status.value, ", ", ChatTime(last.scheduled_us), in_a_row))
     lines.append(("Next run: ", ChatTime(next_us) if next_us else "none"))
     buttons = [Button("Resume", f"resume {name}") if is_held else Button("Pause", f"pause {name}")]
-    for run, step, question in islice(pending_approvals(context.services.view, job), SHOWN_MAX):
+    for run, step, question in islice(context.services.view.pending_approvals(job), SHOWN_MAX):
         typed = f"{run[:ID_SHOWN]} {step}"
         lines.append(f"{question or step} (approve {typed})")
         buttons.append(Button(f"Approve {step}", f"approve {typed}"))
