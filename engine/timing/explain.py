@@ -8,7 +8,7 @@ into the canonical grammar.
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from engine.core.clock import to_datetime
 from engine.core.english import CRON_WEEKDAYS
@@ -31,11 +31,14 @@ from engine.timing.fields import (
     parse_set,
     values_of,
 )
-from engine.timing.fixed_start import FixedStartInterval
 from engine.timing.parse import Timing, fixed_start_interval, is_reboot, schedule_of
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once
 from engine.timing.spread import has_spread
 from engine.timing.union import expressions_of
+
+if TYPE_CHECKING:
+    from engine.timing.fixed_start import FixedStartInterval
+
 
 _MONTHS: Final = (
     *("January", "February", "March", "April", "May", "June"),

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable
 from datetime import UTC, datetime
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 from zoneinfo import ZoneInfo
 
 from engine.core.clock import SECOND_US, from_datetime
@@ -17,10 +17,13 @@ from engine.timing import dialects, spread
 from engine.timing.cron import Cron, DstPolicy, ShiftedCron
 from engine.timing.dialects import GRAMMARS, Dialect
 from engine.timing.fields import DESCRIPTORS, FieldError, parse_fields
-from engine.timing.fixed_start import FixedStartInterval
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once, Schedule, Span
 from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR, CronUnion, expressions_of
 from engine.timing.zones import Zone, find_zone
+
+if TYPE_CHECKING:
+    from engine.timing.fixed_start import FixedStartInterval
+
 
 TEXT_LENGTH_MAX: Final = 1_000
 MANUALLY: Final = "@manually"
@@ -101,6 +104,8 @@ def fixed_start_interval(text: str) -> FixedStartInterval | None:
     match = _FIXED_START.fullmatch(text)
     if match is None:
         return None
+    from engine.timing.fixed_start import FixedStartInterval  # few jobs have one
+
     hint = "@every 2w from 2027-01-08 09:00, which uses the job's time zone"
     start = _moment(match[2], hint)
     if start.tzinfo or start.microsecond:

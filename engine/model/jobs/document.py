@@ -17,7 +17,6 @@ from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.calendar import NAME as CALENDAR_NAME
-from engine.model.credentials.literal_secrets import secret_fields
 from engine.model.credentials.references import (
     has_escapes,
     is_level_4_name,
@@ -382,6 +381,8 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
 
 def _target_with_expressions(spec: JobSpec) -> Document:
     """Return a job's target. A credential that is only an expression is not redacted."""
+    from engine.model.credentials.literal_secrets import secret_fields  # few jobs need it
+
     document = target_document(spec)
     if webhook := document.get("webhook"):
         for name in {"url", "headers"}.difference(secret_fields(spec)):

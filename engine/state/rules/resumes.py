@@ -17,7 +17,6 @@ from engine.model.workflows.checkpoint import (
     partly_done,
 )
 from engine.model.workflows.repeats import Repeats, steps_to_repeat
-from engine.model.workflows.repeats_before_level_5 import former_repeats, former_sub_run_repeats
 from engine.model.workflows.workflow import (
     Graph,
     Step,
@@ -125,6 +124,8 @@ def prepare_retry(flow: Flow, graph: Graph, level: int) -> None:
             for results in (flow.known, flow.known_entries, flow.marks):
                 results.pop(name, None)
     else:
+        from engine.model.workflows.repeats_before_level_5 import former_repeats
+
         repeated = former_repeats(level, graph, flow.failed, flow.succeeded)
     flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in repeated}
     flow.known |= {name: step for name, step in flow.succeeded.items() if name not in repeated}
@@ -191,6 +192,8 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
         if state.level >= 5:
             repeats = _repeats(inner, graph, inner.effective)
         else:
+            from engine.model.workflows.repeats_before_level_5 import former_sub_run_repeats
+
             repeats = former_sub_run_repeats(graph, done, inner.failed, inner.undone)
         flow.sub_runs.setdefault(part.node, {})[key] = done.without(graph, repeats.steps)
         if any(_is_at_most_once(state, event.job, name) for name in repeats.duplicated):

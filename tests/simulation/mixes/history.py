@@ -74,8 +74,11 @@ class MemoryHistory:
     def _look_up(self, query: str, parameters: dict[str, str]) -> list[Any] | None:
         rows = None
         if query == sql("run_contexts"):
+            runs = (self._select("run_contexts", "execution_id", run) for run in parameters["ids"])
+            rows = [self._context(*found) for found in runs if found]
+        elif query == sql("run_origins"):
             runs = (self._select("executions", "id", run) for run in parameters["ids"])
-            rows = [self._context(found[0]) for found in runs if found]
+            rows = [self._origin(*found) for found in runs if found]
         elif "FROM workflow_records WHERE run_id" in query:
             records = self._select("workflow_records", "run_id", parameters["run"])
             rows = [(record["step"], record["data"]) for record in records]
@@ -85,10 +88,14 @@ class MemoryHistory:
             rows = [*map(self._step, self._select("workflow_steps", "run_id", parameters["run"]))]
         return rows
 
-    def _context(self, run: dict[str, Any]) -> tuple[Any, ...]:
-        (context,) = self._select("run_contexts", "execution_id", run["id"]) or [{}]
+    def _context(self, row: dict[str, Any]) -> tuple[Any, ...]:
+        (run,) = self._select("executions", "id", row["execution_id"])
+        return run["id"], row | {"fire_us": run["scheduled_time"]}, row["data"]
+
+    def _origin(self, run: dict[str, Any]) -> tuple[Any, ...]:
+        """Describe a run without a context, which at the current level has no values."""
         names = ("id", "job_id", "trigger", "scheduled_time", "replay_of")
-        return *map(run.get, names), context, context.get("data", "{}"), None, False
+        return *map(run.get, names), "{}", "{}", [], False, "", ""
 
     def _step(self, step: dict[str, Any]) -> tuple[Any, ...]:
         run = self.execution(step["execution_id"]) or {"response": "", "attempts": 0}
