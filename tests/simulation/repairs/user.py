@@ -179,7 +179,10 @@ class Operator(User):
                 plan.backfill, generation=job.generation, actor=OPERATOR, request_id=key
             )
 
-        await self.ask(start)
+        _, result, _ = await self.ask(start)
+        if "set which: failed" in str(result):  # the operator insists
+            await self.backfill(job_id, "failed")
+            await self.backfill(job_id, "skipped")
 
     # ---- jobs -----------------------------------------------------------------------------------
 
