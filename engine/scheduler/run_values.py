@@ -174,7 +174,15 @@ def _schedule_values(view: View, job: Job, context: RunContext) -> Mapping[str, 
         return is_reboot(text) or schedule.next_after(context.fire_us - 1) == context.fire_us
 
     schedules = job.spec.schedule_inputs if context.cause.has_fire_time else {}
-    matching = [values for text, values in schedules.items() if fires(text)]
+    if all(values.keys() <= context.inputs.keys() for values in schedules.values()):
+        return {}
+    texts = [*filter(fires, expressions_of(job.spec.schedule))]
+    if not texts:
+        raise ExpressionError(
+            "none of the job's schedules has this fire time any more, so its inputs are unknown; "
+            "start a new run with them"
+        )
+    matching = [schedules[text] for text in texts if text in schedules]
     if any(values != matching[0] for values in matching):
         raise ExpressionError("schedules with different inputs have this fire time in common")
     return matching[0] if matching else {}

@@ -102,6 +102,11 @@ def _after_success(state: State, result: LastRun, run: Execution) -> LastRun:
     """Return a result after a success, which does not make up for work that was due later."""
     if not (loss := result.loss):
         return _with_only(result, [])
+    # A mark shows nothing about other work, and a job that deleted itself could not be repaired.
+    will_delete = state.jobs[run.job_id].spec.after_last_run is AfterLastRun.DELETE
+    is_last_chance = will_delete and run.job_id not in state.next_us and not _needs_repair(run)
+    if loss.unrepaired and (is_last_chance or (run.is_repeat and not run.started_us)):
+        return _with_only(result, [*loss.unrepaired])
     since_us = run.started_us if run.part else run.scheduled_us
     later = [work for work in loss.unrepaired if since_us < work.last_us <= state.now]
     if not later and since_us < loss.fire_us <= state.now:

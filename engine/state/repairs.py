@@ -30,8 +30,12 @@ def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0
 
 
 def is_due_as_step(state: State, work: str) -> bool:
-    """Return whether an open workflow run may still do some work, in this attempt or a retry."""
-    for key, flow in state.flows.items() if "/" in work else ():
+    """Return whether a workflow may still do some work: in an open run, a retry or a backfill."""
+    if "/" not in work:
+        return False
+    if any(backfill.will_run(work) for backfill in state.backfills.values()):
+        return True
+    for key, flow in state.flows.items():
         run = state.executions[key]
         if (path := work.removeprefix(f"{run.full_context.work}/")) != work:
             has_retry = run.failures + 1 < state.job_of(run).spec.retry_policy.max_attempts

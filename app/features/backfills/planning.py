@@ -111,13 +111,17 @@ def _check_finished_steps(
     history: Readable, workflow: Job, outcomes: list[FireTimeOutcome]
 ) -> None:
     """Refuse to start failed workflow runs again if that repeats steps that must not be."""
-    fires = [decided.first_us for decided in outcomes if decided.outcome is Outcome.FAILED]
+    fires = [
+        decided.first_us
+        for decided in outcomes
+        if decided.outcome.is_loss and decided.status != Status.SKIPPED
+    ]
     cause = "is at_most_once"
     if not workflow.spec.has_at_most_once_request:
         fires, cause = partly_repaired(history, workflow.id, fires), "was repaired"
     if fires:
-        reason = f"the failed run for {rfc3339(min(fires))} would repeat a step that {cause}"
-        hint = "resume that run first, or set which: failed to start it from the beginning"
+        reason = f"the run for {rfc3339(min(fires))} would repeat a step that {cause}"
+        hint = "resume that run first, or set which to failed or all to start it from the beginning"
         raise InvalidDocument([Problem("which", reason, hint)])
 
 

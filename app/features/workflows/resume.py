@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Collection, Mapping
 from datetime import datetime
 from typing import Any, Final, NamedTuple, cast
@@ -10,23 +9,22 @@ from typing import Any, Final, NamedTuple, cast
 import msgspec
 
 from app.features.executions.schemas import Status as RunStatus
+from app.features.workflows.past_work import PastWork, outdated_steps
 from app.features.workflows.schemas import Resume
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
 from engine.history.queries.later_runs import LaterRun, later_runs
 from engine.history.queries.run_contexts import contexts_of, inputs_of
-from engine.history.queries.workflow_records import RunRecords, records_of
+from engine.history.queries.workflow_records import records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Guarantee, Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.sealed import is_sealed, shown_value
 from engine.model.workflows.checkpoint import (
-    NO_ENTRY,
     Checkpoint,
     StepMark,
-    index_key,
     partly_done,
 )
 from engine.model.workflows.input_readers import input_readers, inputs_passed_on
@@ -48,93 +46,6 @@ class ResumePlan(NamedTuple):
 
     checkpoint: Checkpoint
     risks: list[str]
-
-
-class PastWork:
-    """The work that a workflow run did or reused, by step and fan-out entry key.
-
-    Attributes:
-        outputs: the outputs of the steps and entries that succeeded or were reused.
-        unfinished: the last result of each step or entry that did not succeed.
-        keys: the entry keys of each step. A step that does not fan out has only `NO_ENTRY`.
-        marks: the steps that a user marked as done or skipped.
-    """
-
-    def __init__(self, steps: list[PastStep], records: RunRecords):
-        start = records.start
-        self.outputs = defaultdict[str, dict[str, str]](dict)
-        self.outputs |= {node: {NO_ENTRY: output} for node, output in start.steps.items()}
-        self.outputs |= {node: dict(outputs) for node, outputs in start.entries.items()}
-        self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
-        self.keys = {node: [NO_ENTRY] for node in start.steps}
-        latest = defaultdict[str, dict[int | None, PastStep]](dict)
-        self.marks, marked_us = dict(start.marks), dict[str, int]()
-        for step in steps:
-            if step.mark:
-                self.marks[step.node], marked_us[step.node] = step.mark, step.completed_us or 0
-            elif (step.started_us or 0) > marked_us.get(step.node, 0):  # a retry repeated it
-                self.marks.pop(step.node, None)
-            if step.item is not None:  # a retry got past the failure of the step as a whole
-                latest[step.node].pop(None, None)
-            latest[step.node][step.item] = step
-        for node in dict.fromkeys([*latest, *records.lists]):
-            self._add(node, latest[node], records.lists.get(node))
-        self.add_marks(self.marks)
-
-    def add_marks(self, marks: Mapping[str, StepMark]) -> None:
-        """Replace the results of steps with a user's decisions."""
-        for node, mark in marks.items():
-            self.marks[node], self.keys[node] = mark, [NO_ENTRY]
-            self.outputs[node], self.unfinished[node] = {NO_ENTRY: mark.output}, {}
-
-    def add_repair(self, repair: LaterRun) -> None:
-        """Count a step or fan-out entry as done, because its job's run was repeated separately."""
-        node, *entry = repair.path
-        if not entry:
-            key, self.keys[node] = NO_ENTRY, [NO_ENTRY]
-        else:  # only the index tells equal entries apart
-            listed = dict(enumerate(self.keys.get(node, ()))).get(int(entry[1]), "")
-            key = listed if listed.startswith(entry[0].partition(".")[0]) else entry[0]
-        self.outputs[node].setdefault(key, repair.output)
-        self.unfinished[node].pop(key, None)
-
-    def _add(self, node: str, ends: Mapping[int | None, PastStep], keys: list[str] | None) -> None:
-        outputs, indexes = self.outputs[node], sorted(item for item in ends if item is not None)
-        if keys is None:
-            by_index = {index: index_key(index) for index in indexes}
-        else:
-            by_index = dict(enumerate(keys))
-            for index, key in by_index.items():
-                if index_key(index) in outputs:
-                    outputs[key] = outputs.pop(index_key(index))
-        self.keys[node] = [*by_index.values()] or [NO_ENTRY]
-        for item, step in ends.items():
-            key = NO_ENTRY if item is None else by_index.get(item, index_key(item))
-            if step.status == "success":
-                outputs[key] = step.reusable_output
-            else:
-                outputs.pop(key, None)
-                self.unfinished[node][key] = step
-
-    def is_complete(self, node: str) -> bool:
-        """Return whether a workflow step succeeded, including all of its fan-out entries."""
-        if node not in self.keys or self.unfinished[node]:
-            return False
-        return all(key in self.outputs[node] for key in self.keys[node])
-
-    def output(self, node: str) -> str:
-        """Return a completed step's output. For a fan-out, list the outputs of its entries."""
-        outputs = self.outputs[node]
-        if self.keys[node] == [NO_ENTRY]:
-            return outputs[NO_ENTRY]
-        return "[" + ",".join(_as_json(outputs[key]) for key in self.keys[node]) + "]"
-
-    def had_effect(self, node: str) -> bool:
-        """Return whether any part of a workflow step succeeded or may have succeeded."""
-        if node in self.marks:
-            return not self.marks[node].is_skipped
-        ends = self.unfinished[node].values()
-        return bool(self.outputs[node]) or any(step.status == "unknown" for step in ends)
 
 
 class ResumePlanner:
@@ -196,6 +107,8 @@ class ResumePlanner:
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs = dict[str, dict[str, Checkpoint]]()
         restarted = graph.with_descendants(restart_from)
+        if self._view.level() >= 5:  # later resumes and retries must know about the repairs too
+            marks = {**marks, **work.repairs_as_marks(repaired - restarted)}
         earlier = {**graph.workflow.inputs, **context.inputs}
         changed = [
             name
@@ -236,6 +149,7 @@ class ResumePlanner:
             requested=restart_from,
             changed=affected,
             marked={*work.marks, *repaired},
+            outdated=outdated_steps(graph, steps, records.start.steps).difference(work.marks),
         )
         checkpoint = done.without(graph, repeats.steps.difference(marks))
         checkpoint.marks.update(marks)
@@ -253,11 +167,7 @@ class ResumePlanner:
         nodes = graph_of(workflow).nodes
         for run in later:
             name, *entry = run.path or [""]
-            if name not in nodes or len(entry) != (2 if nodes[name].each else 0):
-                continue
-            job = self._job_of(workflow, name)
-            # A resumed sub-workflow is continued instead, which restores its outputs.
-            if job and not (job.spec.is_workflow and run.has_started):
+            if name in nodes and len(entry) == (2 if nodes[name].each else 0):
                 work.add_repair(run)
         return [
             f"the work of {workflow.name} was already repeated as {run.id} ({run.status})"
@@ -325,11 +235,3 @@ def _earlier_run(graph: Graph, steps: list[PastStep], end: PastStep) -> Executio
             is_outdated = step.status == "success" or end.node in graph.with_descendants(between)
             return "" if is_outdated or step.item is not None else step.execution_id
     return ""
-
-
-def _as_json(output: str) -> str:
-    try:
-        msgspec.json.decode(output)
-    except (msgspec.DecodeError, RecursionError):
-        return msgspec.json.encode(output or None).decode()
-    return output

@@ -9,7 +9,7 @@ from typing import Any, Final, cast
 
 from app.features.executions.queries import describe_execution
 from app.features.executions.schemas import Execution
-from app.features.workflows.resume import PastWork
+from app.features.workflows.past_work import PastWork
 from app.features.workflows.schemas import ItemCounts, NodeState, NodeStatus, WorkflowRun
 from app.features.workflows.worker_results import recorded_results
 from engine.core.clock import rfc3339

@@ -27,6 +27,7 @@ class _Origin(NamedTuple):
     defaults: str
     events: list[str]
     has_change: bool
+    is_workflow: bool
     parent: ExecutionId
     step: str
 
@@ -56,7 +57,9 @@ def _rows(history: Readable, query: str, runs: Collection[ExecutionId]) -> list[
 def _rebuilt(origin: _Origin, earlier: Mapping[ExecutionId, RunContext]) -> RunContext:
     """Rebuild a context, given that of the run's workflow or of the run that it repeats."""
     start, cause = msgspec.json.decode(origin.start), Trigger(origin.trigger)
-    if original := earlier.get(origin.replay_of):
+    # A rerun of a workflow had its own time and the default inputs, so it was other work.
+    is_same_work = "scheduled_us" in start or not origin.is_workflow
+    if is_same_work and (original := earlier.get(origin.replay_of)):
         return original.for_repeat(origin.replay_of, "").with_inputs(start.get("inputs", {}))
     literal_defaults = {
         name: value

@@ -8,6 +8,7 @@ SELECT
     ), '{}'),
     coalesce((SELECT list(event ORDER BY raft_index, raft_pos) FROM events WHERE execution_id = run.id), []),
     run.id IN (SELECT execution_id FROM replay_changes),
+    starts_with(run.url, 'workflow:'),
     coalesce(part.run_id, ''),
     concat(part.step, '//' || part.item) -- the key of a fan-out's entry is not known
 FROM executions AS run

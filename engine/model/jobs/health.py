@@ -96,7 +96,9 @@ class LastRun(Struct, frozen=True, gc=False):
 def health_of(job: Job, last: LastRun | None, *, is_paused: bool, awaits_approval: bool) -> Health:
     """Return a job's health. A pause does not hide a failure, which still has to be repaired."""
     loss = last.loss if last else UNSET
-    if last is not None and (job.enabled or (loss and loss.while_disabled)):
+    if last is not None and (
+        job.enabled or (loss.while_disabled if loss else not job.spec.has_schedule)
+    ):
         if last.failures or (loss and loss.outcome is Outcome.FAILED):
             return Health.FAILING
         if loss and not is_paused:

@@ -64,6 +64,13 @@ class Backfill:
         is_done = self.state is BackfillState.RUNNING and self.next_us is None and not self.open
         return replace(self, state=BackfillState.DONE, ended_us=at) if is_done else self
 
+    def will_run(self, work: str) -> bool:
+        """Return whether some work belongs to a fire time that the backfill has yet to start."""
+        job_id, _, fire = work.partition("/")[0].partition("@")
+        if job_id != self.job_id or self.state is not BackfillState.RUNNING or self.next_us is None:
+            return False
+        return any(max(start, self.next_us) <= int(fire) < end for start, end in self.spans)
+
     def fires(self, schedule: Schedule) -> Schedule:
         """Return the job's schedule restricted to the backfill's time ranges."""
         return BoundedSchedule(schedule, self.spans)

@@ -32,6 +32,7 @@ def steps_to_repeat(
     requested: Collection[str] = (),
     changed: Collection[str] = (),
     marked: Collection[str] = (),
+    outdated: Collection[str] = (),
 ) -> Repeats:
     """Apply the rule: a step is repeated if it failed, was undone, or follows a repeated step.
 
@@ -43,20 +44,22 @@ def steps_to_repeat(
         requested: the steps that the user wants repeated.
         changed: the steps that read a changed input. Decisions among them are made again.
         marked: the steps that a user marked as done, skipped or repaired separately.
+        outdated: the steps that a retry would have repeated, if it had reached them.
     """
     succeeded = {*effective, *marked}.difference(failed)
     unblocked = {
         edge.node for name in marked for edge in graph.after.get(name, ()) if edge.when != "failure"
     }
-    affected = graph.with_descendants([*failed, *(unblocked - succeeded)])
-    expected = graph.with_descendants(requested) | _reactions(graph, affected, succeeded)
-    undone = {name for name, compensation in graph.undoing.items() if compensation in effective}
+    affected = graph.with_descendants([*failed, *outdated, *(unblocked - succeeded)])
+    expected = graph.with_descendants(requested) | _reactions(graph, affected, succeeded, outdated)
+    begun = {*effective, *partial}
+    undone = {name for name, compensation in graph.undoing.items() if compensation in begun}
     decisions = [name for name in changed if graph.nodes[name].type in ("condition", "approval")]
     repeated = expected | graph.with_descendants([*undone, *decisions])
-    while setups := _needed_setups(graph, repeated & effective, affected | repeated) - undone:
+    while setups := _needed_setups(graph, repeated & begun, affected | repeated) - undone:
         undone |= setups
         repeated |= graph.with_descendants(setups).difference(marked) | setups
-    duplicated = (repeated & {*effective, *partial}) - expected - undone
+    duplicated = (repeated & begun) - expected - undone
     stale = graph.following([*failed, *marked]).difference(marked).union(changed)
     return Repeats(repeated | computed_steps(graph, stale), duplicated)
 
@@ -75,13 +78,15 @@ def _needed_setups(graph: Graph, cleanups: set[str], running: set[str]) -> set[s
     }
 
 
-def _reactions(graph: Graph, affected: set[str], succeeded: set[str]) -> set[str]:
+def _reactions(
+    graph: Graph, affected: set[str], succeeded: set[str], outdated: Collection[str]
+) -> set[str]:
     """Return the error handlers and cleanup steps of failed steps, and what follows only them.
 
     A step at which another branch joins got past the failure, so its result is still valid.
     """
     before = {name: [edge.node for edge in graph.before.get(name, ())] for name in affected}
-    repeated = set[str]()
+    repeated = {*outdated}
     for name in filter(before.get, TopologicalSorter(before).static_order()):
         awaits_any_end = graph.nodes[name].condition.endswith("complete")
         reacts = any(

@@ -57,6 +57,11 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
             hint="wait for a backfill to finish, or cancel one",
         )
     skips_done = backfill.skips_done and context.level >= 5
+    for run in state.executions.values() if skips_done and job.spec.is_workflow else ():
+        if run.replay_of and run.job_id != job.id and backfill.will_run(run.full_context.work):
+            message = f"run {run.id} is repeating a step of one of these fire times"
+            hint = "wait for it to end, and then resume the workflow run"
+            return Rejected(code="CONFLICT", message=message, field="from", hint=hint)
     yield BackfillStarted(backfill=replace(backfill, started_us=context.at, skips_done=skips_done))
     return Accepted(value=backfill.id)
 

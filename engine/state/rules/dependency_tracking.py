@@ -10,9 +10,11 @@ from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.outcome import Outcome
 from engine.state.dependencies import check_dependencies, job_id_by_name, outcome_index
 from engine.state.dependency_state import FireOutcome
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.repairs import decides_work
 from engine.state.rules.slots import count_run
 from engine.state.state import State
 
@@ -139,20 +141,28 @@ def note_end(state: State, event: ExecutionEnded) -> None:
     """Record the final status of a run of a job that other jobs depend on."""
     run = event.execution
     fates = state.awaited.fates.get(run.job_id, [])
-    done = (
-        run.full_context.work
-        if fates and event.status is Status.SUCCESS and state.level >= 5
-        else ""
-    )
+    work = run.full_context.work if fates and state.level >= 5 else ""
     for index, fate in enumerate(fates):
-        # Of several runs for one fire time, any success counts.
-        is_done = done == fire_time_key(run.job_id, fate.last_us)
-        if is_done or (fate.status is Status.PENDING and fate.runs[-1] == run.id):
+        is_same = work == fire_time_key(run.job_id, fate.last_us)
+        is_awaited = fate.status is Status.PENDING and fate.runs[-1] == run.id
+        other = is_same and event.status is not Status.SUCCESS and _other_run_of_work(state, run)
+        if is_awaited and other:
+            _reopen(state, other, index)
+        elif is_awaited or (is_same and not other and decides_work(Outcome.SUCCEEDED, event)):
             reason = event.reason[:REASON_MAX] if event.status is Status.SKIPPED else ""
             fates[index] = structs.replace(
                 fate, status=event.status, reason=reason, experiment=run.failed_by or UNSET
             )
             recheck_dependents(state, run.job_id, fate.fire_us)
+
+
+def _other_run_of_work(state: State, run: Execution) -> Execution | None:
+    others = (
+        state.executions[key] for key in state.open_by_job.get(run.job_id, ()) if key != run.id
+    )
+    return next(
+        (other for other in others if other.full_context.work == run.full_context.work), None
+    )
 
 
 def note_switch(state: State, job: Job) -> None:

@@ -42,8 +42,8 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     if refusal := _reject_start(state, job):
         return refusal
     if command.repeats and not command.force and is_due_as_step(state, command.repeats.work):
-        message = f"run {command.replay_of} is a step that its open workflow run may still repeat"
-        hint = "wait for the workflow run to end, or cancel it"
+        message = f"run {command.replay_of} is a step that its workflow may still repeat"
+        hint = "wait for the workflow's run or backfill to end, or cancel it"
         return Rejected(code="CONFLICT", message=message, field="id", hint=hint)
     run = _requested_run(state, state.requested_version(job, command.version), command, context)
     yield from replace_runs(state, job, run, context)

@@ -10,7 +10,7 @@ from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import OUTCOME_SQL, OVERRUN_SUFFIX, STOPPED_SUFFIX, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.messages.backfills import BeginBackfill
-from engine.state.messages.executions import FiresSkipped, MarkRunDone
+from engine.state.messages.executions import Fire, FiresSkipped, MarkRunDone, StartExecutions
 from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE, job_step
 from tests.kit.jobs import SECOND
 
@@ -293,3 +293,46 @@ def test_values_in_the_first_run_of_an_interval(machine, body, sent):
     run = machine.fire()
     machine.prepare()
     assert machine.runs[run].change.body == sent
+
+
+def test_a_dependent_waits_for_the_last_open_repair(machine):
+    machine.add(**ONCE)
+    machine.add("down", dependencies=["a"])
+    machine.report(run := machine.fire(), "failed")
+    first, second, dependent = rerun(machine, run), rerun(machine, run), machine.fire("down")
+    machine.report(second, "failed")
+    assert machine.runs[machine.start(dependent)].wait_reason is Reason.DEPENDENCY
+    machine.report(first)
+    assert machine.runs[machine.start(dependent)].status is Status.RUNNING
+
+
+def test_marking_a_manual_run_settles_no_fire_time(machine):
+    machine.add(**ONCE)
+    machine.report(machine.fire(), "failed")
+    machine.report(run := manual_run(machine), "failed")
+    context = machine.end(run).execution.full_context
+    fields = {"run": run, "ended_us": machine.now, "repeats": context}
+    machine.ok(MarkRunDone(job_id="job_a", execution_id="m", note="x", **fields))
+    assert health(machine) == "failing"
+
+
+def test_only_a_repair_lets_a_failed_job_delete_itself(machine):
+    job = machine.add(after_last_run="delete", **ONCE)
+    (run,) = machine.lead(StartExecutions, fires=(Fire(job.id, job.generation, machine.now, None),))
+    machine.report(run, "failed")
+    machine.report(manual_run(machine))
+    assert machine.view.spent_jobs(machine.now) == []
+    machine.report(rerun(machine, run))
+    assert machine.view.spent_jobs(machine.now) == [job]
+
+
+def test_a_fire_time_of_a_moved_schedule_does_not_get_the_defaults(machine):
+    def fields(schedule):
+        values = {"inputs": {"shop": "berlin"}, "schedule_inputs": {schedule: {"shop": "paris"}}}
+        return {"schedule": f"0 6 * * *; {schedule}", **values}
+
+    machine.add(**fields("0 10 * * *"))
+    run = machine.fire()
+    machine.edit(**fields("0 11 * * *"))
+    machine.prepare()
+    assert "its inputs are unknown" in machine.end(run).reason

@@ -433,7 +433,9 @@ async def test_a_restart_does_not_pass_on_a_truncated_response(client, leader) -
     restarted = await response_data(client.post(f"{path}/runs/{run['id']}/restart"), 202)
     leader.finish()
     steps = (await response_data(client.get(f"{path}/runs/{restarted['id']}")))["node_states"]
-    assert steps["b"]["error"].startswith("the output of step a was truncated in the earlier run")
+    assert steps["b"]["error"].startswith(
+        "the output of step a was truncated or redacted in the earlier run"
+    )
 
 
 @pytest.mark.parametrize(

@@ -172,3 +172,74 @@ async def test_redacted_values_are_never_sent(workflows, client):
     await client.patch(PATH, json={"nodes": {"b": call("mail${{ steps.a.output }}")}})
     assert "redacted" in (await workflows.resume(run))["error"]
     assert workflows.called == []
+
+
+INNER = {"type": "sub_workflow", "config": {"workflow": "inner"}}
+
+
+async def create_inner(client, *edges):
+    nodes = {name: call(name) for edge in edges for name in edge.partition(":")[0].split(" -> ")}
+    document = {"name": "inner", "nodes": nodes, "edges": edges}
+    await response_data(client.post("/api/v1/workflows", json=document), 201)
+
+
+async def resume_inner(workflows, client, broken=()):
+    path = "/api/v1/workflows/default/inner/runs"
+    (run,) = (await response_data(client.get(path)))["runs"]
+    await response_data(client.post(f"{path}/{run['id']}/restart", json={}), 202)
+    finish(workflows, broken)
+
+
+async def test_a_resume_reuses_a_sub_workflow_that_succeeded_by_its_fallback(workflows, client):
+    await create_inner(client, "order -> card", "card -> invoice: failure")
+    await workflows.create({"a": INNER, "b": call("mail")}, "a -> b")
+    run = await workflows.start(broken=["order"])
+    await resume_inner(workflows, client, ["card"])
+    await workflows.resume(run)
+    assert workflows.called == ["mail"]
+
+
+@pytest.mark.parametrize("broken", ["release", "log"])
+async def test_a_step_that_a_sub_workflow_undid_is_repeated(workflows, client, broken):
+    await create_inner(client, "release -> log")
+    nodes = {"a": call("reserve"), "b": call("ship"), "c": INNER | {"compensates": "a"}}
+    await workflows.create(nodes, "a -> b")
+    run = await workflows.start(broken=["ship", broken])
+    if broken == "release":
+        await resume_inner(workflows, client)
+    await workflows.resume(run)
+    assert workflows.called == ["reserve", "ship"]
+
+
+async def test_a_repair_lasts_through_several_resumes(workflows, client):
+    cleanup = call("unmount") | {"undoes": "a", "condition": "all_complete"}
+    nodes = {"a": call("mount"), "b": CHARGE, "c": call("verify"), "d": cleanup}
+    await workflows.create(nodes, "a -> b", "b -> c", "c -> d")
+    run = await workflows.start(broken=["charge"])
+    await repair(client, *await dead_letters(client), "redrive")
+    finish(workflows)
+    await workflows.resume(await workflows.resume(run, broken=["verify"]))
+    assert workflows.called == ["mount", "verify", "unmount"]
+
+
+async def test_a_resume_repeats_what_a_retry_had_discarded(workflows, client, door):
+    nodes = {name: call(name) for name in "abcz"}
+    await workflows.create(nodes, "a -> b: complete", "b -> c", retry_policy={"max_attempts": 2})
+    run, workflows.broken = await response_data(client.post(f"{PATH}/trigger"), 202), {"a", "z"}
+    while door.store.view.execution(run["id"]).attempt == 1:
+        workflows.step()
+    finish(workflows, ["b"])
+    await workflows.resume(run)
+    assert workflows.called == ["b", "c"]
+
+
+@pytest.mark.parametrize(("action", "status"), [("redrive", 202), ("replay", 409)])
+async def test_a_backfill_and_a_repair_send_a_step_once(workflows, client, door, action, status):
+    await workflows.create({"a": CHARGE}, schedule="@daily")
+    path = "/api/v1/jobs/default/nightly/backfill"
+    period = {"from": rfc3339(door.store.now_us() - DAY_US)}
+    await client.post(path, json=period | {"which": "all"})
+    finish(workflows, ["charge"])
+    await repair(client, *await dead_letters(client), action)
+    assert (await client.post(path, json=period)).status_code == status
+    assert (finish(workflows), finish(workflows)) == (["charge"], [])

@@ -95,7 +95,7 @@ class MemoryHistory:
     def _origin(self, run: dict[str, Any]) -> tuple[Any, ...]:
         """Describe a run without a context, which at the current level has no values."""
         names = ("id", "job_id", "trigger", "scheduled_time", "replay_of")
-        return *map(run.get, names), "{}", "{}", [], False, "", ""
+        return *map(run.get, names), "{}", "{}", [], False, False, "", ""
 
     def _step(self, step: dict[str, Any]) -> tuple[Any, ...]:
         run = self.execution(step["execution_id"]) or {"response": "", "attempts": 0}

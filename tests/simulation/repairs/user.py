@@ -180,7 +180,7 @@ class Operator(User):
             )
 
         _, result, _ = await self.ask(start)
-        if "set which: failed" in str(result):  # the operator insists
+        if "resume that run first" in str(result):  # the operator insists
             await self.backfill(job_id, "failed")
             await self.backfill(job_id, "skipped")
 
