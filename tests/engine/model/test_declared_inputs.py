@@ -64,7 +64,7 @@ def test_a_declaration_is_refused_or_survives_storage_and_export(seed):
 
 
 def test_a_sensitive_input_has_no_literal_default():
-    declared = {"name": "key", "default": "report.csv"}
+    declared = {"name": "api_key", "default": "public"}
     parse_job(JOB | {"inputs": [declared | {"sensitive": False}]})
     with pytest.raises(InvalidDocument, match="key is sensitive"):
         parse_job(JOB | {"inputs": [declared]})
