@@ -65,6 +65,7 @@ def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun
         id=run.id,
         version=job.version,
         previous_us=context.previous_us,
+        timezone=context.timezone or job.spec.timezone,
         inputs=context.inputs,
         scope=context.scope,
         sealed="" if run.full_context.sealed else context.sealed,

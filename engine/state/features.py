@@ -92,6 +92,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "an input for Lambda or Step Functions that is not a JSON object"))
     if spec.runs_elsewhere and spec.target and spec.target.options.get("resume_on_ping"):
         requirements.append((4, "the field resume_on_ping of a heartbeat"))
+    if spec.target is not None and any(map(_has_computed_credential, spec.parts)):
+        requirements.append((5, "an expression in an environment variable for a credential"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
     if spec.concurrency is Concurrency.QUEUE:
@@ -103,6 +105,15 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
     if SEPARATOR in spec.schedule:
         requirements.append((4, "several schedules for one job"))
     return max(requirements, default=(0, ""))
+
+
+def _has_computed_credential(spec: JobSpec) -> bool:
+    env = spec.target.options.get("env") if spec.target else None
+    if not isinstance(env, dict) or "${{" not in str(env):
+        return False
+    from engine.model.targets.shell_command import holds_secret  # few jobs get here
+
+    return any(holds_secret(name, str(value)) for name, value in env.items())
 
 
 def _has_non_object_input(spec: JobSpec) -> bool:

@@ -104,7 +104,7 @@ def _after_success(state: State, result: LastRun, run: Execution) -> LastRun:
         return _with_only(result, [])
     # A mark shows nothing about other work, and a job that deleted itself could not be repaired.
     will_delete = state.jobs[run.job_id].spec.after_last_run is AfterLastRun.DELETE
-    is_last_chance = will_delete and run.job_id not in state.next_us and not _needs_repair(run)
+    is_last_chance = will_delete and run.job_id not in state.next_us
     if loss.unrepaired and (is_last_chance or (run.is_repeat and not run.started_us)):
         return _with_only(result, [*loss.unrepaired])
     since_us = run.started_us if run.part else run.scheduled_us
@@ -118,6 +118,7 @@ def _with_lost_run(state: State, result: LastRun, run: Execution, outcome: Outco
     job, fire_us = state.jobs[run.job_id], run.scheduled_us
     is_automatic = run.full_context.cause in (Trigger.EVENT, Trigger.WORKFLOW)
     is_in_use = (is_automatic or not job.spec.has_schedule) and not run.is_reported
+    is_in_use |= bool(result.loss and result.loss.while_disabled)
     loss = Loss(
         outcome=outcome, fire_us=fire_us, run=run.id, while_disabled=is_in_use and not job.enabled
     )
@@ -163,11 +164,10 @@ def _repaired(last: LastRun, loss: Loss, repair: ExecutionEnded, *, is_again: bo
             # Unlike a success, a mark does not show that later manual runs would work.
             if not (remaining or repair.execution.started_us) and work.last_us < loss.fire_us:
                 return structs.replace(last, loss=structs.replace(loss, unrepaired=()))
-            return (
-                _with_only(last, remaining)
-                if remaining
-                else LastRun(last.scheduled_us, repair.status)
-            )
+            has_recovered = not remaining and last.status in (Status.FAILED, Status.UNKNOWN)
+            if has_recovered or fire_us == last.scheduled_us:
+                last = structs.replace(last, status=repair.status, before_experiment=UNSET)
+            return _with_only(last, remaining)
     return last
 
 
@@ -193,11 +193,14 @@ def _concerns_latest_result(last: LastRun | None, event: ExecutionEnded) -> bool
     repeat = event.execution
     if repeat.context is UNSET or last is None:
         return not repeat.backfill
+    if repeat.backfill and event.status is not _SUCCESS:
+        return False  # its failures must not pause the job
     was_done = last.status is _SUCCESS and last.scheduled_us == repeat.scheduled_us
     if not decides_work(Outcome.SUCCEEDED if was_done else Outcome.FAILED, event):
         return False
     if last.loss:
-        return repeat.scheduled_us >= last.loss.fire_us
+        is_latest = last.status is not _SUCCESS or repeat.scheduled_us >= last.scheduled_us
+        return is_latest and repeat.scheduled_us >= last.loss.fire_us
     # Below level 5, a skip replaced the fire time of the failure before it.
     is_unknown = bool(last.failures) and last.status in (Status.SKIPPED, Status.CANCELLED)
     return is_unknown or repeat.scheduled_us >= last.scheduled_us

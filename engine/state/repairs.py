@@ -29,11 +29,16 @@ def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0
     return Outcome.OPEN if is_open else None
 
 
+def awaits_backfill(state: State, work: str) -> bool:
+    """Return whether a running backfill has yet to start the fire time of some work."""
+    return any(backfill.will_run(work) for backfill in state.backfills.values())
+
+
 def is_due_as_step(state: State, work: str) -> bool:
     """Return whether a workflow may still do some work: in an open run, a retry or a backfill."""
     if "/" not in work:
         return False
-    if any(backfill.will_run(work) for backfill in state.backfills.values()):
+    if awaits_backfill(state, work):
         return True
     for key, flow in state.flows.items():
         run = state.executions[key]

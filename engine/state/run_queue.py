@@ -26,11 +26,11 @@ def competing_runs(state: State, run: Execution) -> list[Execution]:
     so that a backfill, a repeat or an event never costs a fire time.
     """
     others = [state.executions[key] for key in state.open_by_job.get(run.job_id, ())]
-    return [other for other in others if state.level < 5 or not _is_other_work(run, other)]
+    return [other for other in others if state.level < 5 or not _is_other_work(state, run, other)]
 
 
-def _is_other_work(run: Execution, other: Execution) -> bool:
-    if run.is_repeat or other.is_repeat:
+def _is_other_work(state: State, run: Execution, other: Execution) -> bool:
+    if state.lineage(run)[-1].is_repeat or state.lineage(other)[-1].is_repeat:
         return run.full_context.work != other.full_context.work
     if run.trigger is Trigger.SCHEDULE:
         return _has_own_values(other)

@@ -71,8 +71,8 @@ async def start_backfill(
     plan = await run_in_threadpool(
         plan_backfill,
         services.history,
+        services.view,
         job,
-        services.view.fires(job),
         options,
         backfill_id(key),
         actor,

@@ -17,6 +17,8 @@ from engine.model.runs.backfill_document import BackfillRequest, Which
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome, reason_of
 from engine.model.runs.reason import Reason
+from engine.model.workflows.workflow import graph_of, jobs_within
+from engine.state.view import View
 from engine.timing.parse import schedule_of
 from engine.timing.schedule import Schedule, Span
 
@@ -45,8 +47,8 @@ class BackfillPlan:
 
 def plan_backfill(
     history: Readable,
+    view: View,
     job: Job,
-    schedule: Schedule,
     request: BackfillRequest,
     identity: str,
     actor: str,
@@ -67,7 +69,8 @@ def plan_backfill(
                 )
             ]
         )
-    spans = _spans(history, job, schedule, request)
+    schedule = view.fires(job)
+    spans = _spans(history, view, job, schedule, request)
     blank = Backfill(
         id=identity,
         job_id=job.id,
@@ -108,7 +111,7 @@ def _is_selected(decided: FireTimeOutcome, which: Which) -> bool:
 
 
 def _check_finished_steps(
-    history: Readable, workflow: Job, outcomes: list[FireTimeOutcome]
+    history: Readable, view: View, workflow: Job, outcomes: list[FireTimeOutcome]
 ) -> None:
     """Refuse to start failed workflow runs again if that repeats steps that must not be."""
     fires = [
@@ -117,7 +120,10 @@ def _check_finished_steps(
         if decided.outcome.is_loss and decided.status != Status.SKIPPED
     ]
     cause = "is at_most_once"
-    if not workflow.spec.has_at_most_once_request:
+    jobs = (
+        job for step in graph_of(workflow).nodes for job in jobs_within(workflow, step, view.job)
+    )
+    if not any(job.spec.has_at_most_once_request for job in jobs):
         fires, cause = partly_repaired(history, workflow.id, fires), "was repaired"
     if fires:
         reason = f"the run for {rfc3339(min(fires))} would repeat a step that {cause}"
@@ -130,7 +136,7 @@ def _parallel(job: Job, requested: int) -> int:
 
 
 def _spans(
-    history: Readable, job: Job, schedule: Schedule, request: BackfillRequest
+    history: Readable, view: View, job: Job, schedule: Schedule, request: BackfillRequest
 ) -> tuple[Span, ...]:
     if request.which is Which.ALL:
         return ((request.since_us, request.until_us),)
@@ -138,7 +144,7 @@ def _spans(
         history, [job.id], request.since_us, request.until_us, omits_usual=True
     )
     if job.spec.is_workflow and request.which is Which.UNDONE:
-        _check_finished_steps(history, job, outcomes[job.id])
+        _check_finished_steps(history, view, job, outcomes[job.id])
     incomplete = [
         (decided.first_us, decided.last_us + 1)
         for decided in outcomes[job.id]

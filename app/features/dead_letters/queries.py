@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import Final, Literal, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.queries.later_runs import superseded_work
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
@@ -66,10 +67,7 @@ def without_superseded_steps(history: Readable, letters: list[DeadLetter]) -> li
     failures = [letter.completed_us for letter in letters if "/" in letter.work]
     if not failures:
         return letters
-    with history.cursor() as db:
-        rows = db.execute(sql("superseded_work"), {"since": min(failures)}).fetchall()
-    contexts = contexts_of(history, {run for run, _, _ in rows})
-    latest = {contexts[run].work + path: at for run, path, at in rows if run in contexts}
+    latest = superseded_work(history, min(failures))
     return [
         letter
         for letter in letters

@@ -147,7 +147,7 @@ class CompanyActivity:
             note="Rebuild the last 30 nights of sales figures.",
         )
         plan = await run_in_threadpool(
-            plan_backfill, history, job, self._view.fires(job), request, identity, self._actor
+            plan_backfill, history, self._view, job, request, identity, self._actor
         )
         await self._gate.writer(BackfillWrites).start(
             plan.backfill, generation=job.generation, **self._write("backfill")

@@ -309,6 +309,7 @@ async def _resume(
     planner = _planner(node_services(request))
     inputs = inputs and await run_in_threadpool(planner.without_redacted, run, inputs)
     plan = await run_in_threadpool(planner.plan, job, ended, steps, inputs, marks)
+    plan.risks.extend(await run_in_threadpool(planner.risks_as_step, ended))
     is_repeated_request = requested_execution_id(job.id, key) in {
         resume["id"] for resume in resumes
     }

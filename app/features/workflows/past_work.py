@@ -37,7 +37,8 @@ class PastWork:
         self.unfinished = defaultdict[str, dict[str, PastStep]](dict)
         self.keys = {node: [NO_ENTRY] for node in start.steps}
         latest = defaultdict[str, dict[int | None, PastStep]](dict)
-        self.marks, marked_us = dict(start.marks), dict[str, int]()
+        self.marks = {node: mark for node, mark in start.marks.items() if node in start.steps}
+        marked_us = dict[str, int]()
         for step in steps:
             if step.mark:
                 self.marks[step.node], marked_us[step.node] = step.mark, step.completed_us or 0

@@ -14,13 +14,14 @@ from app.features.workflows.schemas import Resume
 from engine.core.clock import from_datetime
 from engine.core.ids import ExecutionId
 from engine.history.queries.history import Queries
-from engine.history.queries.later_runs import LaterRun, later_runs
+from engine.history.queries.later_runs import LaterRun, later_runs, superseded_work
 from engine.history.queries.run_contexts import contexts_of, inputs_of
 from engine.history.queries.workflow_records import records_of
 from engine.history.queries.workflow_steps import PastStep, steps_of
 from engine.history.readable import Readable
 from engine.model.jobs.job import Guarantee, Job
-from engine.model.runs.context import RunContext
+from engine.model.runs.context import RunContext, enclosing_work
+from engine.model.runs.outcome import Outcome
 from engine.model.runs.sealed import is_sealed, shown_value
 from engine.model.workflows.checkpoint import (
     Checkpoint,
@@ -71,6 +72,22 @@ class ResumePlanner:
             for identity, status in statuses.items()
         ]
 
+    def risks_as_step(self, run: Mapping[str, Any]) -> list[str]:
+        """Return a risk if a run was a step of a workflow that has gone on without it."""
+        work = contexts_of(self._history, [run["id"]]).get(run["id"], RunContext()).work
+        ended_us = from_datetime(datetime.fromisoformat(run["completed_at"]))
+        is_superseded = (
+            "/" in work
+            and run["status"] != "success"
+            and (
+                self._view.recent_outcome(run["job_id"], work, ended_us) is Outcome.SUCCEEDED
+                or not superseded_work(self._history, ended_us)
+                .keys()
+                .isdisjoint(enclosing_work(work))
+            )
+        )
+        return ["its work has since been repeated or marked as done"] if is_superseded else []
+
     def without_redacted(self, run: ExecutionId, inputs: Mapping[str, Any]) -> dict[str, Any]:
         """Drop the inputs that a caller sends back redacted, so that they keep their values."""
         earlier = inputs_of(self._history, run)
@@ -108,7 +125,7 @@ class ResumePlanner:
         sub_runs = dict[str, dict[str, Checkpoint]]()
         restarted = graph.with_descendants(restart_from)
         if self._view.level() >= 5:  # later resumes and retries must know about the repairs too
-            marks = {**marks, **work.repairs_as_marks(repaired - restarted)}
+            work.add_marks(work.repairs_as_marks(repaired))
         earlier = {**graph.workflow.inputs, **context.inputs}
         changed = [
             name
@@ -151,15 +168,17 @@ class ResumePlanner:
             marked={*work.marks, *repaired},
             outdated=outdated_steps(graph, steps, records.start.steps).difference(work.marks),
         )
-        checkpoint = done.without(graph, repeats.steps.difference(marks))
+        # A new mark stands, but a cleanup must follow the setup that is now repeated.
+        standing = [node for node in marks if not graph.nodes[node].undoes]
+        checkpoint = done.without(graph, repeats.steps.difference(standing))
         checkpoint.marks.update(marks)
         for node in sorted(repeats.duplicated.difference(marks)):
             jobs = jobs_within(job, node, self._view.job)
+            consequence = "would run again, because it follows a step that is repeated"
             if any(sender.spec.has_at_most_once_request for sender in jobs):
-                risks.append(
-                    f"step {node} is at_most_once and would run again, "
-                    "because it follows a step that is repeated"
-                )
+                risks.append(f"step {node} is at_most_once and {consequence}")
+            elif node in work.marks or node in repaired:
+                risks.append(f"step {node} was marked or repaired but {consequence}")
         return ResumePlan(checkpoint, risks)
 
     def _add_later_runs(self, workflow: Job, work: PastWork, later: list[LaterRun]) -> list[str]:

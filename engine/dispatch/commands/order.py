@@ -11,7 +11,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
-from engine.model.targets import PROTOCOLS
+from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
 
 OnOutput: TypeAlias = Callable[[str], None]
@@ -55,7 +55,9 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     @property
     def command(self) -> Command:
         """The parsed command options, with secret references still unresolved."""
-        options = PROTOCOLS["command"].model_validate_json(msgspec.json.encode(self.options))
+        options = PROTOCOLS["command"].model_validate_json(
+            msgspec.json.encode(self.options), context=EVALUATED
+        )
         assert isinstance(options, Command)
         return options
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from engine.core.ids import ExecutionId
+from engine.core.ids import ExecutionId, Instant
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.queries.workflow_steps import NOT_CAPTURED, PastStep
 from engine.history.readable import Readable
@@ -49,3 +49,11 @@ def later_runs(
             reusable = output if is_intact else NOT_CAPTURED
             later.append(LaterRun(identity, path, status, has_started, reusable))
     return later
+
+
+def superseded_work(history: Readable, since_us: Instant) -> dict[str, Instant]:
+    """Return when workflows and steps were last marked or started again, by their work."""
+    with history.cursor() as db:
+        rows = db.execute(sql("superseded_work"), {"since": since_us}).fetchall()
+    contexts = contexts_of(history, {run for run, _, _ in rows})
+    return {contexts[run].work + path: at for run, path, at in rows if run in contexts}

@@ -7,11 +7,10 @@ WITH segments AS (
         unnest($offsets::BIGINT[]) AS shift
 ),
 chosen AS (
-    SELECT *, epoch_us(coalesce(started_at, scheduled_time)) AS at_us
+    SELECT *, epoch_us(coalesce(started_at, if(trigger = 'replay', completed_at, scheduled_time))) AS at_us
     FROM executions
     WHERE completed_at >= make_timestamp($before)
-        AND coalesce(started_at, scheduled_time) >= make_timestamp($before)
-        AND coalesce(started_at, scheduled_time) < make_timestamp($until)
+        AND at_us >= $before AND at_us < $until
         AND ($upto IS NULL OR raft_index <= $upto)
         AND ($namespace IS NULL OR namespace = $namespace)
         AND ($job IS NULL OR job_id = $job OR namespace || '/' || job_name = $job)

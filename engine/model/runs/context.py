@@ -40,7 +40,7 @@ class RunContext(Value, frozen=True, kw_only=True):
         cause: what started the first run.
         fire_us: the fire time that the run stands for, or when its first run was requested.
         previous_us: the job's fire time before that one; 0 if it has none or does not use it.
-        timezone: for a step, the time zone of the workflow whose fire time it has.
+        timezone: the time zone of the fire time's date. A step has that of its workflow.
         work: identifies the work. Runs with the same key have one outcome.
         initiator: the user or API key that started the first run; empty for a schedule.
         inputs: the input values, sensitive ones encrypted. Preparation adds the defaults.

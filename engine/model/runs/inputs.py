@@ -36,7 +36,7 @@ from engine.model.expressions.expression import (
 from engine.model.jobs.job import JobSpec, Target
 from engine.model.runs.execution import Change
 from engine.model.runs.public_request import SERVER_OPTIONS
-from engine.model.targets import PROTOCOLS, Options
+from engine.model.targets import EVALUATED, PROTOCOLS, Options
 from engine.model.validation.checked import problem_of
 from engine.model.validation.texts import map_texts, request_texts, texts_in
 
@@ -194,7 +194,7 @@ def evaluate_request(spec: JobSpec, variables: Mapping[str, Any]) -> Change | No
     for name in CODE.keys() & written.keys() if spec.has_expressions else ():
         options[name] = map_texts(written[name], partial(_interpolate_code, variables), name)
     try:
-        checked = kind.model_validate(options)
+        checked = kind.model_validate(options, context=EVALUATED)
     except ValidationError as error:
         first = problem_of(error.errors()[0], kind)
         hint = first.hint and f"; {first.hint}"

@@ -27,6 +27,10 @@ from engine.model.validation.texts import map_texts
 OPTIONS_CACHE_SIZE: Final = 65_536
 
 
+EVALUATED: Final = "evaluated"
+"""The validation context of stored options, which may have a run's values filled in."""
+
+
 class Options(Checked):
     """Base class for the options of a job protocol."""
 
@@ -156,7 +160,7 @@ def is_login(target: Target | None) -> bool:
 
 @lru_cache(OPTIONS_CACHE_SIZE)
 def _options(name: str, text: bytes) -> Options:
-    return PROTOCOLS[name].model_validate_json(text)
+    return PROTOCOLS[name].model_validate_json(text, context=EVALUATED)
 
 
 def _check_external_protocol(name: str, options: Any) -> None:

@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Mapping
 from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
-from pydantic import ConfigDict, Field, field_validator, model_validator
+from pydantic import ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
 from engine.model.credentials.redaction import is_secret_reference
 from engine.model.credentials.references import REFERENCE
@@ -232,8 +232,8 @@ class Container(Server):
 
     @field_validator("env")
     @classmethod
-    def _is_an_environment(cls, env: dict[str, str]) -> dict[str, str]:
-        return checked_variables(env, _VARIABLE)
+    def _is_an_environment(cls, env: dict[str, str], info: ValidationInfo) -> dict[str, str]:
+        return checked_variables(env, _VARIABLE, info)
 
     @field_validator("input")
     @classmethod

@@ -5,17 +5,18 @@ from __future__ import annotations
 import re
 from typing import Annotated, ClassVar, Final, TypeAlias
 
-from pydantic import Field, field_validator
+from pydantic import Field, ValidationInfo, field_validator
 
 from engine.model.connection import connection_of
 from engine.model.credentials.redaction import is_secret_reference, is_sensitive
 from engine.model.credentials.references import REFERENCE
-from engine.model.targets import Options
+from engine.model.targets import EVALUATED, Options
 
 TEXT_MAX: Final = 64 * 1024
 OUTPUT_MAX: Final = 64 * 1024
 """The most output that a run may store, since it is replicated through the cluster's log."""
 NAMES_MAX: Final = 100
+_VALUE_LOOKUP: Final = re.compile(r"\$\{\{\s*(?:inputs|steps|event|item)\b[\w.]*\s*\}\}")
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _EXPOSED_SECRET_MESSAGE: Final = (
     "names a secret, which every user of that machine could read in the list of "
@@ -96,8 +97,8 @@ class Line(Options):
 
     @field_validator("env")
     @classmethod
-    def _is_an_environment(cls, env: dict[str, str]) -> dict[str, str]:
-        return checked_variables(env, _VARIABLE)
+    def _is_an_environment(cls, env: dict[str, str], info: ValidationInfo) -> dict[str, str]:
+        return checked_variables(env, _VARIABLE, info)
 
     @field_validator("directory")
     @classmethod
@@ -121,7 +122,9 @@ def check_absolute_path(path: str) -> str:
     return path
 
 
-def checked_variables(env: dict[str, str], names: re.Pattern[str]) -> dict[str, str]:
+def checked_variables(
+    env: dict[str, str], names: re.Pattern[str], info: ValidationInfo
+) -> dict[str, str]:
     """Validate environment variables and return them unchanged.
 
     Raises:
@@ -130,7 +133,8 @@ def checked_variables(env: dict[str, str], names: re.Pattern[str]) -> dict[str, 
     for name, value in env.items():
         if not names.fullmatch(name):
             raise ValueError(f"{name[:60]!r} is not a valid variable name")
-        if holds_secret(name, _reject_nul(value)):
+        literal = _VALUE_LOOKUP.sub("${secret:value}", _reject_nul(value))
+        if info.context != EVALUATED and holds_secret(name, literal):
             raise ValueError(
                 f"the environment variable {name!r} holds a secret in plain text; {_SECRET_HINT}"
             )

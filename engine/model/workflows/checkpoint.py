@@ -41,7 +41,7 @@ class Checkpoint(Value, frozen=True, kw_only=True):
         steps: the outputs of the steps that succeeded.
         entries: the outputs of the successful entries of other fan-out steps, by entry key.
         sub_runs: the checkpoints of sub-workflow runs that did not succeed, by step and entry key.
-        marks: the steps among `steps` that a user marked as done or skipped.
+        marks: the steps that a user marked as done or skipped. Only those in `steps` are reused.
     """
 
     run: ExecutionId

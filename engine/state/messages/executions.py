@@ -188,6 +188,7 @@ class PreparedRun(Value, frozen=True, kw_only=True):
     id: ExecutionId
     version: int
     previous_us: Instant = 0
+    timezone: str = ""
     inputs: dict[str, Any] = field(default_factory=dict)
     scope: dict[str, Any] = field(default_factory=dict)
     sealed: str = ""
@@ -198,7 +199,12 @@ class PreparedRun(Value, frozen=True, kw_only=True):
         """Return the run with these values."""
         context = run.full_context.with_inputs(self.inputs)
         previous_us, scope = self.previous_us or context.previous_us, self.scope or context.scope
-        context = structs.replace(context, previous_us=previous_us, scope=scope)
+        context = structs.replace(
+            context,
+            previous_us=previous_us,
+            scope=scope,
+            timezone=self.timezone or context.timezone,
+        )
         if self.sealed:
             context = structs.replace(context.without_event_data(), scope={}, sealed=self.sealed)
         return structs.replace(run, context=context, change=self.change, prepared_for=self.version)

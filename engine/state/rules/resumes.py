@@ -28,7 +28,7 @@ from engine.state.flows import Flow, Items
 from engine.state.messages import Rejected
 from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
-from engine.state.repairs import is_repeated_since
+from engine.state.repairs import awaits_backfill, is_repeated_since
 from engine.state.rules.registry import evolves
 from engine.state.state import State
 
@@ -51,6 +51,13 @@ def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None
     ):
         message = f"run {run} or one of its steps is being repeated by another run"
         hint = "try again when that run has ended, or set force to resume it anyway"
+    elif (
+        command.checkpoint.marks
+        and command.repeats
+        and awaits_backfill(state, command.repeats.work)
+    ):
+        message = f"a backfill is about to repeat all steps of run {run}"
+        hint = "cancel the backfill first"
     else:
         return None
     return Rejected(code="CONFLICT", message=message, field="force", hint=hint)
@@ -81,7 +88,7 @@ def prepared(state: State, event: FlowPrepared) -> None:
     if checkpoint is None:
         return
     flow.scheduled_us = checkpoint.scheduled_us
-    flow.marks = dict(checkpoint.marks)
+    flow.marks = {name: mark for name, mark in checkpoint.marks.items() if name in checkpoint.steps}
     flow.known_entries = dict(checkpoint.entries)
     flow.sub_runs = {name: dict(runs) for name, runs in checkpoint.sub_runs.items()}
     state.resumed[checkpoint.run] = event.run

@@ -336,3 +336,48 @@ def test_a_fire_time_of_a_moved_schedule_does_not_get_the_defaults(machine):
     machine.edit(**fields("0 11 * * *"))
     machine.prepare()
     assert "its inputs are unknown" in machine.end(run).reason
+
+
+def test_a_failing_backfill_does_not_pause_its_job(machine):
+    machine.add(pause_after_failures=1, **ONCE)
+    machine.report(machine.fire())
+    machine.backfill(parallel=2)
+    machine.lead(BeginBackfill, id="bf", fires=((10 * SECOND, 20 * SECOND), (20 * SECOND, None)))
+    for run in [*machine.runs]:
+        machine.report(machine.start(run), "failed")
+    machine.report(rerun(machine, run), "failed")
+    assert machine.runs[machine.fire()].status is Status.RUNNING
+
+
+def test_a_repeat_keeps_its_date_after_the_time_zone_changes(machine):
+    fields = {"webhook": {"url": "http://h/${{ run.date }}"}, **ONCE}
+    machine.add(next_us=20 * HOUR, timezone="Asia/Tokyo", **fields)
+    run = machine.fire()
+    machine.prepare()
+    machine.report(run, "failed")
+    machine.edit(**fields)
+    repeat = rerun(machine, run)
+    machine.prepare()
+    assert machine.runs[repeat].change.url == "http://h/1970-01-02"
+
+
+@pytest.mark.parametrize("policy", ["forbid", "replace"])
+def test_the_step_of_a_backfill_and_a_fire_time_take_turns(machine, policy):
+    machine.add(concurrency=policy)
+    machine.workflow({"only": job_step("a")}, name="flow")
+    machine.backfill(name="flow")
+    begin_backfill(machine)
+    machine.start(*machine.runs)
+    machine.advance()
+    assert machine.runs[machine.fire()].wait_reason is Reason.OVERLAP
+
+
+def test_a_new_dependent_does_not_count_the_repair_of_an_older_fire_time(machine):
+    machine.add(**ONCE)
+    machine.report(run := machine.fire(), "failed")
+    machine.pause(machine.now + SECOND, machine.now + 11 * SECOND)
+    machine.fire()
+    machine.report(rerun(machine, run))
+    machine.add("down", next_us=machine.now, dependencies=["a"])
+    machine.fire("down")
+    assert "was not run" in machine.events(FiresSkipped)[0].reason

@@ -194,6 +194,14 @@ def test_fire_times_get_their_dates_and_the_values_of_their_schedule(node):
     assert bodies(received) == ["2023-03-01T16:00:00Z", "2024-02-29T16:00:00Z"]
 
 
+def test_a_command_gets_a_sensitive_input_as_its_password(node, tmp_path):
+    line, env = f"echo $PGPASSWORD | tee {tmp_path}/out", {"PGPASSWORD": "${{ inputs.login }}"}
+    create(node, "psql", dispatch={"type": "command", "command": {"run": line, "env": env}})
+    run = post(node, "jobs/default/psql/trigger", inputs={"login": "canary"})
+    assert "canary" not in str(ended(node, run["id"]))
+    assert (tmp_path / "out").read_text() == "canary\n"
+
+
 def test_a_queued_run_sends_the_version_that_it_records(node, tmp_path):
     def command(line):
         return {"type": "command", "command": {"run": line, "env": {"N": "${{ inputs.n }}"}}}

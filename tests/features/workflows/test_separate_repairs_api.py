@@ -243,3 +243,38 @@ async def test_a_backfill_and_a_repair_send_a_step_once(workflows, client, door,
     await repair(client, *await dead_letters(client), action)
     assert (await client.post(path, json=period)).status_code == status
     assert (finish(workflows), finish(workflows)) == (["charge"], [])
+
+
+@pytest.mark.parametrize("repaired", ["run", "step"])
+@pytest.mark.parametrize(
+    ("field", "edges"), [("compensates", []), ("undoes", ["b -> c: complete"])]
+)
+async def test_a_repaired_cleanup_is_needed_again(workflows, client, repaired, field, edges):
+    nodes = {"a": call("mount"), "b": call("copy"), "c": CHARGE | {field: "a"}}
+    await workflows.create(nodes, "a -> b", *edges)
+    run = await workflows.start(broken=["copy", "charge"])
+    if repaired == "run":
+        await repair(client, *await dead_letters(client), "mark-done")
+        await workflows.resume(run, broken=["copy"])
+    else:
+        await client.post(f"{PATH}/runs/{run['id']}/nodes/c/mark-done", json=NOTE)
+        finish(workflows, ["copy"])
+    assert workflows.called == ["mount", "copy", "charge"]
+
+
+async def test_a_repair_after_a_compensated_step_is_repeated_with_consent(workflows, client):
+    nodes = {"a": call("build"), "b": CHARGE, "c": call("drop") | {"compensates": "a"}}
+    await workflows.create(nodes, "a -> b")
+    run = await workflows.start(broken=["charge"])
+    await repair(client, *await dead_letters(client), "mark-done")
+    assert "step b was marked or repaired" in await workflows.rejection(run)
+    await workflows.resume(run, force=True)
+    assert workflows.called == ["build", "charge"]
+
+
+async def test_a_sub_workflow_is_not_resumed_after_its_parent_was_marked(workflows, client):
+    await create_inner(client, "order -> card")
+    await workflows.create({"a": INNER})
+    await repair(client, (await workflows.start(broken=["card"]))["id"], "mark-done")
+    with pytest.raises(AssertionError, match="marked as done"):
+        await resume_inner(workflows, client)

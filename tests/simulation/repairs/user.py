@@ -173,8 +173,8 @@ class Operator(User):
         async def start(gate: Gate, key: str) -> None:
             job, identity = known_job(gate.view, job_id), backfill_id(key)
             self._model.intents[identity] = Intent("backfill all" if which == "all" else "backfill")
-            request, fires = parse_backfill(document, self._world.now_us), gate.view.fires(job)
-            plan = plan_backfill(self._history(gate), job, fires, request, identity, OPERATOR)
+            request = parse_backfill(document, self._world.now_us)
+            plan = plan_backfill(self._history(gate), gate.view, job, request, identity, OPERATOR)
             await gate.writer(BackfillWrites).start(
                 plan.backfill, generation=job.generation, actor=OPERATOR, request_id=key
             )
