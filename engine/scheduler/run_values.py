@@ -8,7 +8,7 @@ from functools import partial
 from itertools import chain
 from typing import Any
 
-import orjson
+import msgspec
 from msgspec import UNSET, structs
 
 from engine.core.clock import SECOND_US, rfc3339
@@ -53,7 +53,7 @@ def variables_of(
         "run": facts | scope.get("run", {}) | {"job": job.name, "namespace": job.namespace}
     }
     if texts:
-        events = [orjson.loads(text) for text in texts]
+        events = [msgspec.json.decode(text) for text in texts]
         values |= {"event": events[-1], "events": events}
     inputs = {name: sealer.open(stored) for name, stored in context.inputs.items()}
     return Variables(values, shown).with_value("inputs", combined(inputs))

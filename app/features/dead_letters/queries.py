@@ -28,6 +28,8 @@ class DeadLetter(NamedTuple):
     scheduled_us: Instant
     completed_us: Instant
     work: str
+    lost_us: Instant
+    """When the work last failed, not counting its reruns and redrives."""
 
 
 def dead_letters(
@@ -64,12 +66,12 @@ def without_superseded_steps(history: Readable, letters: list[DeadLetter]) -> li
     unlinked = [run.id for run in letters if run.trigger in _MAY_BE_STEPS and "/" not in run.work]
     works = {run: context.work for run, context in contexts_of(history, unlinked).items()}
     letters = [letter._replace(work=works.get(letter.id, letter.work)) for letter in letters]
-    failures = [letter.completed_us for letter in letters if "/" in letter.work]
+    failures = [letter.lost_us for letter in letters if "/" in letter.work]
     if not failures:
         return letters
     latest = superseded_work(history, min(failures))
     return [
         letter
         for letter in letters
-        if all(latest.get(work, 0) < letter.completed_us for work in enclosing_work(letter.work))
+        if all(latest.get(work, 0) < letter.lost_us for work in enclosing_work(letter.work))
     ]

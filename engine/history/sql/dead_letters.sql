@@ -12,6 +12,7 @@ chosen AS (
 ),
 {work},
 latest AS (
+    SELECT *, max(completed_at) FILTER (trigger <> 'replay') OVER same_work AS lost_at
     FROM linked WHERE {outcome} IN ('succeeded', 'failed')
     WINDOW same_work AS (PARTITION BY job_id, work)
     QUALIFY row_number() OVER (same_work ORDER BY raft_index DESC, raft_pos DESC) = 1
@@ -21,7 +22,7 @@ latest AS (
 )
 SELECT
     id, job_id, status, coalesce(nullif(error, ''), reason) AS error, status_code, attempts, trigger,
-    epoch_us(scheduled_time), epoch_us(completed_at), work
+    epoch_us(scheduled_time), epoch_us(completed_at), work, epoch_us(coalesce(lost_at, completed_at))
 FROM latest
 WHERE completed_at < make_timestamp($until)
     AND ($namespace IS NULL OR namespace = $namespace)

@@ -263,7 +263,7 @@ async def test_the_nesting_of_an_event_is_limited(shop, headers):
 
 
 @pytest.mark.slow
-async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, door):
+async def test_a_run_is_replayed_with_the_values_of_its_event(client, door):
     once = {"retry_policy": {"max_attempts": 1}}
     await post_ok(client, "jobs", JOB | once)
     await post_ok(client, "triggers", TRIGGER)
@@ -278,10 +278,8 @@ async def test_a_run_is_not_replayed_without_the_values_of_its_event(client, doo
         door.finish(failed, AttemptOutcome.FAILED)
     assert door.history.wait_for(door.store.index, 60)
 
-    refused = await client.post(f"/api/v1/executions/{run}/replay")
-    assert (refused.status_code, "a replay does not have them" in refused.text) == (409, True)
-    assert (await client.post("/api/v1/redrives", json={"executions": [run]})).status_code == 409
     redrive = await post_ok(client, "redrives", {"namespace": "default"})
-    assert (redrive["total"], redrive["note"][:10]) == (1, "1 left out")
-    change = {"url": "http://127.0.0.1:9/orders/7", "body": "{}"}
-    await post_ok(client, f"executions/{run}/replay", {"change": change})
+    assert (redrive["total"], redrive["note"]) == (2, "")
+    replay = (await post_ok(client, f"executions/{run}/replay", {}))["replay_execution_id"]
+    door.prepare()
+    assert door.store.view.execution(replay).change.url == "http://127.0.0.1:9/orders/a%2F7"

@@ -278,3 +278,12 @@ async def test_a_sub_workflow_is_not_resumed_after_its_parent_was_marked(workflo
     await repair(client, (await workflows.start(broken=["card"]))["id"], "mark-done")
     with pytest.raises(AssertionError, match="marked as done"):
         await resume_inner(workflows, client)
+
+
+async def test_a_failed_rerun_does_not_revive_the_step_of_a_marked_workflow(workflows, client):
+    await workflows.create({"a": CHARGE})
+    run = await workflows.start(broken=["charge"])
+    (letter,) = await dead_letters(client)
+    await repair(client, run["id"], "mark-done")
+    await repair(client, letter, "replay")
+    assert (finish(workflows, ["charge"]), await dead_letters(client)) == (["charge"], [])

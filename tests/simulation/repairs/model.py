@@ -137,6 +137,11 @@ class Model:
     def is_done(self, work: Work) -> bool:
         return any(run.status == "success" for run in self.by_work.get(work, ()))
 
+    def was_stopped(self, work: Work) -> bool:
+        """Return whether a run of some work failed with a cancelled step, which may be final."""
+        steps = (run for run in self.runs.values() if run.parent and run.status == "cancelled")
+        return any(step.root.work == work and step.root.has_failed for step in steps)
+
     def pauses_at(self, job: str, at: Instant) -> list[Pause]:
         return [
             pause

@@ -123,7 +123,8 @@ class RepairWorld(MixWorld):
         await self._wait_for_none(self._open_work, "progress: this work never ends")
         for run in (run for run in lost if run.job == job.id):
             last = self.referee.model.by_work[run.work][-1]
-            ensure(last.created > asked, f"loss: a backfill leaves out {run}")
+            is_final = self.referee.model.was_stopped(run.work)
+            ensure(last.created > asked or is_final, f"loss: a backfill leaves out {run}")
 
     def _open_work(self) -> list[Any]:
         nodes = self.group.nodes
