@@ -163,15 +163,15 @@ class Notifier:
             )
             took = self._clock.now_us() - now
             self._next_evaluation_us = now + max(EVALUATION_INTERVAL_US, 20 * took)
+        sent = self._sent.copy()  # deliveries that end after this belong to the next round
         news = {
             current.id: current
             for current in view.incidents()
-            if self._has_delivery_result(current)
+            if sent and any(message.id in sent for message in current.messages)
         }
         changed = plan(view, rules, (*alerts, *self._ongoing_alerts), now, level=self._level())
         news |= {incident.id: incident for incident in changed}
         if news or (alerted_index and not view.alerted_index):
-            sent = self._sent.copy()
             incidents = tuple(_updated(current, sent) for current in news.values())
             command = RecordIncidents(
                 epoch=epoch, incidents=incidents, alerted_index=alerted_index or UNSET
@@ -238,10 +238,6 @@ class Notifier:
         if any(rule.spec.objective for rule in rules) and now - self._tallied[0] > TALLY_US:
             self._tallied = now, self._tally(now - MONTH_US)
         return self._tallied[1]
-
-    def _has_delivery_result(self, incident: Incident) -> bool:
-        """Return whether a delivery of one of an incident's messages ended since the last round."""
-        return bool(self._sent) and any(message.id in self._sent for message in incident.messages)
 
     def _is_delivering(self, incident: Incident, channel: str) -> bool:
         """Return whether an incident has a delivery to a channel that is running or unrecorded.

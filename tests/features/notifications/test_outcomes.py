@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from app.features.notifications import notifier
 from app.features.notifications.notifier import Notifier
 from app.features.notifications.sending import Sender
 from engine.core.clock import SystemClock
@@ -360,3 +361,23 @@ async def test_a_disabled_job_has_a_deadline_if_a_trigger_starts_it(cluster, tar
     cluster.now = NOW + 3 * HOUR
     assert cluster.rows.wait_for(cluster.index, 60)
     assert await cluster.notified() == expected
+
+
+async def test_a_delivery_that_ends_during_a_round_is_not_repeated(cluster, monkeypatch):
+    deliveries, plan = [], notifier.plan
+    slow_pool = SimpleNamespace(submit=lambda *call: deliveries.append(partial(*call)))
+
+    def deliver_and_plan(*args, **options):
+        while deliveries:
+            deliveries.pop()()
+        return plan(*args, **options)
+
+    cluster.add()
+    Machine.add(cluster, "b", NOW)
+    cluster.fail(cluster.fire())
+    for _ in range(3):
+        cluster.now += 6 * SECOND
+        await cluster.notifier._round(slow_pool)
+    cluster.fail(cluster.fire("b"))
+    monkeypatch.setattr(notifier, "plan", deliver_and_plan)
+    assert await cluster.notified() == ["ops: a failed", "ops: b failed"]
