@@ -411,7 +411,7 @@ def _skip_beyond_catch_up(
 def _due_runs(
     view: View, executions: Iterable[ExecutionId], log_now: Instant
 ) -> Iterable[Execution]:
-    """Yield the pending runs that are due, except those that would wait for the same thing."""
+    """Yield the pending runs that are due, except those whose wait reason is unchanged."""
     for run in map(view.execution, executions):
         if run is None or run.status is not Status.PENDING or run.due_us > log_now:
             continue

@@ -41,7 +41,7 @@ RARE_US: Final = 12 * 3_600_000_000
 """A fire time that overlaps an open run counts as missed if the next one is this far away."""
 
 Restrictions: TypeAlias = Mapping[JobId, Obstacle]
-"""What policies and data residency forbid. The proposer evaluates them: see `View.restrictions`."""
+"""Obstacles from policies and data residency. The proposer finds them with `View.restrictions`."""
 
 _ALLOW, _FORBID = Concurrency.ALLOW, Concurrency.FORBID
 _REPLACE, _QUEUE = Concurrency.REPLACE, Concurrency.QUEUE

@@ -132,7 +132,7 @@ class Progress(ResponseModel):
 
 
 class RunContext(ResponseModel):
-    """What a run has in common with its repeats, and who asked for this repeat."""
+    """The values that a run shares with its repeats, and the requester of this repeat."""
 
     cause: str
     """The trigger of the first run."""

@@ -234,7 +234,7 @@ class Job(JobDocument):
     authored_by: NotRequired[Annotated[list[str], Field(default=[])]]
     """The users whose changes wait for approval."""
     approved_by: NotRequired[Annotated[str, Field(default="")]]
-    """Who approved the job's current definition."""
+    """The user who approved the job's current definition."""
 
 
 class RecentRun(ResponseModel):

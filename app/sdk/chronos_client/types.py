@@ -2969,7 +2969,7 @@ class EditedJob(TypedDict):
     authored_by: NotRequired[list[str]]
     """The users whose changes wait for approval."""
     approved_by: NotRequired[str]
-    """Who approved the job's current definition."""
+    """The user who approved the job's current definition."""
     words: NotRequired[str | None]
     """The job's schedule described in words. Only set for a dry run."""
     next: NotRequired[list[Fire] | None]
@@ -4231,7 +4231,7 @@ class Job(TypedDict):
     authored_by: NotRequired[list[str]]
     """The users whose changes wait for approval."""
     approved_by: NotRequired[str]
-    """Who approved the job's current definition."""
+    """The user who approved the job's current definition."""
 
 
 class JobCost(TypedDict):
@@ -4986,7 +4986,7 @@ class ListedJob(TypedDict):
     authored_by: NotRequired[list[str]]
     """The users whose changes wait for approval."""
     approved_by: NotRequired[str]
-    """Who approved the job's current definition."""
+    """The user who approved the job's current definition."""
     words: NotRequired[str | None]
     """A summary in plain English."""
     recent_runs: NotRequired[list[RecentRun]]
@@ -7944,7 +7944,7 @@ class RuleRequestPatch(TypedDict):
 
 
 class RunContext(TypedDict):
-    """What a run has in common with its repeats, and who asked for this repeat."""
+    """The values that a run shares with its repeats, and the requester of this repeat."""
 
     cause: str
     """The trigger of the first run."""
@@ -10429,7 +10429,7 @@ class Workflow(TypedDict):
     authored_by: NotRequired[list[str]]
     """The users whose changes wait for approval."""
     approved_by: NotRequired[str]
-    """Who approved the job's current definition."""
+    """The user who approved the job's current definition."""
     kind: NotRequired[Literal["workflow"]]
     declared_inputs: NotRequired[list[DeclaredInput]]
     """The inputs that were written as a list of declarations."""

@@ -16,7 +16,7 @@ from engine.model.runs.inputs import MARK
 
 
 class _Origin(NamedTuple):
-    """What is known about a run that has no recorded context. `start` and `defaults` are JSON."""
+    """The recorded facts about a run that has no context. `start` and `defaults` are JSON."""
 
     id: ExecutionId
     job_id: JobId

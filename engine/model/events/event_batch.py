@@ -70,7 +70,7 @@ class PartialSequence(NamedTuple):
 
 
 class SequenceSenders(Record, frozen=True, kw_only=True):
-    """Who has sent events for a sequence since its oldest partial match began."""
+    """The senders of a sequence's events since its oldest partial match began."""
 
     sent_by: tuple[str, ...] = ()
 

@@ -421,7 +421,7 @@ class Job(Value, frozen=True, kw_only=True):
     authored_by: tuple[str, ...] = ()
     """The users whose changes wait for that approval."""
     approved_by: str = ""
-    """Who approved the job's current definition, if anyone did."""
+    """The user who approved the job's current definition, if any."""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

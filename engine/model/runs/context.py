@@ -34,7 +34,7 @@ class Trigger(StrEnum):
 
 
 class RunContext(Value, frozen=True, kw_only=True):
-    """What a run has in common with all of its repeats, and who asked for this repeat.
+    """The values that a run shares with its repeats, and the requester of this repeat.
 
     Attributes:
         cause: what started the first run.

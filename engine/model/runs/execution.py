@@ -215,7 +215,7 @@ class Execution(Record, frozen=True, kw_only=True):
     context: RunContext | UnsetType = UNSET
     """Unset if it follows from the other fields. Read it through `full_context`."""
     overrides: Change | UnsetType = UNSET
-    """What a user changed for this rerun. `change` also has the values of expressions."""
+    """A user's overrides for this rerun. `change` also has the values of expressions."""
     prepared_for: int | UnsetType = UNSET
     """The job version for which the run's inputs and `change` were evaluated."""
     hold: Reason | UnsetType = UNSET
@@ -238,7 +238,7 @@ class Execution(Record, frozen=True, kw_only=True):
 
     @property
     def wait_reason(self) -> Reason | None:
-        """What the run waits for; None unless it is pending."""
+        """The reason why the run waits; None unless it is pending."""
         if self.status is not Status.PENDING:
             return None
         if self.hold:

@@ -18,7 +18,7 @@ STOPPED_SUFFIX: Final = "; not retried, because a user stopped it"
 
 
 class Outcome(StrEnum):
-    """What became of a fire time, or of other work that was requested.
+    """The result of a fire time, or of other work that was requested.
 
     `skipped` is the result of a user's decision, such as a pause, a cancellation or a concurrency
     policy. `missed` work did not run although no user decided that.
@@ -103,7 +103,7 @@ def is_decisive(before: Outcome, status: str, reason: str, trigger: str) -> bool
     """Return whether the end of a repeat replaces the outcome that its work had before.
 
     A repeat that did not run to its end changes nothing, but a rejected approval is an end. A
-    success stands, unless a backfill was told to do the work again and failed.
+    success stands, unless a backfill repeated the work on request and failed.
     """
     if status in (Status.SKIPPED, Status.CANCELLED):
         return False

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 
 class Reason(StrEnum):
-    """What keeps a run from starting. Each value is shown in the API as `reason_code`."""
+    """The reason why a run does not start. The API shows it as `reason_code`."""
 
     START_TIME = "start_time"
     RETRY = "retry"

@@ -88,7 +88,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         yield from needs_on_job("execution:replay" if self.replay_of else "job:trigger", job)
         if self.change and job is not None:
             yield from target_needs(job_with_change(job, self.change).spec)
-            if self.repeats:  # the caller's own change, which nobody can review
+            if self.repeats:  # the caller's own change, which cannot be reviewed
                 yield Need("job:enable", job.namespace, job.spec.tags, is_new=True)
                 if any(map(is_sealed, self.repeats.inputs.values())):  # it could redirect them
                     yield Need("secret:use", job.namespace)

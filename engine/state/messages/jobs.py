@@ -302,7 +302,7 @@ class JobSwitched(Event, frozen=True, kw_only=True):
 
     @property
     def change(self) -> str:
-        """What happened to the job, as its version history names it."""
+        """The name of this change in the job's version history."""
         if self.is_approval:
             return "approved"
         return "enabled" if self.job.enabled else "disabled"

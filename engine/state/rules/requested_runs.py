@@ -57,7 +57,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
 
 
 def _reject_start(state: State, job: Job) -> Rejected | None:
-    """Reject a request whose run would have to wait, where its user is better told at once."""
+    """Reject a request if the version is not approved, or the job cannot take another run."""
     open_ids, field = state.open_by_job.get(job.id, ()), "concurrency"
     if job.needs_review:
         message = f"version {job.version} of {job.name} has not been approved"
