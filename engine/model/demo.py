@@ -11,6 +11,7 @@ if TYPE_CHECKING:
 MARKER: Final = "chronos-demo"
 TAGS: Final = {MARKER: "true"}
 """The tags of a demo job, and the internal data of a demo resource, which edits do not change."""
+COMPANY_NAMESPACES: Final = ("demo-shop", "demo-data", "demo-finance")
 
 
 def is_demo_job(job: Job) -> bool:

@@ -32,7 +32,6 @@ from engine.model.workflows.workflow_document import as_job
 from engine.state.view import View
 
 FOLDER: Final = Path(__file__).parents[3] / "data" / "demo" / "company"
-NAMESPACES: Final = ("demo-shop", "demo-data", "demo-finance")
 TEMPLATE_NAMESPACE: Final = "demo-shop"
 WORKFLOW_TIME_US: Final = HOUR_US
 """The time of day, in UTC, at which the nightly workflow is scheduled."""

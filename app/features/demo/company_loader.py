@@ -15,7 +15,7 @@ from app.api.routing import check
 from app.features.calendars.api import YEARS_AHEAD, YEARS_BEHIND
 from app.features.calendars.closures import resolve
 from app.features.calendars.writes import CalendarWrites
-from app.features.demo.company import NAMESPACES, TEMPLATE_NAMESPACE, Company, read_company
+from app.features.demo.company import TEMPLATE_NAMESPACE, Company, read_company
 from app.features.demo.company_activity import BACKUP, CompanyActivity
 from app.features.demo.history import import_history
 from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
@@ -25,7 +25,7 @@ from app.features.templates.writes import TemplateWrites
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
 from engine.core.ids import sub_request_id
-from engine.model.demo import TAGS, is_demo_job, is_demo_resource
+from engine.model.demo import COMPANY_NAMESPACES, TAGS, is_demo_job, is_demo_resource
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.bin import KEY
@@ -64,7 +64,7 @@ class CompanyLoader:
             NotReady: the company's first runs did not finish. Loading again continues from there.
         """
         services = self._services
-        for namespace in NAMESPACES:
+        for namespace in COMPANY_NAMESPACES:
             for permission in PERMISSIONS:
                 check(self._request, permission, namespace)
         check(self._request, "calendar:update", everywhere=True)
@@ -94,8 +94,8 @@ class CompanyLoader:
         await activity.finish()
         return {
             "created": len(jobs),
-            "namespace": NAMESPACES[0],
-            "namespaces": list(NAMESPACES),
+            "namespace": COMPANY_NAMESPACES[0],
+            "namespaces": list(COMPANY_NAMESPACES),
             "history": history,
         }
 
@@ -128,7 +128,7 @@ class CompanyLoader:
             if (stored := self._stored(document)) and not is_demo_resource(stored):
                 yield f"{stored.kind} {_full_name(document)}"
         # A namespace exists as soon as something is in it, even if it was never declared.
-        undeclared = {name for name in NAMESPACES if not self._stored(_namespace(name))}
+        undeclared = {name for name in COMPANY_NAMESPACES if not self._stored(_namespace(name))}
         in_use = {job.namespace for job in view.jobs() if not is_demo_job(job)}
         in_use |= {item.namespace for item in view.resources() if not is_demo_resource(item)}
         yield from (f"namespace {name}" for name in sorted(undeclared & in_use))

@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from engine.core.clock import DAY_US
 from engine.core.containment import contained
 from engine.core.ids import Instant
-from engine.model.demo import is_demo_job, is_demo_resource
+from engine.model.demo import COMPANY_NAMESPACES, is_demo_job, is_demo_resource
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
@@ -32,7 +32,6 @@ class Rule(NamedTuple):
     Attributes:
         overrides: the rules that take precedence over it; see `applies_to`.
         is_demo: the demo company created the rule.
-        demo_namespaces: the namespaces of the demo company, if it is loaded.
         recipients: the keys of the channels that it names, also through on-call schedules.
     """
 
@@ -41,7 +40,6 @@ class Rule(NamedTuple):
     spec: RuleSpec
     overrides: tuple[Rule, ...] = ()
     is_demo: bool = False
-    demo_namespaces: frozenset[str] = frozenset()
     recipients: tuple[str, ...] = ()
 
     def may_notify(self, channel: str, namespace: str) -> bool:
@@ -60,7 +58,7 @@ class Rule(NamedTuple):
 
         The demo company's failures are fictional, so only its own rules select its jobs.
         """
-        is_fictional = job.namespace in self.demo_namespaces and is_demo_job(job)
+        is_fictional = job.namespace in COMPANY_NAMESPACES and is_demo_job(job)
         if (is_fictional and not self.is_demo) or not self.spec.covers(job):
             return False
         return not self.spec.channels or any(
@@ -89,9 +87,6 @@ def _reports(spec: RuleSpec, kind: AlertKind) -> bool:
 
 def rules_of(view: View) -> list[Rule]:
     """Return all enabled alert rules, including the built-in default if it applies."""
-    demo = frozenset(
-        namespace.name for namespace in view.resources("namespace") if is_demo_resource(namespace)
-    )
     written = []
     for rule in view.resources("rule"):
         if view.suspension(rule.key):
@@ -100,18 +95,11 @@ def rules_of(view: View) -> list[Rule]:
             spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
             recipients = tuple(_recipients(view, spec, rule.namespace))
             written.append(
-                Rule(
-                    rule.key,
-                    rule.namespace,
-                    spec,
-                    is_demo=is_demo,
-                    demo_namespaces=demo,
-                    recipients=recipients,
-                )
+                Rule(rule.key, rule.namespace, spec, is_demo=is_demo, recipients=recipients)
             )
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT for rule in written):
-        return [*enabled, Rule(DEFAULT, "default", RuleSpec(), demo_namespaces=demo)]
+        return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
     others = (rule for rule in enabled if rule.key != DEFAULT)
     specific = tuple(rule for rule in others if rule.spec.jobs or rule.spec.tags)
     return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]

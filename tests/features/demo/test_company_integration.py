@@ -11,7 +11,7 @@ import pytest
 
 from app.config.load import load_config
 from app.console.navigation import find_pages
-from app.features.demo.company import NAMESPACES
+from engine.model.demo import COMPANY_NAMESPACES
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
@@ -148,7 +148,7 @@ def test_removal_leaves_only_what_the_user_made_or_uses(
     assert "runs are not deleted" in dialog.warning[0].value
     (tmp_path / "config.yaml").write_text(dialog.code[0].value)
     rules = load_config(tmp_path / "config.yaml").history.retention.rules
-    assert {rule.namespace for rule in rules} == {*NAMESPACES}
+    assert {rule.namespace for rule in rules} == {*COMPANY_NAMESPACES}
     press(dialog, "Remove")
     assert [job["name"] for job in get(node, "jobs")["jobs"]] == ["mine"]
     kinds = {kind["name"]: kind["total"] for kind in get(node, "kinds")["kinds"] if kind["total"]}

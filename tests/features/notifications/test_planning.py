@@ -397,9 +397,9 @@ def test_a_heartbeat_that_fails_during_a_pause_raises_no_alert() -> None:
 
 
 def test_only_the_demo_companys_own_rule_reports_its_jobs() -> None:
+    """Its namespace is not declared here, as at the end of the demo's removal."""
     scenario = NotifierScenario()
     for kind, namespace, name, body in (
-        ("namespace", "", "demo-data", {}),
         ("channel", "demo-data", "inbox", {}),
         ("rule", "demo-data", "company", {"jobs": ["demo-data/fake"], "channels": ["inbox"]}),
     ):
