@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import math
+import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -23,15 +24,17 @@ def inputs_of(
     if not assignments:
         return {}
     try:
-        declared = {entry["name"]: entry for entry in declarations_in(read_job())}
+        job = read_job()
     except ApiError as error:
         if error.status not in (403, 404):  # a key may run a job that it cannot read
             raise
-        declared = {}
+        job = {}
+    declared = {entry["name"]: entry for entry in declarations_in(job)}
     quoted = []
     for assignment in assignments:
         name, equals, text = assignment.partition("=")
-        is_text = equals and _is_text(text, _declaration(name, declared))
+        implied = {"default": 0} if _is_used_as_number(name, job) else {}
+        is_text = equals and _is_text(text, _declaration(name, declared) or implied)
         quoted.append(f"{name}={json.dumps(text)}" if is_text else assignment)
     return patch_of(quoted)
 
@@ -44,6 +47,21 @@ def _declaration(name: str, declared: Mapping[str, Any]) -> Mapping[str, Any]:
         default = found.get("default")
         found = {"default": default.get(member)} if isinstance(default, Mapping) else {}
     return found
+
+
+def _is_used_as_number(name: str, job: Mapping[str, Any]) -> bool:
+    """Return whether a job calculates with an input, or only sends it as an unquoted JSON value.
+
+    >>> bodies = ['{"a": ${{ inputs.a }}}', '{"a": "${{ inputs.a }}"}', "${{ inputs.a * 2.0 }}"]
+    >>> [_is_used_as_number("a", {"body": body}) for body in bodies]
+    [True, False, True]
+    """
+    text, use = json.dumps(job), rf"\binputs\.{re.escape(name)}\b"
+    operator = r"\s*(?:[-+*/]|[<>]=?|[=!]=)\s*"
+    if re.search(rf"{use}(?:\s*[-*/]|{operator}-?\d)|(?:[-*/]\s*|\b\d+{operator}){use}", text):
+        return True
+    unquoted = re.findall(rf'"\s*:\s*\$\{{\{{\s*{use}\s*\}}\}}', text)
+    return 0 < len(unquoted) == len(re.findall(use, text))
 
 
 def _is_text(text: str, declared: Mapping[str, Any]) -> bool:
