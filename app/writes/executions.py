@@ -119,7 +119,7 @@ class Executions:
         checkpoint: Checkpoint,
         *,
         overrides: Mapping[str, Any] | None = None,
-        planned_us: Instant = 0,
+        planned_at: tuple[Instant, int] | None = None,
         force: bool,
         actor: str,
         request_id: str,
@@ -129,7 +129,7 @@ class Executions:
         Args:
             checkpoint: the finished run, and the work that is not repeated.
             overrides: the inputs that the caller changes.
-            planned_us: the log's time before the history was read for the checkpoint.
+            planned_at: the `repair_position` before the history was read for the checkpoint.
             force: whether to resume a run that was resumed before.
             actor: the caller.
             request_id: the idempotency ID of the request.
@@ -145,7 +145,7 @@ class Executions:
                 self._proposer.check(marking, actor)
                 check_mark(self._view, job, node, actor)
         inputs = await self._stored_inputs(job, overrides or {})
-        command = structs.replace(command, inputs=inputs, planned_us=planned_us)
+        command = structs.replace(command, inputs=inputs, planned_at=planned_at)
         needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
         if self._level.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
@@ -412,7 +412,7 @@ def _without_context(command: TriggerJob, job: Job, change: Change | None) -> Tr
     return structs.replace(
         command,
         repeats=None,
-        planned_us=0,
+        planned_at=None,
         change=change,
         inputs=inputs if job.spec.is_workflow else {},
     )

@@ -7,7 +7,6 @@ from collections.abc import Iterator
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Concurrency
 from engine.model.runs.backfill import Backfill, BackfillState
-from engine.model.runs.context import fire_time_key
 from engine.model.runs.outcome import Outcome
 from engine.state.messages.backfills import BeginBackfill
 from engine.state.view import View
@@ -55,8 +54,7 @@ def _next_backfill_fires(
     for _ in range(capacity):
         if fire is None:
             return
-        work = fire_time_key(job.id, fire)
-        if backfill.skips_done and view.recent_outcome(job.id, work) is Outcome.OPEN:
+        if view.outcome_for_backfill(backfill, fire) is Outcome.OPEN:
             return
         following = schedule.next_after(fire)
         yield fire, following

@@ -27,10 +27,11 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
-from engine.model.runs.outcome import OVERRUN_SUFFIX
+from engine.model.runs.outcome import OVERRUN_SUFFIX, reason_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.broadcast import required_labels
 from engine.state.dependencies import check_dependencies
+from engine.state.messages.executions import Skip
 from engine.state.pause_index import pauses_for
 from engine.state.run_queue import competing_runs, runs_ahead
 from engine.state.slots import acquire_slots, apply_rate_quota, capacity_for, is_bounded
@@ -73,6 +74,14 @@ def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:
         (pause.holds(since_us) or pause.holds(state.now)) and pause.scope.covers(job)
         for pause in pauses_for(state, job.id)
     )
+
+
+def is_outdated(state: State, skip: Skip) -> bool:
+    """Return whether a skip was proposed for a pause that a user has ended in the meantime."""
+    job = state.jobs.get(skip.job_id) if state.level >= 5 else None
+    if job is None or job.spec.runs_elsewhere or reason_of(skip.reason) is not Reason.PAUSE:
+        return False
+    return pause_of(pauses_for(state, job.id), job, skip.last_us) is None
 
 
 def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None) -> Obstacle | None:
@@ -224,7 +233,8 @@ def _pause(state: State, job: Job, run: Execution, at: Instant) -> Obstacle | No
     for covered in (job, *map(state.job_of, state.lineage(run)[1:])) if state.pauses else ():
         pauses = pauses_for(state, covered.id)
         if run.trigger in (Trigger.MANUAL, Trigger.REPLAY):
-            since_us = run.requested_us
+            # Log entries can share a time. A redrive is never created during a pause, so it waits.
+            since_us = run.requested_us - (run.trigger is Trigger.REPLAY)
             pauses = [pause for pause in pauses if max(pause.from_us, pause.changed_us) > since_us]
         if pause := pause_of(pauses, covered, at):
             return Obstacle(Reason.PAUSE, f"the end of a pause ({describe_pause(pause)})")

@@ -9,7 +9,8 @@ from itertools import islice
 from typing import Final
 
 from engine.core.ids import Instant, JobId
-from engine.model.runs.context import enclosing_work
+from engine.model.runs.backfill import Backfill
+from engine.model.runs.context import enclosing_work, fire_time_key
 from engine.model.runs.execution import Execution, Status
 from engine.model.runs.outcome import Outcome, is_decisive, outcome_of
 from engine.state.messages.executions import ExecutionEnded
@@ -24,9 +25,24 @@ def recent_outcome(state: State, job_id: JobId, work: str, since_us: Instant = 0
     marks = (f"{key}/*" for key in enclosing_work(work) if "/" in work)
     if any(state.repairs.get(key, -1) >= since_us for key in (work, *marks)):
         return Outcome.SUCCEEDED
+    return Outcome.OPEN if _is_open(state, job_id, work) or is_due_as_step(state, work) else None
+
+
+def _is_open(state: State, job_id: JobId, work: str) -> bool:
     runs = (state.executions[key] for key in state.open_by_job.get(job_id, ()))
-    is_open = any(run.full_context.work == work for run in runs) or is_due_as_step(state, work)
-    return Outcome.OPEN if is_open else None
+    return any(run.full_context.work == work for run in runs)
+
+
+def outcome_for_backfill(state: State, backfill: Backfill, fire_us: Instant) -> Outcome | None:
+    """Return `open` if a backfill must wait at a fire time, and `succeeded` if it leaves it out.
+
+    It waits for the schedule's own run, so that the two end in a definite order.
+    """
+    job_id, work = backfill.job_id, fire_time_key(backfill.job_id, fire_us)
+    if backfill.skips_done:
+        return recent_outcome(state, job_id, work)
+    is_due = state.next_us.get(job_id, fire_us + 1) <= fire_us
+    return Outcome.OPEN if state.level >= 5 and (is_due or _is_open(state, job_id, work)) else None
 
 
 def awaits_backfill(state: State, work: str) -> bool:
@@ -50,9 +66,17 @@ def is_due_as_step(state: State, work: str) -> bool:
     return False
 
 
-def is_repeated_since(state: State, work: str, since_us: Instant) -> bool:
-    """Return whether any part of a workflow's work is open, or was repeated after a time."""
-    others = [key for key, at in state.repairs.items() if at > since_us]
+def repair_position(state: State, at: Instant) -> tuple[Instant, int]:
+    """Return a log time with its number of repairs, since several entries can share a time."""
+    return at, [*state.repairs.values()].count(at)
+
+
+def is_repeated_since(state: State, work: str, position: tuple[Instant, int] | None) -> bool:
+    """Return whether any part of a workflow's work is open, or was repaired after a position."""
+    since_us = position[0] if position else state.now
+    if position in (None, repair_position(state, since_us)):
+        since_us += 1
+    others = [key for key, at in state.repairs.items() if at >= since_us]
     others += (run.context.work for run in state.executions.values() if run.context)
     return any(f"{key}/".startswith(f"{work}/") for key in others) or is_due_as_step(state, work)
 

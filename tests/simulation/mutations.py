@@ -372,7 +372,7 @@ def _backfills_ignore_repairs(stack: contextlib.ExitStack) -> None:
         return original([run for run in ended if run.trigger != "replay"])
 
     _swap(stack, outcomes, "_deciding", deciding)
-    _swap(stack, backfills, "recent_outcome", lambda *_: None)
+    _swap(stack, backfills, "outcome_for_backfill", lambda *_: None)
 
 
 def _resumes_ignore_repairs(stack: contextlib.ExitStack) -> None:

@@ -24,6 +24,7 @@ from app.features.backfills.planning import BackfillPlan, plan_backfill
 from app.features.backfills.schemas import Backfill as BackfillShape
 from app.features.backfills.schemas import BackfillPreview, BackfillRequest, Backfills, Missed
 from app.features.backfills.writes import BackfillWrites
+from app.features.executions.queries import catch_up
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.durations import format_duration
@@ -68,6 +69,7 @@ async def start_backfill(
     if not dry_run and await run_in_threadpool(was_backfilled, services.history, backfill_id(key)):
         reason = "this Idempotency-Key was already used for an earlier backfill"
         raise Refusal("CONFLICT", reason, [Problem("Idempotency-Key", reason, "send a new key")])
+    await catch_up(services)
     plan = await run_in_threadpool(
         plan_backfill,
         services.history,

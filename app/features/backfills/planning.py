@@ -9,7 +9,12 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.job_patterns import usual_duration_ms
-from engine.history.queries.outcomes import FireTimeOutcome, fire_time_outcomes, partly_repaired
+from engine.history.queries.outcomes import (
+    FireTimeOutcome,
+    fire_time_outcomes,
+    partly_repaired,
+    with_effects,
+)
 from engine.history.readable import Readable
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.backfill import Backfill, clip_spans, merge_spans
@@ -106,25 +111,22 @@ def _is_selected(decided: FireTimeOutcome, which: Which) -> bool:
         return which is not Which.SKIPPED
     if which is Which.UNDONE and reason_of(decided.reason) is Reason.OTHER_REGION:
         return False
-    did_not_run = decided.status == Status.SKIPPED or decided.outcome is Outcome.MISSED
-    return which is not Which.FAILED and did_not_run
+    return which is not Which.FAILED and decided.status == Status.SKIPPED
 
 
 def _check_finished_steps(
     history: Readable, view: View, workflow: Job, outcomes: list[FireTimeOutcome]
 ) -> None:
     """Refuse to start failed workflow runs again if that repeats steps that must not be."""
-    fires = [
-        decided.first_us
-        for decided in outcomes
-        if decided.outcome.is_loss and decided.status != Status.SKIPPED
+    failed = [decided.first_us for decided in outcomes if decided.outcome is Outcome.FAILED]
+    steps = [
+        step
+        for step in graph_of(workflow).nodes
+        if any(job.spec.has_at_most_once_request for job in jobs_within(workflow, step, view.job))
     ]
-    cause = "is at_most_once"
-    jobs = (
-        job for step in graph_of(workflow).nodes for job in jobs_within(workflow, step, view.job)
-    )
-    if not any(job.spec.has_at_most_once_request for job in jobs):
-        fires, cause = partly_repaired(history, workflow.id, fires), "was repaired"
+    fires, cause = partly_repaired(history, workflow.id, failed), "was repaired"
+    if steps and not fires:
+        fires, cause = with_effects(history, workflow.id, failed, steps), "is at_most_once"
     if fires:
         reason = f"the run for {rfc3339(min(fires))} would repeat a step that {cause}"
         hint = "resume that run first, or set which to failed or all to start it from the beginning"

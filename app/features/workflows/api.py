@@ -303,7 +303,7 @@ async def _resume(
     ended = await _find_run(services, job, run)
     if ended["completed_at"] is None:
         raise Refused("NOT_FOUND", f"run {run} has not ended, so it cannot be resumed")
-    planned_us = services.view.now_us
+    planned_at = node_services(request).view.repair_position()
     resumes = await _resumes_of(services, job, run)
     # Steps in namespaces that the caller cannot read must not be repeated either.
     planner = _planner(node_services(request))
@@ -321,7 +321,7 @@ async def _resume(
     fresh = await services.gate.executions.restart(
         plan.checkpoint,
         overrides=inputs,
-        planned_us=planned_us,
+        planned_at=planned_at,
         force=force,
         actor=actor_of(request),
         request_id=key,

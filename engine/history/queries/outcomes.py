@@ -75,6 +75,15 @@ def partly_repaired(history: Readable, workflow: JobId, fires: list[Instant]) ->
     return [fire_us for (fire_us,) in rows]
 
 
+def with_effects(
+    history: Readable, workflow: JobId, fires: list[Instant], steps: list[str]
+) -> list[Instant]:
+    """Return those fire times of a workflow in which one of `steps` may have had its effect."""
+    with history.cursor() as db:
+        rows = db.execute(sql("effective_steps"), {"job": workflow, "fires": fires, "steps": steps})
+        return [fire_us for (fire_us,) in rows.fetchall()]
+
+
 def _deciding(runs: list[FireTimeOutcome]) -> Iterator[FireTimeOutcome]:
     """Yield the run that decides each fire time, and what repeats have left of skipped ranges."""
     single: dict[Instant, FireTimeOutcome] = {}

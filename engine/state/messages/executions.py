@@ -45,7 +45,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
         kept: the step outputs to resume from, used instead of `checkpoint` below log format level
             4.
         force: allows a run to be resumed a second time.
-        planned_us: the log's time when the checkpoint was planned, or 0. Unless it is forced, the
+        planned_at: the `repair_position` of the checkpoint's plan. Unless it is forced, the
             resume is refused if any of its work has been repeated since. It needs `repeats`.
         version: the version to run if the job has a canary; 0 means the stable version.
     """
@@ -65,7 +65,7 @@ class TriggerJob(Command, frozen=True, kw_only=True):
     checkpoint: Checkpoint | None = None
     force: bool = False
     repeats: RunContext | None = None
-    planned_us: Instant = 0
+    planned_at: tuple[Instant, int] | None = None
 
     def required_level(self) -> tuple[int, str]:
         if self.checkpoint and self.checkpoint.marks:

@@ -20,7 +20,7 @@ from engine.state.messages.backfills import (
     CancelBackfill,
     StartBackfill,
 )
-from engine.state.repairs import recent_outcome
+from engine.state.repairs import outcome_for_backfill
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import backfill_cancellation, stop
 from engine.state.rules.jobs import job_not_found, reject_stale_generation
@@ -103,7 +103,7 @@ def begin(state: State, command: BeginBackfill, context: Context) -> Decision:
         run_context = first_context(
             Trigger.BACKFILL, job.id, identity, fire_us, initiator=backfill.by
         )
-        outcome = recent_outcome(state, job.id, run_context.work) if backfill.skips_done else None
+        outcome = outcome_for_backfill(state, backfill, fire_us)
         if outcome is Outcome.OPEN:
             break
         yield BackfillAdvanced(id=backfill.id, next_us=next_us, begun=outcome is None)

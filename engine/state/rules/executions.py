@@ -16,8 +16,8 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.runs.reason import Obstacle, Reason
-from engine.state.admission import admit_fire, starts_at_once, why_skipped
-from engine.state.messages import Accepted, Event
+from engine.state.admission import admit_fire, is_outdated, starts_at_once, why_skipped
+from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
     ExecutionAdded,
@@ -70,6 +70,8 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
     """
     if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
+    if any(is_outdated(state, skip) for skip in command.skips):
+        return Rejected(code="CONFLICT", message="a pause was ended meanwhile", hint="plan again")
     begun: list[str] = []
     handoffs = state.replicas.handoffs
     for skip in command.skips:

@@ -40,14 +40,14 @@ def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None
     """Return a rejection if a resume without `force` would do the same work as another run."""
     if command.checkpoint is None or command.force:
         return None
-    run, since_us = command.replay_of, command.planned_us or state.now
+    run = command.replay_of
     if first := state.resumed.get(run):
         message = f"run {run} was already resumed as {first}"
         hint = "set force to resume it again"
     elif (
         state.level >= 5
         and command.repeats
-        and is_repeated_since(state, command.repeats.work, since_us)
+        and is_repeated_since(state, command.repeats.work, command.planned_at)
     ):
         message = f"run {run} or one of its steps is being repeated by another run"
         hint = "try again when that run has ended, or set force to resume it anyway"

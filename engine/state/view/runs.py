@@ -17,7 +17,7 @@ from engine.state.dependencies import fire_outcome_at, runs_to_recheck
 from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress, progress_of
 from engine.state.long_waits import long_waits
-from engine.state.repairs import recent_outcome
+from engine.state.repairs import outcome_for_backfill, recent_outcome, repair_position
 from engine.state.slots import (
     SemaphoreUsage,
     semaphore_usage,
@@ -80,6 +80,16 @@ class RunView(BaseView):
         """Return the job version for a run's next attempt, or None if the run has ended."""
         with self._lock:
             return self._state.job_of(execution) if execution.id in self._state.executions else None
+
+    def outcome_for_backfill(self, backfill: Backfill, fire_us: Instant) -> Outcome | None:
+        """Return whether a backfill waits at a fire time or leaves it out; otherwise None."""
+        with self._lock:
+            return outcome_for_backfill(self._state, backfill, fire_us)
+
+    def repair_position(self) -> tuple[Instant, int]:
+        """Return a position in the log, from which a resume can recognize later repairs."""
+        with self._lock:
+            return repair_position(self._state, self._state.now)
 
     def recent_outcome(self, job_id: JobId, work: str, since_us: Instant = 0) -> Outcome | None:
         """Return whether some work is open, or was repaired since a time; otherwise None."""

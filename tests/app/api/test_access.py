@@ -47,6 +47,8 @@ UNFILTERED_MEMBERS = frozenset(
             "has_workers",
             "worker",
             "silent_workers",
+            "outcome_for_backfill",
+            "repair_position",
             "is_event_accepted",
             "evicted_events_index",
         ),

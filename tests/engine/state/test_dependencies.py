@@ -57,7 +57,7 @@ def fire(log: Log, *jobs: str, at: int = T) -> list[str]:
     return list(log.ok(StartExecutions(epoch=log.state.epoch, fires=claims)))
 
 
-def skip(log: Log, job: str, reason: str = "paused by ann") -> None:
+def skip(log: Log, job: str, reason: str = "policy freeze") -> None:
     skipped = Skip(f"job_{job}", 1, T, T, 1, T + HOUR, reason)
     log.ok(StartExecutions(epoch=log.state.epoch, skips=(skipped,)))
 
@@ -165,7 +165,7 @@ def test_condition_is_met_as_early_as_possible(
         (
             "any_success",
             "default/a of 1970-01-01T02:00:00Z was cancelled and "
-            "default/b of 1970-01-01T02:00:00Z was not run (paused by ann)",
+            "default/b of 1970-01-01T02:00:00Z was not run (policy freeze)",
         ),
     ],
 )
@@ -189,7 +189,7 @@ def test_fire_time_is_skipped_immediately_if_its_dependency_was_skipped() -> Non
     (event,) = log.committed[-1].events
     assert isinstance(event, FiresSkipped)
     assert event.reason == (
-        "dependencies: default/extract of 1970-01-01T02:00:00Z was not run (paused by ann)"
+        "dependencies: default/extract of 1970-01-01T02:00:00Z was not run (policy freeze)"
     )
 
 

@@ -10,7 +10,8 @@ from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.outcome import OUTCOME_SQL, OVERRUN_SUFFIX, STOPPED_SUFFIX, outcome_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.messages.backfills import BeginBackfill
-from engine.state.messages.executions import Fire, FiresSkipped, MarkRunDone, StartExecutions
+from engine.state.messages.executions import Fire, FiresSkipped, MarkRunDone, Skip, StartExecutions
+from engine.state.repairs import is_repeated_since, repair_position
 from tests.engine.state.machine import HOUR, MINUTE, ON_WORKER, ONCE, job_step
 from tests.kit.jobs import SECOND
 
@@ -138,6 +139,38 @@ def test_a_second_backfill_repeats_only_what_the_first_left_undone(machine, outc
     assert [begin_backfill(machine, key) for key in ("first", "second")] == [1, 0]
     machine.report(machine.start(*machine.runs), outcome)
     assert begin_backfill(machine, "second") == repeats
+
+
+def test_a_backfill_of_all_waits_for_the_scheduled_run_of_the_same_fire_time(machine):
+    machine.add(next_us=10 * SECOND)
+    machine.backfill()
+    assert not begin_backfill(machine)
+    run = machine.fire()
+    assert not begin_backfill(machine)
+    machine.report(run)
+    assert begin_backfill(machine)
+
+
+@pytest.mark.parametrize("is_paused", [True, False])
+def test_a_skip_for_a_pause_needs_that_pause(machine, is_paused):
+    job, now = machine.add(), machine.now
+    if is_paused:
+        machine.pause()
+    skip = Skip(job.id, job.generation, now, now, 1, None, "paused by ops (all)")
+    machine.do(StartExecutions(epoch=machine.state.epoch, skips=(skip,)))
+    assert len(machine.history(FiresSkipped)) == is_paused
+
+
+def test_a_resume_notices_a_repair_at_the_same_log_time(machine):
+    machine.add(**ONCE)
+    machine.report(run := machine.fire(), "failed")
+    state, work = machine.state, machine.end(run).execution.full_context.work
+    repair = rerun(machine, run)
+    before = repair_position(state, state.now)
+    machine.report(repair)
+    assert state.now == before[0]
+    assert is_repeated_since(state, work, before)
+    assert not is_repeated_since(state, work, repair_position(state, state.now))
 
 
 def test_a_run_that_is_marked_as_done_counts_as_a_success(machine):

@@ -262,7 +262,7 @@ def test_deliberate_skips_raise_no_alert():
         tick(story, "a")  # overlaps the open run
         (run,) = story.view.open_executions()
         story.heard.on_committed(story.log.do(CancelExecution(id=run.id)))
-        tick(story, "a", skip="paused by ann")
+        tick(story, "a", skip="policy freeze")
     assert settle(story) == []
 
 

@@ -114,6 +114,20 @@ async def test_a_run_is_not_resumed_after_a_backfill_of_its_fire_time(workflows,
     assert (await workflows.resume(failed, force=True))["status"] == "success"
 
 
+@pytest.mark.parametrize(("broken", "status"), [("load", 202), ("mail", 400)])
+async def test_a_backfill_does_not_repeat_an_at_most_once_step(workflows, client, broken, status):
+    nodes = {"a": call("load"), "b": call("pay", guarantee="at_most_once"), "c": call("mail")}
+    await workflows.create(nodes, "a -> b", "b -> c", schedule="@daily")
+    url = "/api/v1/jobs/default/nightly/backfill"
+    backfill = {"from": rfc3339(workflows.door.store.now_us() - DAY_US)}
+    await response_data(client.post(url, json=backfill | {"which": "all"}), 202)
+    finish(workflows, [broken])
+    response = await client.post(url, json=backfill)
+    assert (response.status_code, "at_most_once" in response.text) == (status, status == 400), (
+        response.text
+    )
+
+
 async def test_a_resume_with_another_list_leaves_no_dead_letters(workflows, client):
     await workflows.create({"a": CHARGE | {"each": "inputs.ids"}}, inputs={"ids": [1, 2]})
     run = await workflows.start(broken=["charge"])

@@ -131,7 +131,7 @@ class Operator(User):
             if not plan.risks:
                 await gate.executions.restart(
                     plan.checkpoint,
-                    planned_us=gate.view.now_us,
+                    planned_at=gate.view.repair_position(),
                     force=False,
                     actor=OPERATOR,
                     request_id=key,
