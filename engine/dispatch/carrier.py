@@ -121,6 +121,8 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
 
     SHARES: ClassVar[bool] = True
     """Whether attempts share a client. If not, each gets its own, which is closed afterwards."""
+    EXPIRES: ClassVar[bool] = True
+    """Whether a client is replaced when it is old or an attempt has timed out on it."""
 
     def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
         self.limits = limits

@@ -1,16 +1,28 @@
-"""A loopback TCP relay that can be cut or can drop the server's responses."""
+"""A loopback TCP relay that injects network faults: it drops, stalls or resets connections."""
 
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
+import struct
 from contextlib import suppress
+from dataclasses import dataclass
 
 from tests.kit.cluster import free_ports
 from tests.kit.loop import Loop
 
 MARK = b"Idempotency-Key"
 """Bytes that appear in every message, but not in the handshake before it."""
+
+
+@dataclass
+class _Link:
+    """The two sockets of one relayed connection."""
+
+    writers: list[asyncio.StreamWriter]
+    is_dropped: bool = False
+    is_mute: bool = False
 
 
 class Relay:
@@ -21,6 +33,10 @@ class Relay:
         to: the port of the server.
         mute: whether to drop all responses once the client has sent a message.
         context: TLS context for clients. The connection to the server is plain.
+
+    Attributes:
+        accepted: the number of connections so far.
+        held: the number of bytes that a stall is holding back.
     """
 
     def __init__(
@@ -31,7 +47,11 @@ class Relay:
         self._to = to
         self._mute = mute
         self._context = context
-        self._writers: list[asyncio.StreamWriter] = []
+        self._links: list[_Link] = []
+        self._requests_flow, self._responses_flow = asyncio.Event(), asyncio.Event()
+        self._requests_flow.set()
+        self._responses_flow.set()
+        self.accepted = self.held = 0
         self.open()
 
     def open(self) -> None:
@@ -42,36 +62,84 @@ class Relay:
         """Abort open connections and refuse new ones."""
         self._loop.run(self._cut())
 
+    def drop(self) -> None:
+        """Silently discard all traffic of the open connections, even a close. New ones work."""
+        for link in tuple(self._links):
+            link.is_dropped = True
+
+    def stall(self, *, requests: bool = True) -> None:
+        """Hold back responses, and by default requests, on all connections until `resume`."""
+        self._responses_flow.clear()
+        if requests:
+            self._requests_flow.clear()
+
+    def resume(self) -> None:
+        """Deliver what a stall held back."""
+        self._loop.run(self._resume())
+
+    def reset(self) -> None:
+        """Send a TCP reset to both ends of the open connections. New ones work."""
+        self._loop.run(self._reset())
+
+    async def _resume(self) -> None:
+        self._requests_flow.set()
+        self._responses_flow.set()
+
+    async def _reset(self) -> None:
+        for link in self._links:
+            for writer in link.writers:
+                with suppress(AttributeError, OSError):  # already closed
+                    sock = writer.get_extra_info("socket")
+                    sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        await self._abort()
+
     async def _cut(self) -> None:
         self._server.close()
-        for writer in self._writers:
-            with suppress(AttributeError):  # a closed TLS transport, in Python 3.11.2
-                writer.transport.abort()
-        self._writers.clear()
+        await self._abort()
+        await self._resume()
+
+    async def _abort(self) -> None:
+        for link in self._links:
+            link.is_dropped = True
+            for writer in link.writers:
+                with suppress(AttributeError):  # a closed TLS transport, in Python 3.11.2
+                    writer.transport.abort()
+        self._links.clear()
+        await asyncio.sleep(0)  # the sockets close in the next iteration of the loop
 
     async def _carry(self, near: asyncio.StreamReader, back: asyncio.StreamWriter) -> None:
-        self._writers.append(back)
+        link = _Link([back])
+        self._links.append(link)
+        self.accepted += 1
         with suppress(OSError):
             far, forth = await asyncio.open_connection("127.0.0.1", self._to)
-            self._writers.append(forth)
-            is_mute = asyncio.Event()
-            responses = asyncio.create_task(self._copy(far, back, is_mute))
-            await self._copy(near, forth, None, is_mute if self._mute else None)
-            forth.close()
+            link.writers.append(forth)
+            if link.is_dropped:  # while connecting
+                forth.close()
+            responses = asyncio.create_task(self._copy(link, far, back, is_request=False))
+            await self._copy(link, near, forth, is_request=True)
             await responses
 
     async def _copy(
         self,
+        link: _Link,
         reader: asyncio.StreamReader,
         writer: asyncio.StreamWriter,
-        silence: asyncio.Event | None,
-        to_silence: asyncio.Event | None = None,
+        *,
+        is_request: bool,
     ) -> None:
+        flow = self._requests_flow if is_request else self._responses_flow
         with suppress(OSError):
             while data := await reader.read(1 << 16):
-                if to_silence and MARK in data:
-                    to_silence.set()
-                if not (silence and silence.is_set()):
+                if is_request and self._mute and MARK in data:
+                    link.is_mute = True
+                if not flow.is_set():
+                    self.held += len(data)
+                    await flow.wait()
+                    self.held -= len(data)
+                if not link.is_dropped and (is_request or not link.is_mute):
                     writer.write(data)
                     await writer.drain()
-        writer.close()
+        await flow.wait()
+        if not link.is_dropped:
+            writer.close()
