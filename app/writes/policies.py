@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 from app.writes.refused import Refused
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
+from engine.dispatch.http.headers import ignored_headers
 from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.rules import Subject, Violation, job_subject, run_subject, step_subjects
 from engine.guard.policy.samples import failed_policy_tests
@@ -112,6 +113,11 @@ class Policies:
             if spec.is_workflow:
                 for problem in workflow_warnings(spec):
                     warn(spec, problem)
+            elif headers := spec.webhook.headers:
+                for name in ignored_headers(headers, has_body=bool(spec.webhook.body)):
+                    message = f"{spec.name}: Chronos sets {name} itself and ignores this value"
+                    field = f"webhook.headers.{name}"
+                    add_warning("job", (spec.namespace, spec.name), field, message)
         if not self._cache.policies.has_policies_for(JOB):
             return
         previous = job_subject(before.spec, before.enabled) if before else None

@@ -9,7 +9,6 @@ from typing import Final, TypeVar
 import httpx
 
 from engine.core.clock import Clock
-from engine.core.system.sockets import keepalive_options
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
@@ -18,6 +17,7 @@ from engine.dispatch.http.headers import USER_AGENT
 from engine.dispatch.http.http_client import http_client
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.response import READ_BYTES_MAX
+from engine.dispatch.pooling import KEEPALIVE_OPTIONS
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.vaults.calls import StoreResponse
 from engine.model.connection import Connection
@@ -27,8 +27,6 @@ NOT_CONNECTED: Final = (httpx.ConnectError, httpx.ConnectTimeout)
 """Errors that guarantee that the request was never sent."""
 IDLE_MAX: Final = 10
 """Maximum idle connections. It is low because httpx checks each one before every call."""
-_KEEPALIVE_OPTIONS: Final = keepalive_options(idle_s=60, interval_s=60)
-"""TCP keepalive options. A response may take 15 minutes; gateways drop idle links at 6."""
 
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 
@@ -48,7 +46,7 @@ class Api:
     async def call(
         self, method: str, url: str, headers: Mapping[str, str], body: bytes = b""
     ) -> StoreResponse:
-        """Send a request and return the response, truncated if the body is very long.
+        """Send a request and read the response to its end. A very long body is truncated.
 
         Raises:
             httpx.HTTPError: no response was received.
@@ -57,9 +55,8 @@ class Api:
         stream = self._client.stream(method, url, headers=dict(headers), content=body)
         async with stream as response:
             async for part in response.aiter_bytes():
-                content += part
-                if len(content) > READ_BYTES_MAX:
-                    break
+                if len(content) <= READ_BYTES_MAX:
+                    content += part
         return StoreResponse(response.status_code, bytes(content), response.headers)
 
     async def close(self) -> None:
@@ -107,7 +104,7 @@ class ApiCarrier(Carrier[Wanted]):
                 max_keepalive_connections=IDLE_MAX,
                 keepalive_expiry=self.limits.idle_connection_us_max / 1e6,
             ),
-            socket_options=_KEEPALIVE_OPTIONS,
+            socket_options=KEEPALIVE_OPTIONS,
             timeout=httpx.Timeout(answer_s, connect=self.limits.connect_us_max / 1e6),
             headers={"User-Agent": USER_AGENT},
         )

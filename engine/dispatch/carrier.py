@@ -12,16 +12,15 @@ import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager
-from dataclasses import dataclass
 from typing import Any, ClassVar, Final, Generic, Protocol, TypeVar
 
 import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
-from engine.core.ids import ExecutionId
 from engine.core.supervisor import Work, spawn
-from engine.dispatch.dispatcher import Ended, MaySend, Request, TargetRejection, WorkerLimits
+from engine.dispatch import pooling
+from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits
 from engine.dispatch.egress import Route
 from engine.dispatch.http.cloudevents import message_event
 from engine.dispatch.http.headers import identity_headers
@@ -36,7 +35,6 @@ from engine.dispatch.replies import (
     Reply,
     describe_error,
 )
-from engine.dispatch.secrets.redactor import log_protocol_failure, secrets_of
 from engine.dispatch.target_names import job_target_name
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
@@ -52,10 +50,6 @@ IDLE_SWEEP_INTERVAL_S: Final = 5.0
 Wanted = TypeVar("Wanted", bound=Server, contravariant=True)
 """The type of a protocol's target options."""
 T = TypeVar("T")
-_AttemptKey = tuple[ExecutionId, int]
-
-Confirm = Callable[[Reply | Exception], None]
-"""Callback that receives the reply to a message, or the error that `Client.send` would raise."""
 
 
 class PooledClient(Protocol):
@@ -90,27 +84,14 @@ class Client(PooledClient, Protocol[Wanted]):
         """
 
 
-class PublishingClient(Client[Wanted], Protocol[Wanted]):
-    """A client that can also send a message without a coroutine, for a `Publisher`."""
-
-    def can_publish(self, options: Wanted) -> bool:
-        """Return whether a message can be sent without waiting. If not, `send` is used."""
-
-    def publish(
-        self, options: Wanted, headers: dict[str, str], request: Request, confirm: Confirm
-    ) -> None:
-        """Send a message without blocking, and call `confirm` on the event loop when it has ended.
-
-        If this raises one of the errors of `send`, `confirm` is not called.
-        """
-
-
-class _PoolEntry(Generic[K]):
+class PoolEntry(Generic[K]):
     """A pooled client or its pending connection, with its user count and idle time."""
 
-    __slots__ = ("connect_task", "idle_since_us", "users")
+    __slots__ = ("connect_task", "created_us", "idle_since_us", "key", "users")
 
-    def __init__(self, connect_task: asyncio.Task[K]):
+    def __init__(self, key: tuple[Connection, str], connect_task: asyncio.Task[K], now_us: int):
+        self.key = key
+        self.created_us = now_us
         self.connect_task = connect_task
         self.users = 0
         self.idle_since_us = 0
@@ -128,9 +109,9 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         self.limits = limits
         self._clock = clock
         self._may_send = may_send
-        self._clients: dict[tuple[Connection, str], _PoolEntry[K]] = {}
-        self._replaced: list[_PoolEntry[K]] = []
-        """Disconnected clients that may still have attempts waiting for a reply."""
+        self._clients: dict[tuple[Connection, str], PoolEntry[K]] = {}
+        self._replaced: list[PoolEntry[K]] = []
+        """Retired clients that still have attempts waiting for a reply."""
         self._closing: set[asyncio.Task[None]] = set()
         super().__init__(reactor)
 
@@ -141,6 +122,14 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         Raises:
             Exception: of any type, if the server is unreachable or rejects the login.
         """
+
+    def client_variant(self, request: Request) -> str:
+        """Return a key that is equal for those attempts to a server that can share a client."""
+        return "" if self.SHARES else f"{request.execution.id}/{request.execution.attempt}"
+
+    async def connect_variant(self, server: Connection, variant: str) -> K:
+        """Connect for the attempts of one `client_variant`, if its client has its own settings."""
+        return await self.connect(server)
 
     def check(self, server: Connection) -> str:
         """Test a connection by logging in to the server and disconnecting.
@@ -173,6 +162,7 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         for entry in (*self._clients.values(), *self._replaced):
             self._close_in_background(entry)
         self._clients.clear()
+        self._replaced.clear()
         if self._closing:
             await asyncio.wait(self._closing, timeout=CLOSE_TIMEOUT_S)
 
@@ -188,18 +178,20 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         assert server is not None
         if request.reach is not None and request.reach.needs_addresses:
             await self._check_addresses(request.reach, server)
-        key = server, "" if self.SHARES else f"{request.execution.id}/{request.execution.attempt}"
-        entry = self._pool_entry(key)
+        entry = self._pool_entry((server, self.client_variant(request)))
         entry.users += 1
         try:
             client = await asyncio.shield(entry.connect_task)
             self.check_lease()
             yield client
+        except (asyncio.CancelledError, TimeoutError):  # an enclosing timeout cancels the task
+            if self.EXPIRES and entry.connect_task.done():
+                self._retire(entry)
+            raise
         finally:
-            entry.users -= 1
-            entry.idle_since_us = self._clock.monotonic_us()
-            if not self.SHARES and key in self._clients:
-                self._close_in_background(self._clients.pop(key))
+            if not self.SHARES:
+                self._retire(entry)
+            self._release_entry(entry)
 
     def check_lease(self) -> None:
         """Confirm that this node is still the leader, just before an attempt is sent.
@@ -213,18 +205,39 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
                 "that it is the leader"
             )
 
-    def _pool_entry(self, key: tuple[Connection, str]) -> _PoolEntry[K]:
+    def _pool_entry(self, key: tuple[Connection, str]) -> PoolEntry[K]:
         """Return the pool entry for a server, starting a new connection if necessary."""
         entry = self._clients.get(key)
         if entry is not None:
-            if not entry.connect_task.done() or _is_open(entry.connect_task):
+            if not entry.connect_task.done() or self._is_reusable(entry):
                 return entry
-            if _has_connected(entry.connect_task):
-                self._replaced.append(entry)
-        entry = self._clients[key] = _PoolEntry(
-            self._loop.create_task(self._connect_with_timeout(key[0]))
-        )
+            self._retire(entry)
+        connecting = self._loop.create_task(self._connect_with_timeout(*key))
+        entry = self._clients[key] = PoolEntry(key, connecting, self._clock.monotonic_us())
         return entry
+
+    def _is_reusable(self, entry: PoolEntry[K]) -> bool:
+        """Return whether a client that has finished connecting can take another attempt."""
+        if self.EXPIRES and self._clock.monotonic_us() - entry.created_us >= pooling.AGE_US_MAX:
+            return False
+        return _has_connected(entry.connect_task) and entry.connect_task.result().is_open
+
+    def _retire(self, entry: PoolEntry[K]) -> None:
+        """Give a client no more attempts, and close it when its current ones have ended."""
+        if self._clients.get(entry.key) is entry:
+            del self._clients[entry.key]
+            self._replaced.append(entry)
+            self._close_if_retired(entry)
+
+    def _release_entry(self, entry: PoolEntry[K]) -> None:
+        entry.users -= 1
+        entry.idle_since_us = self._clock.monotonic_us()
+        self._close_if_retired(entry)
+
+    def _close_if_retired(self, entry: PoolEntry[K]) -> None:
+        if not entry.users and entry in self._replaced:
+            self._replaced.remove(entry)
+            self._close_in_background(entry)
 
     async def _check_addresses(self, reach: EgressPolicy, server: Connection) -> None:
         """Raise `Refusal` if any address of the server is not allowed."""
@@ -237,10 +250,10 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         """Return the clients' proxy settings. Proxied hosts are checked by name only."""
         return HttpSettings(no_proxy="*")
 
-    async def _connect_with_timeout(self, server: Connection) -> K:
+    async def _connect_with_timeout(self, server: Connection, variant: str = "") -> K:
         try:
             async with asyncio.timeout(self.limits.connect_us_max / 1e6):
-                return await self.connect(server)
+                return await self.connect_variant(server, variant)
         except TimeoutError:
             waited_s = self.limits.connect_us_max / 1e6
             raise NotSent(f"could not connect to the server within {waited_s:.1f} s") from None
@@ -248,26 +261,22 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
             raise NotSent(f"could not connect to the server: {describe_error(error)}") from error
 
     async def tend(self) -> None:
-        """Periodically close idle clients, and replaced clients that are no longer in use."""
+        """Periodically close idle clients."""
         self._loop.set_exception_handler(_log_task_error)
         while True:
             await asyncio.sleep(IDLE_SWEEP_INTERVAL_S)
             since_us = self._clock.monotonic_us() - self.limits.idle_connection_us_max
-            for key, entry in tuple(self._clients.items()):
+            for entry in tuple(self._clients.values()):
                 if not entry.users and entry.idle_since_us < since_us:
-                    del self._clients[key]
-                    self._close_in_background(entry)
-            for entry in [replaced for replaced in self._replaced if not replaced.users]:
-                self._replaced.remove(entry)
-                self._close_in_background(entry)
+                    self._retire(entry)
 
-    def _close_in_background(self, entry: _PoolEntry[K]) -> None:
+    def _close_in_background(self, entry: PoolEntry[K]) -> None:
         """Close a client in a background task."""
         closing = self._loop.create_task(self._close(entry))
         self._closing.add(closing)
         closing.add_done_callback(self._closing.discard)
 
-    async def _close(self, entry: _PoolEntry[K]) -> None:
+    async def _close(self, entry: PoolEntry[K]) -> None:
         entry.connect_task.cancel()
         await asyncio.wait((entry.connect_task,))
         if _has_connected(entry.connect_task):
@@ -292,7 +301,7 @@ class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
         except TimeoutError:
             result = self.overdue(request, attempt)
         except Exception as error:
-            result = _failure_result(attempt, error)
+            result = failure_result(attempt, error)
         return result
 
     def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
@@ -306,130 +315,12 @@ class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
         options = request.options
         assert options is not None
         async with self.client(request) as client:
-            headers = _begin_sending(request, attempt)
+            headers = begin_sending(request, attempt)
             # the options match the protocol
             return await client.send(options, headers, request)  # type: ignore[arg-type]
 
 
-@dataclass(slots=True)
-class _Publication:
-    """An attempt that a `Publisher` sent without a task. The deadline is in the loop's time."""
-
-    publisher: Publisher[Any]
-    key: _AttemptKey
-    request: Request
-    attempt: AttemptProgress
-    entry: _PoolEntry[Any]
-    deadline_s: float
-    outcome: Reply | Exception = EMPTY_REPLY
-
-    def confirm(self, outcome: Reply | Exception) -> None:
-        publisher = self.publisher
-        if publisher._unconfirmed.get(self.key) is self:  # otherwise it timed out or was aborted
-            self.outcome = outcome
-            self.attempt.mark_ended()
-            publisher._end(self.key, Ended(*self.key, self.result))
-
-    def result(self) -> AttemptResult:
-        if isinstance(self.outcome, Reply):
-            return self.attempt.finish(self.outcome)
-        return _failure_result(self.attempt, self.outcome)
-
-
-class Publisher(Carrier[Wanted]):
-    """A `Carrier` for protocols whose `connect` returns a `PublishingClient`.
-
-    A task and a timer for each message cost several times as much as publishing it. So an attempt
-    only gets them if it has to wait, for example for a connection or an address check.
-    """
-
-    def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
-        self._unconfirmed: dict[_AttemptKey, _Publication] = {}
-        self._timer: asyncio.TimerHandle | None = None
-        """Fires no later than the earliest deadline of an unconfirmed attempt."""
-        super().__init__(reactor, limits, clock, may_send)
-
-    def abort(self, request: Request) -> None:
-        """Cancel an attempt, and discard its result if it has just finished."""
-        key = request.execution.id, request.execution.attempt
-        self._loop.call_soon_threadsafe(self._release, key)
-        super().abort(request)
-
-    # ---- on the event loop --------------------------------------------------------------------
-
-    async def leave(self) -> None:
-        """Abandon the unconfirmed attempts, and close the clients of all servers."""
-        self._unconfirmed.clear()
-        await super().leave()
-
-    def _start_attempt(self, request: Request) -> None:
-        entry = self._connected_entry(request)
-        if entry is None:
-            super()._start_attempt(request)
-            return
-        try:
-            request = message_event(request)
-        except Exception as error:  # the dispatch worker ends the attempt when it times out
-            log_protocol_failure(request, error, secrets_of(request))
-            return
-        execution = request.execution
-        key = execution.id, execution.attempt
-        attempt = AttemptProgress(request, self._clock, self.limits.response_limit(execution))
-        deadline_s = self._loop.time() + request.job.spec.timeout_us / 1e6
-        publication = _Publication(self, key, request, attempt, entry, deadline_s)
-        self._unconfirmed[key] = publication
-        entry.users += 1
-        self._expire_by(deadline_s)
-        client: PublishingClient[Any] = entry.connect_task.result()
-        try:
-            self.check_lease()
-            headers = _begin_sending(request, attempt)
-            client.publish(request.options, headers, request, publication.confirm)
-        except Exception as error:
-            publication.confirm(error)
-
-    def _connected_entry(self, request: Request) -> _PoolEntry[Any] | None:
-        """Return the pool entry through which an attempt can be sent at once, if there is one."""
-        if request.server is None or (request.reach is not None and request.reach.needs_addresses):
-            return None
-        entry: _PoolEntry[Any] | None = self._clients.get((request.server, ""))
-        if entry is None or not entry.connect_task.done() or not _is_open(entry.connect_task):
-            return None
-        return entry if entry.connect_task.result().can_publish(request.options) else None
-
-    def _release(self, key: _AttemptKey) -> None:
-        """Stop waiting for an attempt's confirmation, and release its client."""
-        publication = self._unconfirmed.pop(key, None)
-        if publication is not None:
-            publication.entry.users -= 1
-            publication.entry.idle_since_us = self._clock.monotonic_us()
-
-    def _end(self, key: _AttemptKey, ended: AttemptResult | Ended) -> None:
-        self._release(key)
-        self._ended.append(ended)
-        if len(self._ended) == 1:
-            # Confirmations arrive in batches, and the dispatch thread should get a whole one.
-            self._loop.call_soon(self._reactor.wake)
-
-    def _expire_by(self, deadline_s: float) -> None:
-        """Make sure that the timer fires no later than a deadline."""
-        if self._timer is not None:
-            if self._timer.when() <= deadline_s:
-                return
-            self._timer.cancel()
-        self._timer = self._loop.call_at(deadline_s, self._expire)
-
-    def _expire(self) -> None:
-        """End the attempts whose deadline has passed, and set the timer for the others."""
-        self._timer, now_s = None, self._loop.time()
-        for key, publication in tuple(self._unconfirmed.items()):
-            if publication.deadline_s <= now_s:
-                self._end(key, self.overdue(publication.request, publication.attempt))
-            else:
-                self._expire_by(publication.deadline_s)
-
-
-def _begin_sending(request: Request, attempt: AttemptProgress) -> dict[str, str]:
+def begin_sending(request: Request, attempt: AttemptProgress) -> dict[str, str]:
     """Record that an attempt has a client and is about to be sent, and return its headers.
 
     Raises:
@@ -447,7 +338,7 @@ def _begin_sending(request: Request, attempt: AttemptProgress) -> dict[str, str]
     return headers
 
 
-def _failure_result(attempt: AttemptProgress, error: Exception) -> AttemptResult:
+def failure_result(attempt: AttemptProgress, error: Exception) -> AttemptResult:
     """Return the result of a failed attempt. A library's exception is a failure of the target."""
     if isinstance(error, Refusal):
         attempt.reached = error.is_doubtful
@@ -520,7 +411,3 @@ def _log_task_error(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> No
 
 def _has_connected(making: asyncio.Task[Any]) -> bool:
     return not making.cancelled() and making.exception() is None
-
-
-def _is_open(making: asyncio.Task[Any]) -> bool:
-    return _has_connected(making) and making.result().is_open

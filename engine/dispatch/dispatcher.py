@@ -46,7 +46,7 @@ class Request(Record, frozen=True, kw_only=True):
             be checked before connecting.
         lines: extra headers for this attempt only, each preceded by CRLF.
         own: option values that are overridden for this attempt only.
-        secrets: the values of all secrets that `options` refers to, by `namespace/name`.
+        secrets: the values of all secrets that the job refers to, by `namespace/name`.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
         is_sampled: whether the trace is sampled, which is passed on to the target.
     """

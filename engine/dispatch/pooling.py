@@ -1,7 +1,7 @@
 """The rules for pooled connections, which all protocols share.
 
-* Every connection uses TCP keepalive, so that a gateway does not drop it during a long request, and
-  a peer that has vanished is noticed.
+* Every connection uses TCP keepalive or its protocol's pings, so that a gateway does not drop it
+  during a long request, and a peer that has vanished is noticed.
 * A connection takes no new attempts once it is `AGE_US_MAX` old, so that DNS changes take effect.
 * A connection takes no new attempts after one has timed out on it, because it may be dead.
 
@@ -24,6 +24,10 @@ KEEPALIVE_OPTIONS: Final = keepalive_options(
     KEEPALIVE_IDLE_S, KEEPALIVE_INTERVAL_S, KEEPALIVE_PROBES
 )
 """The `setsockopt` arguments for a connection to a target."""
+HEARTBEAT_TIMEOUT_S: Final = 2 * KEEPALIVE_IDLE_S
+"""The period that MQTT and AMQP clients announce to their server."""
+GRPC_PING_INTERVAL_S: Final = 310
+"""gRPC has no TCP keepalive, and its servers disconnect a client that pings within 5 minutes."""
 
 AGE_US_MAX: Final = 300 * SECOND_US
 

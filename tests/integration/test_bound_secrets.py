@@ -61,7 +61,7 @@ def test_a_redirect_to_another_host_fails_without_a_retry() -> None:
             result = bench.one(webhook=BODY | {"url": url})
         assert (len(received), stolen) == (2, [])
     assert (result.outcome, result.retry_after_us) == (AttemptOutcome.FAILED, None)
-    assert result.error.endswith("is not among the hosts of the secret default/slack")
+    assert "the body contains a secret" in result.error
     assert "localhost" in result.error
 
 

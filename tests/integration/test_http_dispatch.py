@@ -132,6 +132,8 @@ def way(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
 
     libcurl handles all requests when a proxy is set, so set one that applies to no host.
     """
+    # On a busy machine, an immediate close can be noticed late.
+    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", 60 * SECOND)
     if request.param == "libcurl":
         monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
         monkeypatch.setenv("no_proxy", "*")
@@ -235,9 +237,11 @@ def test_oversized_responses_use_little_memory_and_block_no_other_attempt(
     before = psutil.Process().memory_info().rss
     for k in range(8):
         path = "/huge" if k % 2 else "/endless"
-        bench.worker.submit([request(f"exe_loud_{k}", webhook={"url": target + path})])
+        bench.worker.submit(
+            [request(f"exe_loud_{k}", webhook={"url": target + path}, timeout="10m")]
+        )
     bench.worker.submit([request(f"exe_{k}", webhook={"url": target}) for k in range(20)])
-    wait_for(lambda: len(bench.results) == 28)
+    wait_for(lambda: len(bench.results) == 24)  # the endless responses are still being read
     assert {result.outcome for result in bench.results} == {AttemptOutcome.SUCCESS}
     assert max(len(result.response) for result in bench.results) == 4096
     growth = psutil.Process().memory_info().rss - before

@@ -114,7 +114,7 @@ def with_callback(request: Request, callbacks: Callbacks) -> tuple[Request, str]
     else:
         try:
             secret = callbacks.open(execution.lease.status_url)
-            webhook = next_webhook(webhook, 303, secret)
+            webhook = next_webhook(request, 303, secret)
         except (ChronosError, ValueError) as error:
             raise Unsendable(f"the status URL cannot be polled: {error}") from error
         codes = (*webhook.success_codes, "200-299")

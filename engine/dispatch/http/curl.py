@@ -14,9 +14,11 @@ from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Ended, Request, Unsendable, WorkerLimits
 from engine.dispatch.http import transfer
 from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.curl_sends import SendGuard
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.prepared import Prepared
 from engine.dispatch.http.redirects import REDIRECTS, ended_or_redirected, follows_redirects_for
+from engine.dispatch.http.resending import may_reuse_connection
 from engine.dispatch.http.response_headers import parse_response_metadata
 from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
 from engine.dispatch.silent_targets import SilentTargets
@@ -36,6 +38,7 @@ class _Transfer:
     handle: Any
     response: transfer.ResponseBuffer
     started_us: Instant
+    sends: SendGuard
 
 
 class CurlHttp:
@@ -71,7 +74,7 @@ class CurlHttp:
         Raises:
             Unsendable: libcurl rejects the URL or a header.
         """
-        started_us = self._clock.now_us()
+        started_us, sends = self._clock.now_us(), SendGuard(self._clock)
         handle = self._idle_handles.pop() if self._idle_handles else pycurl.Curl()
         response = transfer.ResponseBuffer(
             self._limits.response_limit(request.execution),
@@ -84,13 +87,25 @@ class CurlHttp:
                 prepared,
                 response,
                 self._network,
+                sends,
                 connect_us_max=self._limits.connect_us_max,
                 idle_us_max=self._limits.idle_connection_us_max,
                 fresh=self._silence.has(prepared.url),
             )
         except (pycurl.error, OSError, ValueError, TypeError) as error:
             raise Unsendable(str(error)) from error
-        self._running[handle] = _Transfer(request, prepared, handle, response, started_us)
+        self._running[handle] = _Transfer(request, prepared, handle, response, started_us, sends)
+        self._multi.add_handle(handle)
+
+    def _restart(self, running: _Transfer) -> None:
+        """Repeat a transfer on a new connection, within the rest of its timeout."""
+        handle, sends = running.handle, running.sends
+        sends.is_blocked = False
+        sends.restarted_after_us = handle.getinfo(pycurl.TOTAL_TIME_T)
+        remaining_us = running.request.job.spec.timeout_us - sends.restarted_after_us
+        self._multi.remove_handle(handle)
+        handle.setopt(pycurl.FRESH_CONNECT, 1)
+        handle.setopt(pycurl.TIMEOUT_MS, max(1, remaining_us // 1000))
         self._multi.add_handle(handle)
 
     def collect(self) -> list[AttemptResult | Ended]:
@@ -102,7 +117,9 @@ class CurlHttp:
             over += [(handle, (number, text)) for handle, number, text in bad]
             for handle, error in over:
                 running = self._running.get(handle)
-                if running is not None:
+                if running is not None and running.sends.is_blocked and running.sends.needs_restart:
+                    self._restart(running)
+                elif running is not None:
                     self._track_responsiveness(running, error)
                     result = self._transfer_result(running, error)
                     if result.status_code in REDIRECTS and follows_redirects_for(
@@ -122,7 +139,8 @@ class CurlHttp:
     def _track_responsiveness(self, running: _Transfer, error: tuple[int, str] | None) -> None:
         url, timeout_us = running.prepared.url, running.request.job.spec.timeout_us
         if error is None:
-            self._silence.record_response(url)
+            if may_reuse_connection(running.request):  # otherwise it proves nothing about the pool
+                self._silence.record_response(url)
         elif error[0] == pycurl.E_OPERATION_TIMEDOUT:
             self._silence.record_wait(url, timeout_us)
 
@@ -136,6 +154,7 @@ class CurlHttp:
                 running.prepared,
                 running.response,
                 self._settings,
+                running.sends,
                 started_us=running.started_us,
                 fault=curl_error,
             )

@@ -14,6 +14,7 @@ import pycurl
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.system.files import PrivateFile
+from engine.dispatch import pooling
 from engine.dispatch.credentials.grants import MetadataEndpoints, Token, TokenRequest, fetch_token
 from engine.dispatch.credentials.tls import TrustStore
 from engine.dispatch.http.outbound import HostRefused, HttpSettings, is_direct, proxies_of
@@ -76,6 +77,7 @@ class CurlNetwork:
         server: Connection | None,
         reach: EgressPolicy | None,
         refusals: list[str],
+        allows_send: Callable[[], bool] = lambda: True,
     ) -> None:
         """Configure a curl handle with a URL and the network settings for reaching it.
 
@@ -86,17 +88,30 @@ class CurlNetwork:
             reach: the hosts that may be called, or None if unrestricted.
             refusals: receives one entry for each address tried: why it was blocked, or "" if it was
                 allowed.
+            allows_send: called before each send. If it returns False, the transfer is aborted.
         """
         handle.setopt(pycurl.URL, url)
         handle.setopt(pycurl.PROTOCOLS, pycurl.PROTO_HTTP | pycurl.PROTO_HTTPS)
         handle.setopt(pycurl.NOSIGNAL, 1)
+        handle.setopt(pycurl.TCP_KEEPALIVE, 1)
+        handle.setopt(pycurl.TCP_KEEPIDLE, pooling.KEEPALIVE_IDLE_S)
+        handle.setopt(pycurl.TCP_KEEPINTVL, pooling.KEEPALIVE_INTERVAL_S)
         secured = url[:6].lower() == "https:"
         # Set it even if it is empty, or libcurl would use the proxy from the environment.
         proxy = self.proxies.https if secured else self.proxies.http
         handle.setopt(pycurl.PROXY, proxy)
         handle.setopt(pycurl.NOPROXY, self.proxies.direct)
-        if reach is not None:
-            _restrict_addresses(handle, url, reach, refusals, self.proxies.direct if proxy else "*")
+        direct = self.proxies.direct if proxy else "*"
+        is_refused = (
+            None if reach is None else _restrict_addresses(handle, url, reach, refusals, direct)
+        )
+
+        def before_send(address: str, *_: object) -> int:
+            """Check the address again, because another job may have opened the connection."""
+            is_allowed = not (is_refused and is_refused(address)) and allows_send()
+            return int(pycurl.PREREQFUNC_OK if is_allowed else pycurl.PREREQFUNC_ABORT)
+
+        handle.setopt(pycurl.PREREQFUNCTION, before_send)
         authorities = self._authorities.path()
         handle.setopt(pycurl.CAINFO, authorities)
         handle.setopt(pycurl.PROXY_CAINFO, authorities)
@@ -220,8 +235,8 @@ class _CurlSocket(socket.socket):
 
 def _restrict_addresses(
     handle: Any, url: str, reach: EgressPolicy, refusals: list[str], direct: str
-) -> None:
-    """Make a curl handle connect only to addresses that are allowed.
+) -> Callable[[str], bool] | None:
+    """Make a curl handle connect only to allowed addresses, and return the test for a refused one.
 
     A proxied request is checked by host name only, because the proxy resolves the name. Whether to
     use the proxy is decided here, so that a direct connection is never mistaken for a proxied one.
@@ -231,7 +246,7 @@ def _restrict_addresses(
     host, port = endpoint
     if not is_direct(host, direct):
         handle.setopt(pycurl.NOPROXY, "")
-        return
+        return None
     handle.setopt(pycurl.PROXY, "")
 
     def is_refused(address: str) -> bool:
@@ -242,9 +257,5 @@ def _restrict_addresses(
         family, kind, protocol, address = socket_address
         return pycurl.SOCKET_BAD if is_refused(address[0]) else _CurlSocket(family, kind, protocol)
 
-    def before(address: str, *_: object) -> int:
-        """Check the address before each request, even on a connection that another job opened."""
-        return int(pycurl.PREREQFUNC_ABORT if is_refused(address) else pycurl.PREREQFUNC_OK)
-
     handle.setopt(pycurl.OPENSOCKETFUNCTION, opened)
-    handle.setopt(pycurl.PREREQFUNCTION, before)
+    return is_refused

@@ -123,6 +123,16 @@ def span_id(execution_id: str, part: object) -> bytes:
     return span.digest()
 
 
+def ignored_headers(headers: Mapping[str, str], *, has_body: bool) -> list[str]:
+    """Return the names of a job's headers that are not sent, because Chronos sets them itself."""
+    return [
+        name
+        for name, value in headers.items()
+        if name.lower() in _RESERVED_NAMES
+        or (name.lower() == "content-length" and (has_body or value != "0"))
+    ]
+
+
 def job_header_lines(
     headers: Mapping[str, str], auth: WebhookAuth | None, *, has_body: bool
 ) -> list[str]:
@@ -134,7 +144,7 @@ def job_header_lines(
     Raises:
         ValueError: a header contains a line break or NUL, which would allow header injection.
     """
-    reserved = set(_RESERVED_NAMES)
+    reserved = set(map(str.lower, ignored_headers(headers, has_body=has_body)))
     if auth is not None:
         reserved.add(auth_header(auth).partition(":")[0].lower())
     allowed = {name: value for name, value in headers.items() if name.lower() not in reserved}

@@ -1,9 +1,6 @@
 """A minimal HTTP/1.1 client on raw sockets, which sends most webhooks at the lowest cost.
 
-Connections are pooled by host and port, and reused by at-least-once jobs. If the target closes a
-connection just as a request is sent, the request is resent on a new one: it was most likely not
-read, but it may have been executed. Jobs with any other delivery guarantee get a new connection
-each time.
+Connections are pooled by host and port. `resending.py` decides which attempts may use them.
 """
 
 from __future__ import annotations
@@ -12,34 +9,29 @@ import errno
 import os
 import socket
 from collections import defaultdict
-from collections.abc import Sequence
 from itertools import chain
 from typing import Final
 
-import msgspec
-
 from engine.core.clock import SECOND_US, Clock
-from engine.core.ids import ExecutionId, Instant
+from engine.core.ids import ExecutionId
 from engine.core.system.sockets import nonblocking_socket
+from engine.dispatch import pooling
 from engine.dispatch.deadlines import Deadlines
 from engine.dispatch.dispatcher import Ended, Request, WorkerLimits
 from engine.dispatch.http.headers import identity_header_lines
 from engine.dispatch.http.lookup import Address, DnsCache
 from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.plain_connection import Connection, Exchange
 from engine.dispatch.http.prepared import HostPort, Prepared
 from engine.dispatch.http.recording import (
-    NO_RESPONSE,
     AttemptFailure,
-    HttpTimings,
-    ReceivedResponse,
-    attempt_result,
     timed_out,
 )
 from engine.dispatch.http.redirects import ended_or_redirected, follows_redirects_for
+from engine.dispatch.http.resending import may_resend, may_reuse_connection
 from engine.dispatch.http.response import READ_BYTES_MAX, MalformedResponse, ResponseParser
-from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
-from engine.model.jobs.job import Guarantee
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.dispatch.reactor import Reactor
+from engine.model.runs.execution import AttemptOutcome
 
 NEXT_ADDRESS_US: Final = 250_000
 """Delay before a host's next address is tried in parallel with earlier ones (RFC 8305)."""
@@ -54,208 +46,12 @@ SENDS_PER_BATCH: Final = 16
 Alternating between Python and the kernel's network code for each request costs a fifth more CPU.
 """
 
-READ_BYTES: Final = 65_536
 OUT_OF_DESCRIPTORS: Final = (errno.EMFILE, errno.ENFILE)
 """Error numbers that mean the process or machine has run out of file descriptors."""
-_READABLE: Final = READ | FAULT
-_AT_LEAST_ONCE: Final = Guarantee.AT_LEAST_ONCE
 _FAILED = AttemptOutcome.FAILED
-_CLOSED: Final = (_FAILED, "the server closed without an answer")
-_PARTIAL: Final = (_FAILED, "the connection broke before the whole answer came")
 _NO_DESCRIPTORS: Final = (
     "this node has no file descriptor left for a connection: raise its limit of open files"
 )
-
-
-class Exchange(msgspec.Struct, eq=False, gc=False):
-    """One attempt in progress. Times are monotonic microseconds, or 0 if not reached yet.
-
-    A burst has thousands of them, which the garbage collector need not scan: a connection refers to
-    its exchange only until that has ended.
-    """
-
-    request: Request
-    prepared: Prepared
-    key: tuple[ExecutionId, int]
-    answer: ResponseParser
-    started_us: Instant
-    begun_us: int
-    settings: HttpSettings
-    kept_max: int
-    """How many bytes of the response are stored."""
-    connect_from_us: int = 0
-    connect_by_us: int = 0
-    next_address_us: int = 0
-    found_us: int = 0
-    connected_us: int = 0
-    sent_us: int = 0
-    first_us: int = 0
-    ended_us: int = 0
-    failure: AttemptFailure | None = None
-    slot: int = 0
-    reused: bool = False
-    resent: bool = False
-    is_barred: bool = False
-    """Whether the job's namespace is forbidden to call all of the host's addresses."""
-    addresses: Sequence[Address] = ()
-    """The addresses that have not been tried yet."""
-    connecting: frozenset[Connection] = frozenset()
-    connection: Connection | None = None
-
-    def result(self) -> AttemptResult:
-        """Build the result of the exchange, once it has ended."""
-        response, head = self.answer, self.answer.head
-        received = NO_RESPONSE
-        if head is not None:
-            received = ReceivedResponse(
-                head.version,
-                head.status,
-                head.redacted_headers,
-                response.body,
-                response.total,
-                response.cut,
-                head.notes,
-                self.kept_max,
-            )
-        begun_us = self.begun_us
-        times = HttpTimings(
-            lookup_us=self.found_us - begun_us if self.found_us else 0,
-            connected_us=self.connected_us - begun_us if self.connected_us else 0,
-            secured_us=0,
-            sent_us=self.sent_us - begun_us if self.sent_us else 0,
-            first_us=self.first_us - begun_us if self.first_us else 0,
-            total_us=self.ended_us - begun_us,
-        )
-        return attempt_result(
-            self.request,
-            self.prepared,
-            self.settings,
-            started_us=self.started_us,
-            times=times,
-            received=received,
-            fault=self.failure,
-            reached=self.sent_us > 0 or self.resent,
-            resent=self.resent,
-            is_final=self.is_barred,
-        )
-
-
-class Connection:
-    """A socket to one host and port, and the exchange that is currently using it."""
-
-    __slots__ = (
-        "_client",
-        "_socket",
-        "_unsent",
-        "address",
-        "descriptor",
-        "exchange",
-        "idle_since_us",
-        "idle_us_max",
-        "pool_key",
-    )
-
-    def __init__(
-        self,
-        client: PlainHttp,
-        pool_key: HostPort,
-        address: Address,
-        own: socket.socket,
-        exchange: Exchange,
-    ):
-        self._client = client
-        self._socket = own
-        self._unsent = b""
-        self.pool_key = pool_key
-        self.address = address
-        self.descriptor = own.fileno()
-        self.exchange: Exchange | None = exchange
-        self.idle_since_us = 0
-        self.idle_us_max = 0
-
-    def close(self) -> None:
-        """Stop watching the socket and close it."""
-        self._client.reactor.unwatch(self.descriptor)
-        self._socket.close()
-
-    def watch_connecting(self) -> None:
-        """Watch the socket until connecting succeeds or fails."""
-        self._client.reactor.watch(self.descriptor, WRITE, self._on_connect_ready)
-
-    def _on_connect_ready(self, _descriptor: int, _mask: int) -> None:
-        error = self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR)
-        assert self.exchange is not None
-        if error:
-            self._client.not_connected(self.exchange, self, error)
-        else:
-            self._client.on_connected(self.exchange, self)
-
-    def watch_responses(self) -> None:
-        """Start reading whatever the target sends."""
-        self._client.reactor.watch(self.descriptor, READ, self.ready)
-
-    def send(self, data: bytes) -> int | None:
-        """Start sending data. Return the bytes sent at once, or None if the socket is dead."""
-        try:
-            sent = self._socket.send(data)
-        except BlockingIOError:
-            sent = 0
-        except OSError:
-            return None
-        if sent < len(data):
-            self._unsent = data[sent:]
-            self._client.reactor.watch(self.descriptor, READ | WRITE, self.ready)
-        return sent
-
-    @property
-    def is_fully_sent(self) -> bool:
-        """Whether the whole request has been sent."""
-        return not self._unsent
-
-    def ready(self, _descriptor: int, mask: int) -> None:
-        """Handle the socket becoming readable, writable or broken."""
-        exchange = self.exchange
-        if exchange is None:
-            self._client.on_idle_closed(
-                self
-            )  # an idle connection was closed, or sent unexpected data
-            return
-        if mask & WRITE:
-            self._send_more(exchange)
-        if mask & _READABLE and self.exchange is exchange:
-            self._receive(exchange)
-
-    def _send_more(self, exchange: Exchange) -> None:
-        try:
-            sent = self._socket.send(self._unsent)
-        except BlockingIOError:
-            return
-        except OSError as error:
-            # The server may have responded before it stopped reading.
-            self._unsent = b""
-            self.watch_responses()
-            if not exchange.sent_us:
-                self._client.on_connection_lost(exchange, _connection_error("sending", error))
-            return
-        self._client.note_sent(exchange)
-        self._unsent = self._unsent[sent:]
-        if not self._unsent:
-            self.watch_responses()
-
-    def _receive(self, exchange: Exchange) -> None:
-        try:
-            data = self._socket.recv(READ_BYTES)
-        except BlockingIOError:
-            return
-        except OSError as error:
-            self._client.on_connection_lost(exchange, _connection_error("reading", error))
-            return
-        if data:
-            self._client.on_data(exchange, data)
-        elif exchange.answer.ends_with_connection:
-            self._client.finish_exchange(exchange, None, self._client.reactor.woke_us)
-        else:
-            self._client.on_connection_lost(exchange, _PARTIAL if exchange.first_us else _CLOSED)
 
 
 class PlainHttp:
@@ -299,8 +95,7 @@ class PlainHttp:
         )
         self._running[key] = exchange
         idle = self._idle[prepared.place]
-        # A request on a closing connection is in doubt, and only these jobs may be resent.
-        while idle and request.job.spec.guarantee is _AT_LEAST_ONCE:
+        while idle and may_reuse_connection(request):
             if request.reach is not None and _address_refusal(
                 request, prepared.place, idle[-1].address
             ):
@@ -422,6 +217,7 @@ class PlainHttp:
         connection = Connection(self, endpoint, address, sock, exchange)
         exchange.connecting |= {connection}
         sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        pooling.enable_keepalive(sock)
         try:
             sock.connect(socket_address)
         except BlockingIOError:
@@ -491,8 +287,10 @@ class PlainHttp:
 
     def on_connection_lost(self, exchange: Exchange, error: AttemptFailure) -> None:
         """Handle a connection that closed before the response was complete."""
-        if exchange.reused and not exchange.first_us:
-            # The server was closing the idle connection as the request arrived (RFC 9112, 9.3.1).
+        waited_us = self.reactor.woke_us - exchange.sent_us if exchange.sent_us else 0
+        if not exchange.first_us and may_resend(
+            was_resent=exchange.resent, was_reused=exchange.reused, waited_us=waited_us
+        ):
             assert exchange.connection is not None
             self._note_closing(exchange.connection, exchange.begun_us)
             exchange.resent = True
@@ -518,7 +316,7 @@ class PlainHttp:
             and response.clean
             and connection is not None
             and connection.is_fully_sent
-            and exchange.request.job.spec.guarantee is _AT_LEAST_ONCE
+            and (exchange.reused or may_reuse_connection(exchange.request))
         ):
             exchange.connection = None
             self._return_to_pool(connection, now_us, head.idle_us)
@@ -544,7 +342,9 @@ class PlainHttp:
         connection.exchange = None
         longest = self._limits.idle_connection_us_max
         most = self._observed_idle_timeouts.get(connection.pool_key, longest)
-        connection.idle_us_max = min(idle_us or longest, longest, most)
+        connection.idle_us_max = min(
+            idle_us or longest, longest, most, connection.expires_us - now_us
+        )
         connection.idle_since_us = now_us
         if self._idle_count >= self._idle_max:
             connection.close()
@@ -572,6 +372,13 @@ class PlainHttp:
         self._idle[connection.pool_key].remove(connection)
         self._idle_count -= 1
         connection.close()
+
+    def _drop_idle_since(self, overdue: Exchange) -> None:
+        """Close a target's connections that were idle throughout a timeout. They may be dead."""
+        assert overdue.prepared.place is not None
+        idle = self._idle[overdue.prepared.place]
+        while idle and idle[0].idle_since_us <= overdue.begun_us:
+            self.drop_idle(idle[0])
 
     def _sweep(self) -> None:
         """Close the pooled connections that have been idle for too long."""
@@ -602,7 +409,10 @@ class PlainHttp:
         is_over = total_us >= exchange.request.job.spec.timeout_us
         is_late = bool(exchange.connect_by_us) and now_us >= exchange.connect_by_us
         if is_over or is_late:
-            self.fail_exchange(exchange, timed_out(total_us, reached=exchange.sent_us > 0))
+            has_status = exchange.answer.head is not None
+            failure = timed_out(total_us, reached=exchange.sent_us > 0, has_status=has_status)
+            self._drop_idle_since(exchange)
+            self.fail_exchange(exchange, failure)
         elif exchange.addresses and now_us >= exchange.next_address_us:
             self._dial(exchange)
         else:
@@ -633,7 +443,3 @@ def _address_refusal(request: Request, endpoint: HostPort, address: Address) -> 
     """Return why an attempt's namespace may not call an address, or "" if it may."""
     assert request.reach is not None
     return request.reach.refusal(*endpoint, address[1][0])
-
-
-def _connection_error(doing: str, error: OSError) -> AttemptFailure:
-    return _FAILED, f"the connection broke while {doing}: {os.strerror(error.errno or 0)}"

@@ -171,8 +171,10 @@ def _status_error(received: ReceivedResponse, prepared: Prepared, settings: Http
     return f"HTTP {code} to {location}; {followed}"
 
 
-def timed_out(total_us: int, *, reached: bool) -> AttemptFailure:
+def timed_out(total_us: int, *, reached: bool, has_status: bool = False) -> AttemptFailure:
     """Return the outcome and error message for an HTTP attempt that timed out."""
+    if has_status:
+        return AttemptOutcome.TIMEOUT, f"the response did not end within {total_us / 1e6:.1f} s"
     awaited = "answer" if reached else "connection"
     return AttemptOutcome.TIMEOUT, f"no {awaited} within {total_us / 1e6:.1f} s"
 

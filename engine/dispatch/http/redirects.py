@@ -11,7 +11,8 @@ from msgspec import structs
 
 from engine.dispatch.dispatcher import Ended, Request, Unsendable
 from engine.dispatch.http.outbound import HttpSettings
-from engine.model.credentials.redaction import is_sensitive
+from engine.dispatch.secrets.redactor import redact_data, secrets_of
+from engine.model.credentials.redaction import is_sensitive, map_body_secrets, map_url_secrets
 from engine.model.jobs.job import Webhook
 from engine.model.runs.execution import AttemptResult
 
@@ -53,29 +54,40 @@ def next_request(redirected: Redirected) -> Request:
     """Return the request that follows an attempt's redirect.
 
     Raises:
-        Unsendable: the redirect location is not an HTTP URL.
+        Unsendable: the location is not an HTTP URL, or another origin would receive a secret.
     """
     request = redirected.request
     spec = request.job.spec
     try:
-        webhook = next_webhook(spec.webhook, redirected.status, redirected.location)
+        webhook = next_webhook(request, redirected.status, redirected.location)
     except ValueError as error:
         raise Unsendable(str(error)) from error
     job = structs.replace(request.job, spec=structs.replace(spec, webhook=webhook))
-    server = request.server if is_trusted(spec.webhook.url, webhook.url) else None
-    return structs.replace(request, job=job, server=server, lines="")
+    server, secrets = request.server, _secret_values(request)
+    if not is_trusted(spec.webhook.url, webhook.url):
+        server = None
+        for part, text in (("URL", webhook.url), ("body", webhook.body)):
+            if redact_data(text, secrets) != text:
+                raise Unsendable(
+                    f"the {part} contains a secret, which is not sent to another host; "
+                    "if you trust that host, use it in the job's URL",
+                    is_final=True,
+                )
+    # A later redirect is also checked for the values that this one has removed.
+    return structs.replace(request, job=job, server=server, lines="", sensitive=secrets)
 
 
-def next_webhook(webhook: Webhook, status: int, location: str) -> Webhook:
+def next_webhook(request: Request, status: int, location: str) -> Webhook:
     """Return the webhook to send to a redirect's location, as browsers and curl would.
 
     A 303 is followed with GET, and so are 301 and 302 after a POST. Other redirects repeat the
-    request. Credentials are only sent to the same host, with the same scheme and port or on an
-    upgrade to HTTPS.
+    request. Credentials, headers that contain a secret, and `Host` are only sent to the same host,
+    with the same scheme and port or on an upgrade to HTTPS.
 
     Raises:
         ValueError: the redirect location is not an HTTP URL.
     """
+    webhook = request.job.spec.webhook
     url = urljoin(webhook.url, location)
     parts = urlsplit(url)
     if parts.scheme not in _PORTS or not parts.hostname:
@@ -87,8 +99,32 @@ def next_webhook(webhook: Webhook, status: int, location: str) -> Webhook:
         redirected = structs.replace(redirected, method="GET", body="")
     if is_trusted(webhook.url, url):
         return redirected
-    headers = {name: value for name, value in webhook.headers.items() if not is_sensitive(name)}
+    secrets = _secret_values(request)
+    headers = {
+        name: value
+        for name, value in webhook.headers.items()
+        if not (is_sensitive(name) or name.lower() == "host")
+        and value not in secrets  # a very short secret is not searched for
+        and redact_data(value, secrets) == value
+    }
     return structs.replace(redirected, auth=None, headers=headers, signing_keys=())
+
+
+def _secret_values(request: Request) -> tuple[str, ...]:
+    """Return a request's secrets, credentials, sensitive inputs and values of sensitive fields."""
+    webhook = request.job.spec.webhook
+    values = {*secrets_of(request), *request.sensitive}
+    values.update(value for name, value in webhook.headers.items() if is_sensitive(name))
+    if auth := webhook.auth:
+        values.update((auth.password, auth.token, auth.api_key))
+
+    def collect(_name: str, value: str) -> str:
+        values.add(value)
+        return value
+
+    map_url_secrets(webhook.url, collect)
+    map_body_secrets(webhook.body, collect)
+    return tuple(filter(None, values))
 
 
 def is_trusted(old: str, new: str) -> bool:

@@ -18,7 +18,7 @@ from engine.dispatch.http.prepared import trace_headers
 from engine.dispatch.http.response_headers import ResponseMetadata, parse_response_metadata
 
 READ_BYTES_MAX: Final = 1 << 20
-"""Longer response bodies are cut off. The status code has been read by then."""
+"""How much is kept of a response that Chronos parses. The rest is read and discarded."""
 
 HEAD_BYTES_MAX: Final = 256 << 10
 LINE_BYTES_MAX: Final = 4096
@@ -138,8 +138,7 @@ class ResponseParser:
 
     Attributes:
         head: the status and headers, or None until they have arrived.
-        body: the stored part of the body. `total` counts all body bytes so far, and `cut` is set
-            once they exceed `READ_BYTES_MAX`.
+        body: the stored part of the body. `total` counts all body bytes so far.
         clean: whether the response ended where its headers said, with no trailing data.
     """
 
@@ -151,7 +150,6 @@ class ResponseParser:
         "_remaining",
         "body",
         "clean",
-        "cut",
         "head",
         "total",
     )
@@ -165,7 +163,7 @@ class ResponseParser:
         self.head: ResponseHead | None = None
         self.body = b""
         self.total = 0
-        self.cut = self.clean = False
+        self.clean = False
 
     def take(self, data: bytes) -> bool:
         """Parse newly received bytes, and return whether the response is complete.
@@ -181,11 +179,16 @@ class ResponseParser:
             return self._parse_chunks(self._buffer + data)
         if self._remaining is None:
             self._append_body(data)
-            return self.cut
+            return False
         self._append_body(data[: self._remaining])
         self._remaining -= len(data)
         self.clean = self._remaining == 0
-        return self._remaining <= 0 or self.cut
+        return self._remaining <= 0
+
+    @property
+    def cut(self) -> bool:
+        """Whether part of the body was discarded."""
+        return self.total > len(self.body)
 
     @property
     def ends_with_connection(self) -> bool:
@@ -213,29 +216,28 @@ class ResponseParser:
         return b""
 
     def _parse_chunks(self, data: bytes) -> bool:
-        while data:
+        position = 0  # slicing off each small chunk would copy the rest of the data every time
+        while position < len(data):
             if self._chunk is _ChunkState.DATA:
                 assert self._remaining is not None
-                self._append_body(data[: self._remaining])
-                consumed = min(self._remaining, len(data))
-                self._remaining -= consumed
-                data = data[consumed:]
-                if self.cut:
-                    return True
+                part = data[position : position + self._remaining]
+                self._append_body(part)
+                self._remaining -= len(part)
+                position += len(part)
                 if not self._remaining:
                     self._chunk = _ChunkState.END
                 continue
-            line, mark, behind = data.partition(b"\n")
-            if not mark or len(line) > LINE_BYTES_MAX:
-                if len(line) > LINE_BYTES_MAX:
+            end = data.find(b"\n", position, position + LINE_BYTES_MAX + 1)
+            if end < 0:
+                if len(data) - position > LINE_BYTES_MAX:
                     raise MalformedResponse("a chunk of the response cannot be read")
                 break
-            data = behind
-            if self._chunk is _ChunkState.TRAILER and not line.strip():
-                self.clean = not data
+            line, position = data[position:end].strip(), end + 1
+            if self._chunk is _ChunkState.TRAILER and not line:
+                self.clean = position == len(data)
                 return True
-            self._parse_chunk_line(line.strip())
-        self._buffer = data
+            self._parse_chunk_line(line)
+        self._buffer = data[position:]
         return False
 
     def _parse_chunk_line(self, line: bytes) -> None:
@@ -253,8 +255,6 @@ class ResponseParser:
 
     def _append_body(self, data: bytes) -> None:
         self.total += len(data)
-        if self.total > READ_BYTES_MAX:
-            self.cut = True
         capacity = self._output_max - len(self.body)
         if capacity > 0 and data:
             self.body += data[:capacity]

@@ -13,8 +13,10 @@ import msgspec
 import pycurl
 
 from engine.core.ids import Instant
+from engine.dispatch import pooling
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.curl_sends import SendGuard
 from engine.dispatch.http.headers import identity_header_lines
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.prepared import Prepared, sends_body, trace_headers
@@ -25,9 +27,9 @@ from engine.dispatch.http.recording import (
     attempt_result,
     timed_out,
 )
+from engine.dispatch.http.resending import may_reuse_connection
 from engine.dispatch.http.response import READ_BYTES_MAX
 from engine.dispatch.http.response_headers import parse_response_metadata
-from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 _encode = msgspec.json.Encoder().encode
@@ -52,11 +54,11 @@ _ERROR_MESSAGES = {
 class ResponseBuffer:
     """Collects an HTTP response's headers and the first `output_max` bytes of its body.
 
-    The response to a status poll is parsed, so all of it is kept. The transfer is aborted after
-    `READ_BYTES_MAX` bytes. `refusals` is filled in by `CurlNetwork`.
+    The response to a status poll is parsed, so up to `READ_BYTES_MAX` bytes of it are kept.
+    `refusals` is filled in by `CurlNetwork`.
     """
 
-    __slots__ = ("_body_max", "body", "cut", "head", "output_max", "refusals", "total")
+    __slots__ = ("_body_max", "body", "head", "output_max", "refusals", "total")
 
     def __init__(self, output_max: int, *, is_poll: bool = False) -> None:
         self.output_max = output_max
@@ -64,15 +66,11 @@ class ResponseBuffer:
         self.head: list[bytes] = []
         self.body = BytesIO()
         self.total = 0
-        self.cut = False
         self.refusals: list[str] = []
 
     def write(self, data: bytes) -> int:
-        """Receive a chunk of the response body. Returning a short count makes libcurl stop."""
+        """Receive a chunk of the response body, and discard what exceeds the limit."""
         self.total += len(data)
-        if self.total > READ_BYTES_MAX:
-            self.cut = True
-            return 0
         remaining = self._body_max - self.body.tell()
         if remaining > 0:
             self.body.write(data[:remaining])
@@ -97,6 +95,7 @@ def prepare(
     prepared: Prepared,
     answer: ResponseBuffer,
     ways: CurlNetwork,
+    sends: SendGuard,
     *,
     connect_us_max: int,
     idle_us_max: int,
@@ -110,22 +109,28 @@ def prepare(
         prepared: the prepared HTTP request of the job.
         answer: receives the response.
         ways: the node's network settings.
+        sends: decides whether libcurl may send the request again.
         connect_us_max: the connect timeout, in microseconds.
         idle_us_max: connections that are idle for longer are not reused, in microseconds.
         fresh: whether to open a new connection because the existing ones may be dead.
     """
     job = request.job
     webhook = job.spec.webhook
-    ways.set_up(handle, prepared.url, request.server, request.reach, answer.refusals)
+    ways.set_up(
+        handle, prepared.url, request.server, request.reach, answer.refusals, sends.allows_send
+    )
+    handle.setopt(pycurl.SOCKOPTFUNCTION, sends.on_socket)
+    handle.setopt(pycurl.DEBUGFUNCTION, sends.on_log)
+    handle.setopt(pycurl.VERBOSE, 1)
     handle.setopt(pycurl.TCP_NODELAY, 1)
     handle.setopt(pycurl.CONNECTTIMEOUT_MS, max(1, connect_us_max // 1000))
-    if request.job.spec.guarantee is not Guarantee.AT_LEAST_ONCE:
-        # If a reused connection closes without a response, libcurl resends the request by itself.
+    if not may_reuse_connection(request):
         handle.setopt(pycurl.FRESH_CONNECT, 1)
         handle.setopt(pycurl.FORBID_REUSE, 1)
     elif fresh:
         handle.setopt(pycurl.FRESH_CONNECT, 1)
     handle.setopt(pycurl.MAXAGE_CONN, max(1, idle_us_max // 1_000_000))
+    handle.setopt(pycurl.MAXLIFETIME_CONN, max(1, pooling.AGE_US_MAX // 1_000_000))
     handle.setopt(pycurl.TIMEOUT_MS, max(1, job.spec.timeout_us // 1000))
     handle.setopt(pycurl.WRITEFUNCTION, answer.write)
     handle.setopt(pycurl.HEADERFUNCTION, answer.head.append)
@@ -147,6 +152,7 @@ def transfer_result(
     prepared: Prepared,
     answer: ResponseBuffer,
     settings: HttpSettings,
+    sends: SendGuard,
     *,
     started_us: Instant,
     fault: tuple[int, str] | None,
@@ -159,12 +165,14 @@ def transfer_result(
         prepared: the prepared HTTP request of the job.
         answer: the response that was received.
         settings: the node's HTTP settings.
+        sends: the count of the request's sends.
         started_us: wall time at which the attempt started.
         fault: libcurl's error number and text, if the transfer failed.
     """
 
     def at_us(moment: int) -> int:
-        return int(handle.getinfo(moment) * 1e6)
+        elapsed_us = int(handle.getinfo(moment) * 1e6)
+        return elapsed_us + sends.restarted_after_us if elapsed_us else 0
 
     sent_us, first_us = at_us(pycurl.PRETRANSFER_TIME), at_us(pycurl.STARTTRANSFER_TIME)
     times = HttpTimings(
@@ -176,11 +184,16 @@ def transfer_result(
         first_us=max(first_us, sent_us) if first_us else 0,
         total_us=at_us(pycurl.TOTAL_TIME),
     )
-    if fault is not None and answer.cut and fault[0] == pycurl.E_WRITE_ERROR:
-        fault = None
-    reached = handle.getinfo(pycurl.REQUEST_SIZE) > 0
+    if sends.is_blocked:
+        fault = pycurl.E_GOT_NOTHING, "it may have processed the request"
+    status = int(handle.getinfo(pycurl.RESPONSE_CODE))
+    reached = handle.getinfo(pycurl.REQUEST_SIZE) > 0 or sends.count > 0
     is_barred = fault is not None and bool(answer.refusals) and all(answer.refusals)
-    failure = None if fault is None else _describe_failure(*fault, times.total_us, reached=reached)
+    failure = (
+        None
+        if fault is None
+        else _describe_failure(*fault, times.total_us, status, reached=reached)
+    )
     headers = answer.headers()
     return attempt_result(
         request,
@@ -190,22 +203,25 @@ def transfer_result(
         times=times,
         received=ReceivedResponse(
             _VERSIONS.get(handle.getinfo(pycurl.INFO_HTTP_VERSION), ""),
-            int(handle.getinfo(pycurl.RESPONSE_CODE)),
+            status,
             _encode(trace_headers(headers)).decode(),
             answer.body.getvalue(),
             answer.total,
-            answer.cut,
+            answer.total > answer.body.tell(),
             parse_response_metadata(headers),
             answer.output_max,
         ),
         fault=(AttemptOutcome.FAILED, answer.refusals[-1]) if is_barred else failure,
         reached=reached,
+        resent=sends.count > 1,
         is_final=is_barred,
     )
 
 
-def _describe_failure(number: int, text: str, total_us: int, *, reached: bool) -> AttemptFailure:
+def _describe_failure(
+    number: int, text: str, total_us: int, status: int, *, reached: bool
+) -> AttemptFailure:
     if number == pycurl.E_OPERATION_TIMEDOUT:
-        return timed_out(total_us, reached=reached)
+        return timed_out(total_us, reached=reached, has_status=status > 0)
     plain = _ERROR_MESSAGES.get(number)
     return AttemptOutcome.FAILED, f"{plain}: {text}" if plain else text

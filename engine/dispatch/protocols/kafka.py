@@ -1,11 +1,14 @@
-"""The `kafka` protocol, which uses one idempotent librdkafka producer per server.
+"""The `kafka` protocol, which uses idempotent librdkafka producers.
 
 The library sends from its own threads, and retries without reordering or duplicating messages.
+It cannot withdraw a single message, and expiry is a setting of the producer. So there is one
+producer for each server and job timeout.
 """
 
 from __future__ import annotations
 
 import asyncio
+import math
 import re
 import time
 from functools import partial
@@ -14,9 +17,9 @@ from typing import Any, Final
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
-from engine.dispatch.carrier import Confirm, Publisher
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
+from engine.dispatch.publisher import Confirm, Publisher
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.targets.kafka import Kafka as Options
@@ -31,13 +34,14 @@ GRACE_S: Final = 1.0
 """How long all brokers may be down before undelivered messages fail."""
 UNKNOWN_TOPIC_MS: Final = 5_000
 """How long to wait for an unknown topic, which brokers may create on the first write."""
+EXPIRY_S_MAX: Final = 86_400
+"""The longest time that a message waits in the producer's queue."""
 
 _STATE_DURATION: Final = re.compile(r" \(after \d+ms in state [^()]*\)")
 _IN_DOUBT: Final = frozenset(
     {
         KafkaError._ALL_BROKERS_DOWN,
         KafkaError._FATAL,
-        KafkaError._MSG_TIMED_OUT,
         KafkaError._PURGE_INFLIGHT,
         KafkaError._PURGE_QUEUE,
         KafkaError._TIMED_OUT,
@@ -167,7 +171,7 @@ class KafkaClient:
             confirm(Reply(detail={"partition": message.partition(), "offset": message.offset()}))
         elif error.code() in _IN_DOUBT:
             confirm(ConnectionError(f"not stored: {self._failure_reason(error)}"))
-        else:
+        elif error.code() != KafkaError._MSG_TIMED_OUT:  # the attempt reports its own timeout
             confirm(_refusal(error))
 
     def _failure_reason(self, error: KafkaError) -> str:
@@ -209,6 +213,7 @@ def settings_of(server: Connection, connect_us_max: int, ca_file: Path | None) -
         "batch.size": BODY_MAX,
         "topic.metadata.propagation.max.ms": UNKNOWN_TOPIC_MS,
         "socket.connection.setup.timeout.ms": max(1_000, connect_us_max // 1_000),
+        "socket.keepalive.enable": True,  # the library leaves the timing to the operating system
         "log_level": 0,  # errors arrive by callback and are reported with their attempts
         "security.protocol": "SSL" if is_secured else "PLAINTEXT",
     }
@@ -231,9 +236,17 @@ class KafkaDispatcher(Publisher[Options]):
 
     async def connect(self, server: Connection) -> KafkaClient:
         """Connect to the brokers, using the SASL mechanism that the URL specifies."""
-        limits = self.limits
+        return await self.connect_variant(server, "")
+
+    def client_variant(self, request: Request) -> str:
+        """Return the milliseconds after which an attempt's message expires."""
+        return str(min(math.ceil(request.job.spec.timeout_us / 1e6), EXPIRY_S_MAX) * 1000)
+
+    async def connect_variant(self, server: Connection, variant: str) -> KafkaClient:
+        """Connect a producer whose messages expire after `variant` milliseconds."""
+        settings = settings_of(server, self.limits.connect_us_max, self.limits.ca_file)
         try:
-            client = KafkaClient(settings_of(server, limits.connect_us_max, limits.ca_file))
+            client = KafkaClient(settings | {"message.timeout.ms": variant or EXPIRY_S_MAX * 1000})
         except KafkaException as error:  # for example, an invalid certificate
             raise ValueError(error.args[0].str()) from None
         await client.wait_until_connected()

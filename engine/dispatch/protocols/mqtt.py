@@ -22,6 +22,7 @@ from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connec
 from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.http.headers import with_content_type
+from engine.dispatch.pooling import HEARTBEAT_TIMEOUT_S
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.targets.mqtt import Mqtt as Options
@@ -30,7 +31,6 @@ from engine.model.targets.server import hosts_of
 VERSION: Final = 5
 UNSUPPORTED_VERSION: Final = 1
 """The return code with which servers older than MQTT 5 reject the connection."""
-KEEP_ALIVE_S: Final = 60
 IDS: Final = range(1, 65_536)
 PACKET_MAX: Final = 64 * 1024
 """The maximum size of packets from the server, which only sends acknowledgements."""
@@ -149,7 +149,7 @@ class MqttClient:
 
     async def _keep_alive(self) -> None:
         """Send keep-alive pings, and close the connection if the server stops responding."""
-        every_s = getattr(self._server_properties, "ServerKeepAlive", KEEP_ALIVE_S) / 2
+        every_s = getattr(self._server_properties, "ServerKeepAlive", HEARTBEAT_TIMEOUT_S) / 2
         try:
             while every_s:
                 await asyncio.sleep(every_s)
@@ -268,7 +268,9 @@ async def _session(
         if text:
             flags |= bit
             login += _encode_string(text)
-    start = _encode_string("MQTT") + bytes([VERSION, flags]) + KEEP_ALIVE_S.to_bytes(2, "big")
+    start = (
+        _encode_string("MQTT") + bytes([VERSION, flags]) + HEARTBEAT_TIMEOUT_S.to_bytes(2, "big")
+    )
     # within the length that every server must accept
     name = _encode_string(f"chronos{secrets.token_hex(8)}")
     writer.write(_packet(Kind.CONNECT << 4, start + properties.pack() + name + login))

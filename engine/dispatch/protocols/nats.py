@@ -14,6 +14,7 @@ from nats.errors import ConnectionClosedError, Error, MaxPayloadError, NoServers
 from nats.js.client import JetStreamContext
 
 from engine.core.supervisor import spawn
+from engine.dispatch import pooling
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.credentials.tls import tls_context
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
@@ -80,6 +81,8 @@ class NatsClient:
                 allow_reconnect=False,
                 max_reconnect_attempts=1,
                 reconnect_time_wait=0,
+                ping_interval=pooling.KEEPALIVE_IDLE_S,
+                max_outstanding_pings=pooling.KEEPALIVE_PROBES,
                 error_cb=self._on_error,
                 **how,
             )

@@ -15,10 +15,12 @@ import aiormq
 from aiormq.abc import ChannelFrame
 from aiormq.channel import Channel, ContentHeader  # type: ignore[attr-defined]
 
-from engine.dispatch.carrier import Confirm, Publisher, connect_to_first_host
+from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
 from engine.dispatch.http.headers import with_content_type
+from engine.dispatch.pooling import HEARTBEAT_TIMEOUT_S
+from engine.dispatch.publisher import Confirm, Publisher
 from engine.dispatch.replies import EMPTY_REPLY, NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.credentials.hosts import HostPort
@@ -248,7 +250,7 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RabbitClient:
 
     async def reach(host: str, port: int) -> RabbitClient:
         url = f"{server.scheme}://{login}@{HostPort(host, port)}?name=chronos&auth={mechanism}"
-        connection = aiormq.Connection(url, context=context)
+        connection = aiormq.Connection(f"{url}&heartbeat={HEARTBEAT_TIMEOUT_S}", context=context)
         connection.vhost = server.path or "/"
         connection.write_queue = _WriteQueue()
         connection.READER_CLOSE_TIMEOUT = 1  # limits the wait for an unresponsive server

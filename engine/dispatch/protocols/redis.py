@@ -7,6 +7,7 @@ and resend commands that may already have arrived.
 from __future__ import annotations
 
 import asyncio
+import socket
 import ssl
 from collections import deque
 from contextlib import suppress
@@ -20,6 +21,7 @@ from redis.exceptions import NoPermissionError, RedisError, ResponseError
 from engine.dispatch.carrier import Carrier, connect_to_first_host, spawn_connection_task
 from engine.dispatch.credentials.tls import context_by_scheme
 from engine.dispatch.dispatcher import Request, WorkerLimits, dispatchers
+from engine.dispatch.pooling import KEEPALIVE_OPTIONS
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.targets.redis import Redis as Options
@@ -152,6 +154,12 @@ async def client_of(server: Connection, limits: WorkerLimits) -> RedisClient:
         "username": server.username or None,
         "password": server.password or None,
         "protocol": 2,  # supported by all servers and proxies
+        "socket_keepalive": True,
+        "socket_keepalive_options": {
+            option: value
+            for level, option, value in KEEPALIVE_OPTIONS
+            if level == socket.IPPROTO_TCP
+        },
         "socket_timeout": None,  # the job's timeout applies instead
         "socket_connect_timeout": limits.connect_us_max / 1e6,
     }

@@ -38,7 +38,7 @@ def credentials_of(server: Connection | None) -> tuple[str, ...]:
 
 
 def secrets_of(request: Request) -> tuple[str, ...]:
-    """Return the secret values of a resolved request for any protocol other than HTTP."""
+    """Return the secret values of a resolved request."""
     return (*request.secrets.values(), *credentials_of(request.server))
 
 

@@ -165,7 +165,7 @@ def with_secrets(
     if server is not None and webhook.auth is None:
         webhook = structs.replace(webhook, auth=static_auth_of(server))
     job = structs.replace(job, spec=structs.replace(spec, webhook=webhook))
-    request = structs.replace(request, job=job, bounds=bounds, server=server)
+    request = structs.replace(request, job=job, bounds=bounds, server=server, secrets=values)
     return request, (*values.values(), *credentials_of(server))
 
 

@@ -8,9 +8,9 @@ from aiormq.abc import ChannelFrame
 from msgspec import structs
 
 from engine.core.clock import SystemClock
-from engine.dispatch.carrier import Publisher
 from engine.dispatch.dispatcher import TargetRejection, WorkerLimits, result_of
 from engine.dispatch.protocols.rabbitmq import _WriteQueue
+from engine.dispatch.publisher import Publisher
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.substitution import no_connections, no_secrets, with_server
@@ -128,7 +128,7 @@ def test_each_message_times_out_at_its_own_deadline(publisher):
     }
     publisher.on_loop(confirms[0], Reply())
     assert not publisher.collect()
-    assert [entry.users for entry in publisher._clients.values()] == [1]
+    assert [entry.users for entry in publisher._replaced] == [1]
 
 
 def test_an_aborted_message_reports_nothing(publisher):
@@ -137,7 +137,7 @@ def test_an_aborted_message_reports_nothing(publisher):
     publisher.abort(attempt)
     publisher.on_loop(confirm, Reply())
     assert not publisher.collect()
-    assert [entry.users for entry in publisher._clients.values()] == [0]
+    assert (publisher._clients, publisher._replaced) == ({}, [])
 
 
 def test_nothing_is_published_without_the_lease(publisher):

@@ -93,10 +93,10 @@ def test_trailing_data_makes_the_connection_unusable() -> None:
     assert not parser.clean
 
 
-def test_a_long_response_is_truncated() -> None:
+def test_a_long_response_is_truncated_and_reading_continues() -> None:
     for framing in (b"\r\n", b"Content-Length: 99999999\r\n\r\n"):
         parser, over = parse_pieces(OK + framing, b"x" * READ_BYTES_MAX, b"x")
-        assert over
+        assert not over
         assert parser.cut
         assert len(parser.body) == BODY_LIMIT
 

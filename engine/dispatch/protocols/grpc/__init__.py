@@ -12,6 +12,7 @@ from google.protobuf.json_format import ParseError
 from grpc import ChannelConnectivity, StatusCode
 from grpc_reflection.v1alpha.reflection_pb2 import ServerReflectionRequest
 
+from engine.dispatch import pooling
 from engine.dispatch.carrier import Carrier
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
@@ -60,6 +61,9 @@ _OPTIONS: Final = (
     ("grpc.enable_retries", 0),  # retries follow the job's policy, not gRPC's
     ("grpc.service_config_disable_resolution", 1),
     ("grpc.enable_http_proxy", 0),
+    ("grpc.keepalive_time_ms", pooling.GRPC_PING_INTERVAL_S * 1000),
+    ("grpc.keepalive_timeout_ms", pooling.KEEPALIVE_INTERVAL_S * pooling.KEEPALIVE_PROBES * 1000),
+    ("grpc.http2.max_pings_without_data", 0),  # no limit, because a call may be silent for hours
     # Otherwise a new channel inherits the backoff of others that failed to reach the server.
     ("grpc.use_local_subchannel_pool", 1),
 )

@@ -7,12 +7,11 @@ from typing import Final
 
 import asyncssh
 
+from engine.dispatch.pooling import KEEPALIVE_INTERVAL_S
 from engine.model.connection import Connection
 from engine.model.credentials.host_keys import HostKeys
 from engine.model.targets.ssh import host_keys_of
 
-KEEPALIVE_INTERVAL_S: Final = 15
-"""SSH keepalive interval in seconds. A host that misses three keepalives is considered down."""
 _ALGORITHMS_BY_KEY_TYPE: Final = {
     "ssh-ed25519": ("ssh-ed25519",),
     "ecdsa-": ("ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384", "ecdsa-sha2-nistp521"),

@@ -1,0 +1,70 @@
+"""Applies the rule in `resending.py` to libcurl.
+
+libcurl resends a request up to five times if a reused connection closes without a response, and has
+no option to turn that off. It does call back before each send, and the callback can abort.
+"""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from typing import Final
+
+from engine.core.clock import Clock
+from engine.dispatch.http.resending import may_resend
+
+_LOG_TEXT: Final = 0
+"""The kind of debug information that is libcurl's own text, and not data from the target."""
+_REFUSAL: Final = re.compile(rb"REFUSED_STREAM|(Downgrades to HTTP/1|Got HTTP failure 417)")
+"""libcurl reports only in its log that a target has declined to process a request."""
+
+
+@dataclass(slots=True)
+class SendGuard:
+    """Counts the sends of one request, and blocks those that are not allowed.
+
+    Attributes:
+        is_blocked: whether the transfer was aborted to prevent a send.
+        needs_restart: whether that send is allowed, but only on a new connection.
+        restarted_after_us: how long the attempt had run when its transfer was restarted.
+    """
+
+    clock: Clock
+    count: int = 0
+    is_blocked: bool = False
+    needs_restart: bool = False
+    restarted_after_us: int = 0
+    _sent_us: int = 0
+    _opened_us: int = 0
+    _was_reused: bool = False
+    _was_refused: bool = False
+    _is_adapted: bool = False
+    """Whether libcurl changed the request as the target demanded. A restart would undo that."""
+
+    def on_socket(self, _descriptor: int, _purpose: int) -> int:
+        """Note that libcurl is opening a connection for the next send."""
+        self._opened_us = self._opened_us or self.clock.monotonic_us()
+        return 0
+
+    def on_log(self, kind: int, text: bytes) -> None:
+        """Note a refusal by the target, such as REFUSED_STREAM or GOAWAY in HTTP/2."""
+        if kind == _LOG_TEXT and (refusal := _REFUSAL.match(text)):
+            self._was_refused, self._is_adapted = True, bool(refusal[1])
+
+    def allows_send(self) -> bool:
+        """Return whether libcurl may send the request now, and count the send if so."""
+        now_us = self.clock.monotonic_us()
+        if self.count and not self.needs_restart:
+            is_allowed = may_resend(
+                was_resent=self.count > 1,
+                was_reused=self._was_reused,
+                waited_us=(self._opened_us or now_us) - self._sent_us,
+                was_refused=self._was_refused,
+            )
+            if not is_allowed or not (self._opened_us or self._is_adapted):
+                self.is_blocked, self.needs_restart = True, is_allowed
+                return False
+        self.count += 1
+        self.needs_restart, self._was_reused = False, not self._opened_us
+        self._sent_us, self._opened_us = now_us, 0
+        return True
