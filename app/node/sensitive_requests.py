@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Final
 
 import msgspec
@@ -38,7 +39,7 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
 def protected_result(view: View, request: Request, result: AttemptResult) -> AttemptResult:
     """Redact a result. A step's output is encrypted instead, because later steps need all of it."""
     run, texts = request.execution, request.sensitive
-    is_output = run.captures_output and result.outcome is AttemptOutcome.SUCCESS
+    is_output = request.stores_output and result.outcome is AttemptOutcome.SUCCESS
     parent = view.execution(run.part.run) if run.part and is_output and not result.lease else None
     if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
         return redact_result(result, texts)
@@ -49,6 +50,15 @@ def protected_result(view: View, request: Request, result: AttemptResult) -> Att
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
     return structs.replace(result, output=stored, response=response)
+
+
+async def reported_result(view: View, request: Request, result: AttemptResult) -> AttemptResult:
+    """Check and redact a result that a worker or a target has reported through the API."""
+    if request.checks_response:
+        from engine.dispatch.response_check import checked_result  # few jobs need it
+
+        result = await asyncio.to_thread(checked_result, request, result)
+    return protected_result(view, request, result)
 
 
 def stored_output(

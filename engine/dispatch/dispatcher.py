@@ -27,8 +27,9 @@ from engine.model.egress import EgressPolicy
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
-from engine.model.workflows.step_output import OUTPUT_BYTES_MAX
 
+RESPONSE_BYTES_MAX: Final = 4 << 20
+"""The largest response that is captured whole."""
 STEP_RESPONSE_MAX: Final = 64 * 1024
 """How much of a workflow step's response is stored for users to read."""
 
@@ -49,6 +50,8 @@ class Request(Record, frozen=True, kw_only=True):
         secrets: the values of all secrets that the job refers to, by `namespace/name`.
         sensitive: the run's own sensitive values. Unlike secrets, they stay in a step's output.
         is_sampled: whether the trace is sampled, which is passed on to the target.
+        checks_response: whether a success condition or a plugin needs the whole response.
+        discards_output: whether the response is captured only for that check.
     """
 
     execution: Execution
@@ -62,6 +65,13 @@ class Request(Record, frozen=True, kw_only=True):
     secrets: Mapping[str, str] = MappingProxyType({})
     sensitive: tuple[str, ...] = ()
     is_sampled: bool = True
+    checks_response: bool = False
+    discards_output: bool = False
+
+    @property
+    def stores_output(self) -> bool:
+        """Whether a later workflow step reads the output, which therefore enters the Raft log."""
+        return self.execution.captures_output and not self.discards_output
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -89,7 +99,7 @@ class WorkerLimits:
         """Return how many bytes of a response to read into memory for a run."""
         if execution.part is None and not execution.captures_output:
             return self.response_bytes_max
-        needed = OUTPUT_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
+        needed = RESPONSE_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
         return max(self.response_bytes_max, needed)
 
 

@@ -15,7 +15,7 @@ from engine.model.runs.execution import AttemptResult
 class DispatchHooks(Protocol):
     """Hooks that run before an attempt is sent and after its response arrives.
 
-    They are called in the dispatch thread, and return immediately for attempts without hooks.
+    They may be called in the dispatch thread, so they never block.
     """
 
     def has_hooks(self) -> bool:

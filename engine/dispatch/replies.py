@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.prepared import BODY_SHOWN
-from engine.dispatch.step_outputs import reply_output, with_output
+from engine.dispatch.response_capture import text_response, with_response
 from engine.model.credentials.redaction import redacted_body, redacted_headers
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -126,7 +126,8 @@ class AttemptProgress:
             retry_after_us=None if is_final else wait_us,
         )
         if execution.captures_output:
-            return with_output(result, reply.output or reply_output(reply.text))
+            whole = text_response(reply.text, reply.output, reply.detail.get("headers"))
+            return with_response(self._request, result, whole)
         return result
 
     def _trace(self, reply: Reply, error: str, took_us: int) -> str:

@@ -11,7 +11,9 @@ import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
+from operator import attrgetter
 from types import MappingProxyType
+from typing import TYPE_CHECKING
 
 import structlog
 from msgspec import structs
@@ -37,12 +39,16 @@ from engine.dispatch.guards.guard import Guards
 from engine.dispatch.hooks import DispatchHooks, NoHooks
 from engine.dispatch.protocol_loader import ProtocolLoader
 from engine.dispatch.reactor import Reactor
+from engine.dispatch.response_capture import with_capture
 from engine.dispatch.result_buffer import AttemptKey, ResultBuffer
-from engine.dispatch.secrets.redactor import log_protocol_failure, redact_result
+from engine.dispatch.secrets.redactor import log_protocol_failure
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.secrets.substitution import SecretPending
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+
+if TYPE_CHECKING:
+    from engine.dispatch.response_check import ResponseChecker
 
 log = structlog.get_logger(__name__)
 
@@ -66,6 +72,8 @@ OVERRUN_US = 5_000_000
 """Time past a job's timeout after which the worker aborts an attempt itself."""
 
 ABORT_S = 5.0
+
+_condition_of = attrgetter("job.spec.success_condition")
 
 
 class _Dispatchers(dict[str, Dispatcher]):
@@ -128,7 +136,8 @@ class Worker:
         self._running: dict[AttemptKey, QueuedAttempt] = {}
         self._cancelled: set[ExecutionId] = set()
         self._being_checked: set[AttemptKey] = set()
-        """Finished attempts whose response is still being checked by the dispatch hooks."""
+        """Finished attempts whose response is still being checked."""
+        self._checker: ResponseChecker | None = None
         self._starts = FIRST_STARTS
         self._next_check_us = 0
         self._since_us: Instant | None = None
@@ -256,6 +265,8 @@ class Worker:
         self._reports.hand_over([], len(self._reports))
         for dispatcher in self._dispatchers.values():
             dispatcher.close()
+        if self._checker is not None:
+            self._checker.close()
 
     def _run_once(self) -> None:
         self.iterations += 1
@@ -290,16 +301,17 @@ class Worker:
         return self._limits.in_flight_max - len(self._running)
 
     def _accept_requests(self, requests: Sequence[Request]) -> None:
-        if not self._hooks.has_hooks():
+        has_hooks, direct = self._hooks.has_hooks(), []
+        if not has_hooks and not any(map(_condition_of, requests)):
             self._enqueue(requests)
             return
-        direct = []
         for request in requests:
             try:
-                if self._hooks.prepares(request):
-                    self._prepare(request)
+                ready = with_capture(request, has_plugin=has_hooks and self._hooks.judges(request))
+                if has_hooks and self._hooks.prepares(ready):
+                    self._prepare(ready)
                 else:
-                    direct.append(request)
+                    direct.append(ready)
             except Exception as error:
                 self._awaiting.pop(request.execution.id, None)
                 self._fail(request, error)
@@ -437,7 +449,6 @@ class Worker:
         is_judged: bool = False,
     ) -> None:
         may_delay = protocol and self._fault_injector.has_faults
-        may_judge = not is_judged and self._hooks.has_hooks()
         for finished in ended:
             attempt = finished.execution_id, finished.attempt
             taken = self._running.get(attempt)
@@ -450,7 +461,7 @@ class Worker:
                     # The breaker counts the target's real result.
                     self.guards.record_result(taken, result_of(finished))
                     continue
-                if may_judge and self._hooks.judges(taken.request):
+                if taken.request.checks_response and not is_judged:
                     self._check_response(taken, result_of(finished))
                     continue
             except Exception as error:
@@ -463,7 +474,7 @@ class Worker:
             self._waiting.done(taken)
 
     def _check_response(self, taken: QueuedAttempt, result: AttemptResult) -> None:
-        """Hold an attempt until the dispatch hooks have checked its redacted response."""
+        """Hold an attempt until its plugins and success condition have checked its response."""
         attempt = result.execution_id, result.attempt
 
         def judged(result: AttemptResult) -> None:
@@ -472,10 +483,16 @@ class Worker:
                 self._being_checked.remove(attempt)
                 self._take_ended([result], is_judged=True)
 
+        if self._checker is None:
+            from engine.dispatch.response_check import ResponseChecker  # few jobs need it
+
+            self._checker = ResponseChecker(self._hooks, self._limits)
         self._being_checked.add(attempt)
-        redacted = redact_result(result, (*taken.secrets, *taken.request.sensitive))
-        self._hooks.judge(
-            taken.request, redacted, lambda checked: self._reactor.order(lambda: judged(checked))
+        self._checker.check(
+            taken.request,
+            result,
+            taken.secrets,
+            lambda checked: self._reactor.order(lambda: judged(checked)),
         )
 
     def _abort_overdue(self) -> list[AttemptResult]:

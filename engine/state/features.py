@@ -36,6 +36,7 @@ _FIELD_LEVELS: Final = {
     "steps": 3,
     "anomaly_sensitivity": 4,
     "pause_after_failures": 5,
+    "success_condition": 5,
     "inputs": 5,
     "schedule_inputs": 5,
 }
@@ -80,6 +81,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "the field every_worker of a workflow step"))
     if spec.is_workflow and spec.target and _has_step_with(spec.target, "undoes"):
         requirements.append((5, "the field undoes of a workflow step"))
+    if spec.steps and spec.target and _has_step_with(spec.target, "success_condition"):
+        requirements.append((5, "the field success_condition of a workflow step"))
     if any(step.semaphores for step in spec.steps.values()):
         requirements.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):

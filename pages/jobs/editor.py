@@ -24,7 +24,7 @@ from engine.model.jobs.job import COMMAND_PROTOCOLS, HEARTBEAT
 from engine.model.targets import PROTOCOLS
 from pages.jobs.job_alerts import alert_channels_card, save_job_alert_rule
 from pages.jobs.job_basics import basic_fields
-from pages.jobs.job_behaviour import behaviour_fields
+from pages.jobs.job_behaviour import behaviour_fields, success_condition_field
 from pages.jobs.job_inputs import INPUT_FIELDS, input_fields
 from pages.jobs.job_preview import show_save_plan, show_schedule_preview
 from pages.jobs.job_timing import TIMING
@@ -53,6 +53,7 @@ FIELDS = (
     "webhook.signing_keys",
     "webhook.accepted",
     "guarantee",
+    "success_condition",
     "webhook.auth",
     "dispatch.report.kind",
     "dispatch.report.span",
@@ -106,6 +107,7 @@ def render(console: Console) -> None:
         document = basic_fields(console, draft)
         document |= target(console, draft, document["namespace"])
         protocol = document.get("dispatch", {}).get("type", "http")
+        document |= success_condition_field(draft, protocol)
         if protocol not in (HEARTBEAT, "report"):
             document |= input_fields(draft)
         document |= behaviour_fields(

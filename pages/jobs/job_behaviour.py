@@ -10,6 +10,7 @@ from app.console.drafts import Draft
 from app.console.widgets.target import show_field_error
 from engine.model.jobs.document import ATTEMPTS_MAX, FAILURES_MAX
 from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Sensitivity
+from engine.model.jobs.success_condition import has_response
 from pages.jobs.dependencies import dependencies
 from pages.jobs.job_defaults import NEW_JOB, needs_attention
 from pages.jobs.natural_language import described_job
@@ -148,6 +149,25 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
             "multiplier": multiplier,
         },
     }
+
+
+def success_condition_field(draft: Draft, protocol: str) -> dict[str, Any]:
+    """Draw the field for the success condition, if the protocol has a response."""
+    stored, condition = draft.base.get("success_condition", ""), ""
+    if has_response(protocol):
+        condition = st.text_area(
+            "Success condition",
+            stored,
+            height="content",
+            **draft.field("success_condition"),
+            placeholder="optional, such as response.json.ok",
+            help=(
+                "An attempt fails unless this CEL expression is true. It can use "
+                "`response.status`, `response.headers`, `response.body` and `response.json`."
+            ),
+        )
+        show_field_error(draft, "success_condition")
+    return {"success_condition": condition} if condition or stored else {}
 
 
 def _monitoring_fields(draft: Draft) -> dict[str, Any]:

@@ -178,6 +178,8 @@ class JobDocument(ResponseModel):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Annotated[Literal["keep", "delete"], Field(default="keep")]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[Annotated[str, Field(default="")]]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[

@@ -37,6 +37,7 @@ from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.extras import missing_extra
 from engine.core.ids import ExecutionId
 from engine.dispatch.dispatcher import Request, Unsendable
+from engine.dispatch.http.cloudevents import encoded_job
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.state.messages import Committed
@@ -188,7 +189,8 @@ class Plugins:
             if not self._has_hook(plugin, hook):
                 continue
             hook_input = payloads.of_run(request.execution, request.job)
-            hook_input[REQUEST] = payloads.of_request(request.job)
+            job = encoded_job(request) if hook == REQUEST else request.job
+            hook_input[REQUEST] = payloads.of_request(job)
             reply, failure = yield HookCall(plugin, hook, hook_input)
             if reply.refuse:
                 return Unsendable(f"the plugin {plugin.name}: {reply.refuse}", is_final=True)
@@ -229,10 +231,18 @@ class Plugins:
         for plugin in self._plugins_for(request.execution, request.job):
             if not self._has_hook(plugin, ANSWER):
                 continue
-            hook_input = payloads.of_run(request.execution, request.job) | payloads.of_answer(
-                result
-            )
-            reply, failure = yield HookCall(plugin, ANSWER, hook_input)
+            answer, missing = payloads.of_answer(request.job, result)
+            if missing:  # not the plugin's failure, so it does not count towards pausing it
+                log.warning(
+                    "response not passed to a plugin",
+                    plugin=plugin.name,
+                    run=result.execution_id,
+                    reason=missing,
+                )
+                reply, failure = EMPTY_OUTPUT, "" if result.error else f"the response {missing}"
+            else:
+                hook_input = payloads.of_run(request.execution, request.job) | answer
+                reply, failure = yield HookCall(plugin, ANSWER, hook_input)
             if reply.answer:
                 result = payloads.with_answer(request.job, result, reply.answer, plugin.name)
             elif failure and plugin.spec.on_error == FAIL:

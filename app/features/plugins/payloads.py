@@ -8,18 +8,21 @@ from typing import Any
 import msgspec
 from msgspec import UNSET, structs
 
-from app.features.plugins.protocol import ANSWER
+from app.features.plugins.protocol import ANSWER, INPUT_BYTES_MAX
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.dispatch.dispatcher import Request, TargetRejection
+from engine.dispatch.http.cloudevents import encoded_job, is_envelope
 from engine.dispatch.http.recording import succeeded
-from engine.dispatch.step_outputs import replaced_output
+from engine.dispatch.response_capture import LOG_PROTOCOLS, step_output, text_response
+from engine.model.credentials.redaction import redacted_headers
 from engine.model.jobs.document import READ_ONLY, job_document
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
+from engine.model.workflows.step_output import output_text
 from engine.state.messages.executions import ExecutionEnded
 
 encode = msgspec.json.Encoder().encode
@@ -115,11 +118,16 @@ def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
     Raises:
         InvalidDocument: the changed request is not valid for a job.
     """
-    job = request.job
+    job, seen = request.job, encoded_job(request)
+    if seen is not job and is_envelope(changes.get("body")):
+        job = seen  # any other body is the event's data, and is encoded when it is sent
     if (headers := changes.get("headers")) is not None:
         merged = of_request(job).get("headers") or {}
         by_lower_name = {name.lower(): name for name in merged}
+        seen_headers = of_request(seen).get("headers") or {}
         for name, value in headers.items():
+            if value is not None and seen_headers.get(name) == value:
+                continue
             merged = {
                 key: text for key, text in merged.items() if key != by_lower_name.get(name.lower())
             }
@@ -130,16 +138,23 @@ def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
     return structs.replace(request, job=job_with_change(job, change))
 
 
-def of_answer(result: AttemptResult) -> Document:
-    """Return a target's response as plugins see it, as far as it was recorded."""
-    return {
-        ANSWER: {
-            "status": result.status_code,
-            "body": result.response,
-            "error": result.error,
-            "took_ms": (result.finished_us - result.started_us) // 1000,
-        }
+def of_answer(job: Job, result: AttemptResult) -> tuple[Document, str]:
+    """Return a target's whole response as plugins see it, and the reason if it is unavailable."""
+    whole = result.whole or text_response(result.response)
+    output, missing = output_text(whole.output)
+    # A log includes standard error. If it is shorter than standard output, it was cut.
+    is_cut = job.spec.protocol in LOG_PROTOCOLS and len(output) > len(whole.body)
+    answer = {
+        "status": result.status_code,
+        "headers": redacted_headers(whole.headers),
+        "body": output if is_cut else whole.body,
+        **({"output": output} if whole.output else {}),
+        "error": result.error,
+        "took_ms": (result.finished_us - result.started_us) // 1000,
     }
+    if len(encode(answer)) > INPUT_BYTES_MAX:
+        missing = f"exceeds the limit of {INPUT_BYTES_MAX >> 20} MiB"
+    return {ANSWER: answer}, missing
 
 
 def with_answer(
@@ -156,9 +171,10 @@ def with_answer(
         error = "" if succeeded(status, job.spec.webhook.success_codes) else f"HTTP {status}"
     fields = structs.asdict(result) | {"status_code": status}
     if verdict.body is not None:
-        fields["response"] = verdict.body
+        whole = text_response(verdict.body, headers=result.whole.headers if result.whole else None)
+        fields |= {"response": verdict.body, "whole": whole}
         if result.output is not UNSET:
-            fields["output"] = replaced_output(result, verdict.body)
+            fields["output"] = step_output(whole)
     if error is None:
         return structs.replace(result, **fields)
     if not error:

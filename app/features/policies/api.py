@@ -24,6 +24,7 @@ from app.features.policies.writes import ExceptionWrites
 from app.node.services import Services
 from engine.guard.policy.cache import readable_specs
 from engine.guard.policy.preview import preview
+from engine.guard.policy.requests import connection_urls
 from engine.guard.policy.rules import Subject, job_subject, step_subjects
 from engine.guard.policy.samples import failed_policy_tests
 from engine.model.credentials.redaction import HIDDEN
@@ -100,7 +101,8 @@ def _preview(services: Services, name: str, spec: PolicySpec) -> PolicyPreview:
         for resource, exception_spec in readable_specs(ExceptionSpec, resources)
     ]
     subjects = islice(_subjects(services, spec), PREVIEW_SUBJECTS_MAX)
-    result = preview(name, spec, subjects, exceptions, services.clock.now_us())
+    urls = connection_urls(services.view.resources("connection"))
+    result = preview(name, spec, subjects, exceptions, services.clock.now_us(), urls)
     failures = [asdict(failure) for failure in failed_policy_tests(name, spec)]
     return cast(PolicyPreview, result | {"tests": failures})
 

@@ -24,7 +24,6 @@ from app.node.context import NodeContext
 from app.node.services import Services
 from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
-from engine.dispatch.step_outputs import reply_output, with_output
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.workers import AttemptOutput
 from engine.state.rules.pings import RUN_OUTPUT_MAX
@@ -61,10 +60,8 @@ async def complete_execution(request: Request, execution_id: str) -> Reply[Noted
         else "",
         response=report.get("output", "")[-RUN_OUTPUT_MAX:],
     )
-    execution = services.view.execution(execution_id)
-    if execution is None or execution.captures_output:  # a follower may not know the run yet
-        result = with_output(result, reply_output(report.get("output", "")))
-    if await services.context.get(target_reports).take(result, _token(request)):
+    reports = services.context.get(target_reports)
+    if await reports.complete(result, report.get("output", ""), _token(request)):
         return _report_response(attempt, status)
     return await _late_report_response(services, attempt, status)
 
@@ -89,7 +86,7 @@ async def log_execution(request: Request, execution_id: str) -> Reply[Noted]:
 
 async def _report_progress(request: Request, execution_id: str, text: str) -> Reply[Noted]:
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
-    if await services.context.get(target_reports).take(
+    if await services.context.get(target_reports).log(
         AttemptOutput(execution_id, attempt.number, text), _token(request)
     ):
         return _report_response(attempt, "running")

@@ -9,12 +9,13 @@ from functools import partial
 
 import structlog
 
-from app.node.sensitive_requests import protected_result, request_to_send
+from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, new_request_id
 from engine.dispatch.dispatcher import Request
+from engine.dispatch.response_capture import text_response, with_capture, with_response
 from engine.dispatch.secrets.redactor import credentials_of, redact, redact_result
 from engine.dispatch.secrets.substitution import OpenConnection, OpenSecret, await_secrets
 from engine.model.runs.execution import AttemptResult
@@ -43,26 +44,31 @@ class TargetReports:
         self._open_connection = open_connection
         self._batcher = RequestBatcher(self._propose)
 
-    async def take(self, report: AttemptResult | AttemptOutput, token: str) -> bool:
-        """Redact and record a target's report; return whether its attempt was still running.
+    async def complete(self, result: AttemptResult, output: str, token: str) -> bool:
+        """Check, redact and record a result; return whether its attempt was still running.
 
         Args:
-            report: the attempt's result, or text for its log.
+            result: the attempt's result.
+            output: all the output that the target reported.
             token: the attempt's callback token, which is redacted too.
 
         Raises:
             ChronosError: there is no leader. The target must send the report again.
         """
-        text = report.text if isinstance(report, AttemptOutput) else report.error or report.response
-        request = await self._request(report.execution_id) if text else None
-        secrets = (token, *await self._secrets(request)) if request else (token,)
-        if isinstance(report, AttemptOutput):
-            sensitive = request.sensitive if request else ()
-            report = report._replace(text=redact(text, (*secrets, *sensitive)))
-        elif text:
-            report = redact_result(report, secrets)
-            report = protected_result(self._view, request, report) if request else report
-        return await self._batcher.take(report)
+        request = await self._request(result.execution_id)
+        if request is None:
+            return await self._batcher.take(redact_result(result, (token,)))
+        result = with_response(request, result, text_response(output))
+        if result.error or output:
+            result = redact_result(result, (token, *await self._secrets(request)))
+        return await self._batcher.take(await reported_result(self._view, request, result))
+
+    async def log(self, report: AttemptOutput, token: str) -> bool:
+        """Redact and record text for an attempt's log, in the same way as `complete`."""
+        request = await self._request(report.execution_id) if report.text else None
+        secrets = (*await self._secrets(request), *request.sensitive) if request else ()
+        text = redact(report.text, (token, *secrets))
+        return await self._batcher.take(report._replace(text=text))
 
     async def _request(self, execution_id: ExecutionId) -> Request | None:
         """Return what an open run has sent to its target."""
@@ -71,7 +77,7 @@ class TargetReports:
         execution = self._view.execution(execution_id)
         if execution is None or (job := self._view.sent_by(execution)) is None:
             return None
-        return request_to_send(self._view, execution, job)
+        return with_capture(request_to_send(self._view, execution, job))
 
     async def _secrets(self, request: Request) -> list[str]:
         """Return the current values of the secrets in a request."""

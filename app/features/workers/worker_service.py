@@ -14,7 +14,7 @@ import structlog
 
 from app.features.workers.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
 from app.node.event_stream import Follower
-from app.node.sensitive_requests import protected_result, request_to_send
+from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
 from engine.core.clock import SECOND_US, Clock
@@ -24,6 +24,7 @@ from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
 from engine.dispatch.protocols.command import OnLive, result_of_run
+from engine.dispatch.response_capture import with_capture
 from engine.dispatch.secrets.substitution import (
     OpenSecret,
     await_secrets,
@@ -213,7 +214,7 @@ class WorkerService:
                     f"the worker's key needs {USE_SECRET_PERMISSION} {scope}"
                 )
                 raise Unsendable(reason, is_final=True)
-        request = request_to_send(self._view, execution, job)
+        request = with_capture(request_to_send(self._view, execution, job))
         worker = self._view.worker(name)
         if worker and worker.version in OUTDATED_VERSIONS and uses_level_4_syntax(request.job.spec):
             reason = "it uses syntax that an outdated worker would pass on incorrectly"
@@ -257,10 +258,10 @@ class WorkerService:
             ChronosError: there is no leader. The worker must send the whole report again.
         """
         self._note(name, actor)
-        results = self._results(name, report)
+        results = await self._results(name, report)
         if len(results) < len(report.ended):  # another node may have just assigned these runs
             await self._proposer.barrier()
-            results = self._results(name, report)
+            results = await self._results(name, report)
         late = len(report.ended) - len(results)
         outputs = tuple(
             AttemptOutput(output.execution_id, output.attempt, output.text)
@@ -278,22 +279,22 @@ class WorkerService:
     async def _propose(self, command: ReportAttempts, actor: str) -> int:
         return len(await self._proposer.propose(command, actor, ""))
 
-    def _results(self, name: str, report: Report) -> list[AttemptResult]:
+    async def _results(self, name: str, report: Report) -> list[AttemptResult]:
         """Return the reported results of those attempts that this node knows the worker has."""
-        results = (self._result(name, ended) for ended in report.ended)
+        results = [await self._result(name, ended) for ended in report.ended]
         return [result for result in results if result is not None]
 
-    def _result(self, name: str, ended: FinishedCommand) -> AttemptResult | None:
+    async def _result(self, name: str, ended: FinishedCommand) -> AttemptResult | None:
         execution = self._leased_execution(name, HeldAttempt(ended.execution_id, ended.attempt))
         job = self._view.sent_by(execution) if execution else None
         if execution is None or job is None:
             return None
-        request = request_to_send(self._view, execution, job)
+        request = with_capture(request_to_send(self._view, execution, job))
         order, started_us = order_of(request), execution.attempt_started_us
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
         result = result_of_run(request, order, order.command, ended.ran, started_us, took_us)
-        return protected_result(self._view, request, result)
+        return await reported_result(self._view, request, result)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.

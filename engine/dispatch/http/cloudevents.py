@@ -15,6 +15,8 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.dispatch.dispatcher import Request
 from engine.model.jobs.cloudevent import BINDINGS, HTTP, KAFKA, MODE, STRUCTURED, Binding
+from engine.model.jobs.job import Job
+from engine.model.targets import options_of
 from engine.model.targets.server import Message
 
 TYPE: Final = "chronos.job.fired"
@@ -70,7 +72,7 @@ def webhook_event(request: Request) -> Request:
     job, webhook = request.job, request.job.spec.webhook
     assert webhook.cloudevent is not None
     headers, body = event_of(request, webhook.cloudevent, HTTP, webhook.headers, webhook.body)
-    sent = structs.replace(webhook, headers=headers, body=body)
+    sent = structs.replace(webhook, headers=headers, body=body, cloudevent=None)
     return structs.replace(
         request, job=structs.replace(job, spec=structs.replace(job.spec, webhook=sent))
     )
@@ -85,6 +87,24 @@ def message_event(request: Request) -> Request:
     headers, body = event_of(request, options.cloudevent, binding, options.headers, options.body)
     sent = options.model_copy(update={"headers": headers, "body": body})
     return structs.replace(request, options=sent)
+
+
+def encoded_job(request: Request) -> Job:
+    """Return an attempt's job with its CloudEvent, if any, written out as headers and a body."""
+    job, target = request.job, request.job.spec.target
+    if target is None or not target.options.get("cloudevent"):
+        return webhook_event(request).job if job.spec.webhook.cloudevent else job
+    sent = message_event(structs.replace(request, options=options_of(target))).options
+    assert sent is not None
+    options = sent.model_dump(mode="json", exclude_defaults=True, exclude={"cloudevent"})
+    spec = structs.replace(job.spec, target=structs.replace(target, options=options))
+    return structs.replace(job, spec=spec)
+
+
+def is_envelope(body: Any) -> bool:
+    """Return whether a request body is a CloudEvent in structured mode."""
+    value = msgspec.json.decode(body) if isinstance(body, str) and _json(body) else body
+    return isinstance(value, dict) and "specversion" in value
 
 
 def _attributes(request: Request, written: Mapping[str, str]) -> dict[str, str]:

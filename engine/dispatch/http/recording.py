@@ -20,7 +20,7 @@ from engine.dispatch.http.response_headers import (
     response_text,
     retry_after_wait_us,
 )
-from engine.dispatch.step_outputs import http_output, with_output
+from engine.dispatch.response_capture import http_response, with_response
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import NO_RETRY_POLICY
 from engine.model.runs.attempt_trace import Step, opening_steps
@@ -154,7 +154,8 @@ def attempt_result(
         is_ambiguous=is_ambiguous,
     )
     if execution.captures_output:
-        return with_output(result, http_output(received.body, received.notes, received.total))
+        whole = http_response(received.body, received.notes, received.total)
+        return with_response(request, result, whole)
     return result
 
 

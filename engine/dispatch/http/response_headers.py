@@ -42,6 +42,7 @@ class ResponseMetadata(msgspec.Struct, frozen=True, gc=False):
         retry_after: a number of seconds, or an HTTP date.
         date: when the response was sent, by the target's clock. Only stored with `retry_after`.
         operation: the status URL of a long-running operation that the request has started.
+        headers: all headers, by lower-case name and not redacted.
     """
 
     charset: str = ""
@@ -50,6 +51,7 @@ class ResponseMetadata(msgspec.Struct, frozen=True, gc=False):
     retry_after: str = ""
     date: str = ""
     operation: str = ""
+    headers: dict[str, str] = {}  # msgspec copies this default for each instance
 
 
 NO_METADATA: Final = ResponseMetadata()
@@ -66,7 +68,7 @@ def parse_response_metadata(headers: Mapping[str, str]) -> ResponseMetadata:
     by_name = {name.strip().lower(): value for name, value in headers.items()}
     retry_after = by_name.get("retry-after", "")
     operation = by_name.get("azure-asyncoperation") or by_name.get("operation-location", "")
-    notes = ResponseMetadata(
+    return ResponseMetadata(
         charset=_charset(by_name.get("content-type", "")),
         coding=by_name.get("content-encoding", "").strip().lower().replace("identity", ""),
         # Some servers send this in UTF-8, although headers are Latin-1.
@@ -74,8 +76,8 @@ def parse_response_metadata(headers: Mapping[str, str]) -> ResponseMetadata:
         retry_after=retry_after,
         date=by_name.get("date", "") if retry_after else "",
         operation=operation and quote(operation.encode("latin-1", "replace"), safe=_ASCII),
+        headers=by_name,
     )
-    return NO_METADATA if notes == NO_METADATA else notes
 
 
 def _charset(content_type: str) -> str:

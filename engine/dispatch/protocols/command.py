@@ -20,7 +20,7 @@ from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatche
 from engine.dispatch.http.prepared import BODY_SHOWN
 from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.step_outputs import with_output
+from engine.dispatch.response_capture import text_response, with_response
 from engine.dispatch.target_names import job_target_name
 from engine.model.credentials.redaction import redacted_body
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
@@ -111,7 +111,7 @@ def result_of_run(
         return result
     # A worker of an earlier release reports only the log, which is usable if it is complete.
     log = ran.output if ran.written <= command.output else _TRUNCATED_BY_WORKER
-    return with_output(result, ran.step_output or log)
+    return with_response(request, result, text_response(ran.output, ran.step_output or log))
 
 
 def _status(ran: Ran) -> int:

@@ -29,6 +29,7 @@ CONNECTION_POLL_S: Final = 0.1
 """Interval in seconds at which a NATS client checks that it is still connected."""
 NO_RESPONDERS_STATUS: Final = "503"
 """Status that the NATS server returns when a request's subject has no subscribers."""
+SERVICE_ERROR_HEADERS: Final = ("Nats-Service-Error-Code", "Nats-Service-Error")
 _DENIED: Final = re.compile(
     r'permissions violation for (publish|subscription) to "([^"]*)"', re.IGNORECASE
 )
@@ -113,7 +114,7 @@ class NatsClient:
                 response = await self._request(options.subject, data, headers)
                 if _is_no_responders(response):
                     raise Refusal(f"no subscriber responds to requests on {options.subject}")
-                return Reply(response.data, detail={"headers": dict(response.headers or {})})
+                return _service_reply(response)
             # All attempts share one id, so a stream stores a recently seen message only once.
             headers["Nats-Msg-Id"] = request.execution.id
             response = await self._request(options.subject, data, headers)
@@ -132,10 +133,12 @@ class NatsClient:
         try:
             stored = _decode_publish_ack(response.data)
         except msgspec.DecodeError:
-            reason = "the response did not come from a stream; set delivery to request"
-            raise Refusal(reason, Reply(response.data), is_doubtful=True) from None
+            stored = _PublishAck()
         if stored.error is not None:
             raise Refusal(f"the stream refused the message: {stored.error.get('description')}")
+        if not stored.stream:
+            reason = "the response did not come from a stream; set delivery to request"
+            raise Refusal(reason, Reply(response.data), is_doubtful=True)
         detail = {"stream": stored.stream, "sequence": stored.seq, "duplicate": stored.duplicate}
         return Reply(detail=detail)
 
@@ -228,6 +231,15 @@ class NatsClient:
         for about, response in self._pending_requests.values():
             if not response.done() and subject in ("", about.lower()):
                 response.set_exception(error)
+
+
+def _service_reply(response: Msg) -> Reply:
+    """Return a service's reply, or raise `Refusal` if it has the standard error headers."""
+    headers = dict(response.headers or {})
+    reply = Reply(response.data, detail={"headers": headers})
+    if error := " ".join(headers.get(name, "") for name in SERVICE_ERROR_HEADERS).strip():
+        raise Refusal(f"the service reported an error: {error[:500]}", reply)
+    return reply
 
 
 def _is_no_responders(response: Msg) -> bool:

@@ -17,7 +17,7 @@ import structlog
 from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.runs.execution import AttemptResult
+from engine.model.runs.execution import AttemptResult, WholeResponse
 
 if TYPE_CHECKING:
     from engine.dispatch.dispatcher import Request
@@ -80,6 +80,15 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
         response=redact(result.response, secrets),
         trace=trace,
         output=result.output and redact_data(result.output, secrets),
+        whole=result.whole and _redact_whole(result.whole, secrets),
+    )
+
+
+def _redact_whole(whole: WholeResponse, secrets: tuple[str, ...]) -> WholeResponse:
+    return WholeResponse(
+        headers={name: redact_data(value, secrets) for name, value in whole.headers.items()},
+        body=redact_data(whole.body, secrets),
+        output=redact_data(whole.output, secrets),
     )
 
 

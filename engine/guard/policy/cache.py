@@ -1,4 +1,4 @@
-"""Cache of the cluster's compiled policies, rebuilt only when a policy changes."""
+"""Cache of the cluster's compiled policies, rebuilt only when they or an address change."""
 
 from __future__ import annotations
 
@@ -8,11 +8,12 @@ from typing import TypeVar
 
 from pydantic import ValidationError
 
+from engine.guard.policy.requests import connection_urls
 from engine.guard.policy.rules import Policies
 from engine.model.kinds import Spec
 from engine.model.kinds.exception import ExceptionSpec
 from engine.model.kinds.policy import PolicySpec
-from engine.model.resource import Resource
+from engine.model.resource import CONNECTION, Resource
 
 S = TypeVar("S", bound=Spec)
 
@@ -29,7 +30,7 @@ class PolicyCache:
         self._resources = resources
         self._changes = changes
         self._resource_changes = -1
-        self._versions: tuple[object, ...] = ()
+        self._versions: tuple[object, ...] = ((), {})
         self._policies = Policies(())
 
     @property
@@ -45,14 +46,17 @@ class PolicyCache:
             versions = tuple(
                 (resource.key, resource.version, resource.updated_us) for resource in resources
             )
-            if versions != self._versions:
-                self._policies = _compile_policies(policies, exceptions)
-                self._versions = versions
+            urls = connection_urls(self._resources(CONNECTION)) if policies else {}
+            if (versions, urls) != self._versions:
+                self._policies = _compile_policies(policies, exceptions, urls)
+                self._versions = versions, urls
             self._resource_changes = changes
         return self._policies
 
 
-def _compile_policies(policies: Iterable[Resource], exceptions: Iterable[Resource]) -> Policies:
+def _compile_policies(
+    policies: Iterable[Resource], exceptions: Iterable[Resource], urls: dict[str, str]
+) -> Policies:
     """Compile stored policies, skipping those from a later release that cannot be parsed."""
     return Policies(
         ((resource.name, spec) for resource, spec in readable_specs(PolicySpec, policies)),
@@ -60,6 +64,7 @@ def _compile_policies(policies: Iterable[Resource], exceptions: Iterable[Resourc
             (resource.namespace, spec)
             for resource, spec in readable_specs(ExceptionSpec, exceptions)
         ),
+        urls,
     )
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
 from engine.core.clock import rfc3339
@@ -31,6 +31,7 @@ def preview(
     subjects: Iterable[Subject],
     exceptions: Iterable[tuple[str, ExceptionSpec]],
     now_us: Instant,
+    urls: Mapping[str, str] | None = None,
 ) -> Document:
     """Return how many existing resources violate a policy, with examples and rule warnings.
 
@@ -43,7 +44,7 @@ def preview(
         "hours": "",
         "days": (),
     }
-    policies = Policies([(name, spec.model_copy(update=overrides))], exceptions)
+    policies = Policies([(name, spec.model_copy(update=overrides))], exceptions, urls)
     total = excepted = 0
     first: list[ViolatingSubject] = []
     denied = 0

@@ -9,6 +9,7 @@ from typing import Any, Final, NamedTuple
 
 from engine.core.ids import Instant
 from engine.guard.policy.conditions import ConditionPredicate, FieldIndex, compile_condition
+from engine.guard.policy.requests import with_address
 from engine.guard.policy.times import PolicySchedule
 from engine.model.expressions.pattern import PatternInputTooLong
 from engine.model.jobs.explicit_fields import as_written
@@ -26,7 +27,8 @@ VALUE_LENGTH_MAX: Final = 500
 class Subject(NamedTuple):
     """A resource that policies check; `document` returns it as the user wrote it.
 
-    `workflows` are the names of the workflows that the subject is a step of.
+    `workflows` are the names of the workflows that the subject is a step of. `connection` is the
+    one that a job uses, as `namespace/name`.
     """
 
     type: str
@@ -35,11 +37,13 @@ class Subject(NamedTuple):
     document: Callable[[], Mapping[str, Any]]
     tags: Mapping[str, str] = {}
     workflows: tuple[str, ...] = ()
+    connection: str = ""
 
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
     """Return a job as the subject of a policy check at the time it is saved."""
-    return Subject(JOB, spec.namespace, spec.name, partial(as_written, spec, enabled), spec.tags)
+    document = partial(as_written, spec, enabled)
+    return Subject(JOB, spec.namespace, spec.name, document, spec.tags, (), spec.connection)
 
 
 def run_subject(spec: JobSpec) -> Subject:
@@ -184,13 +188,16 @@ class Policies:
     Args:
         policies: the policies with their ids.
         exceptions: the exceptions to all policies, with their namespaces.
+        urls: the URL of each connection, by `namespace/name`.
     """
 
     def __init__(
         self,
         policies: Iterable[tuple[str, PolicySpec]],
         exceptions: Iterable[tuple[str, ExceptionSpec]] = (),
+        urls: Mapping[str, str] | None = None,
     ):
+        self._urls = urls or {}
         self._fields: dict[str, FieldIndex] = {}
         self._by_type: dict[str, list[Policy]] = {}
         for name, spec in policies:
@@ -246,7 +253,8 @@ class Policies:
         tests = self._applicable_rules(subject)
         if not tests:
             return []
-        values = self._fields[subject.type].values_for(subject.document())
+        document = with_address(subject.document(), self._urls.get(subject.connection, ""))
+        values = self._fields[subject.type].values_for(document)
         try:
             violated = [(policy, rule) for holds, policy, rule in tests if not holds(values)]
         except PatternInputTooLong:

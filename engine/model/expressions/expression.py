@@ -40,12 +40,10 @@ LOOP_VALUES_MAX: Final = 1_000
 Building a list of this size takes about 50 ms, and the time grows quadratically.
 """
 _PART: Final = r"""\.[A-Za-z_]\w*|\[(?:\d{1,9}|"[^"\\]*"|'[^'\\]*')\]"""
-_PATH: Final = re.compile(rf"\s*({'|'.join(NAMES)})((?:{_PART})*)\s*")
+_PATH: Final = re.compile(rf"\s*(\w+)((?:{_PART})*)\s*")
 _PARTS: Final = re.compile(_PART)
-_REFERENCE: Final = re.compile(
-    rf"(?<![\w.])({'|'.join(NAMES)})\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
-)
-"""Matches a variable, its path, and any sign that the last segment may be a method call."""
+_AFTER_VARIABLE: Final = rf"\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
+"""Matches a variable's path, and any sign that the last segment may be a method call."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w*+)(?!\s*\()""")
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
@@ -66,17 +64,17 @@ class _ValueLimitExceeded(Exception):
     """An expression's inputs contain more values than the limit allows."""
 
 
-def check(text: str) -> None:
-    """Check the syntax of an expression.
+def check(text: str, names: tuple[str, ...] = NAMES) -> None:
+    """Check the syntax of an expression that may use the variables in `names`.
 
     Raises:
         ExpressionError: the expression is invalid.
     """
-    if not _PATH.fullmatch(text):
-        _compiled(text)
+    if not _path_match(text, names):
+        _compiled(text, names)
 
 
-def evaluate(text: str, known: Mapping[str, Any]) -> Any:
+def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES) -> Any:
     """Evaluate an expression and return its result as a JSON value.
 
     >>> evaluate("steps.count.output.rows[0]", {"steps": {"count": {"output": {"rows": [3]}}}})
@@ -87,15 +85,15 @@ def evaluate(text: str, known: Mapping[str, Any]) -> Any:
     Raises:
         ExpressionError: the expression is invalid, refers to a missing value, or takes too long.
     """
-    path, select, loops, splits = _analyze(text)
+    path, select, loops, splits = _analyze(text, names)
     if path:
         return _look_up(path, known)
-    program = _compiled(text)
-    if ".output" in text:
+    program = _compiled(text, names)
+    if ".output" in text and "steps" in names:
         from engine.model.expressions.compatibility import with_numeric_operands
 
         with suppress(ExpressionError):  # an output is missing, which the expression may test for
-            program = _compiled(with_numeric_operands(text, partial(evaluate, known=known)))
+            program = _compiled(with_numeric_operands(text, partial(evaluate, known=known)), names)
     most = LOOP_VALUES_MAX if loops else VALUES_MAX
     budget = [most]
     try:
@@ -238,7 +236,7 @@ def as_text(value: Any) -> str:
 
 
 @cache
-def _env() -> Env:
+def _env(names: tuple[str, ...]) -> Env:
     # Imported here because it is in the `node` extra: chronosctl reads documents without it, and
     # starts faster.
     try:
@@ -250,12 +248,12 @@ def _env() -> Env:
         reason = "needs the CEL library, which is not available for this version of Python"
         raise CelUnavailable([Problem("expression", reason, OLDER_PYTHON_ADVICE)]) from None
 
-    variables = dict.fromkeys(NAMES, cel.Type.DYN)
+    variables = dict.fromkeys(names, cel.Type.DYN)
     return cel.NewEnv(variables=variables, extensions=[ext_strings.ExtStrings()])
 
 
 @lru_cache(4_096)
-def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
+def _analyze(text: str, names: tuple[str, ...]) -> tuple[re.Match[str] | None, Select, bool, bool]:
     """Analyze an expression before evaluating it.
 
     Return the match if it is a plain path, a function that selects its inputs, whether it loops,
@@ -264,8 +262,8 @@ def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
     # Imported here because chronosctl only checks expressions.
     from engine.model.expressions.value_selection import selected, selection_of
 
-    path, loops = _PATH.fullmatch(text), _LOOPS.search(text)
-    selection = selection_of(referenced_paths(text))
+    path, loops = _path_match(text, names), _LOOPS.search(text)
+    selection = selection_of(referenced_paths(text, names))
     return (
         path,
         lambda variables: selected(variables, selection, variables),
@@ -276,14 +274,19 @@ def _analyze(text: str) -> tuple[re.Match[str] | None, Select, bool, bool]:
 
 def is_path(text: str) -> bool:
     """Return whether an expression only looks up a value, as `inputs.day` does."""
-    return _PATH.fullmatch(text) is not None
+    return _path_match(text, NAMES) is not None
 
 
-def referenced_paths(text: str) -> Iterator[list[Key]]:
+def _path_match(text: str, names: tuple[str, ...]) -> re.Match[str] | None:
+    match = _PATH.fullmatch(text)
+    return match if match and match[1] in names else None
+
+
+def referenced_paths(text: str, names: tuple[str, ...] = NAMES) -> Iterator[list[Key]]:
     """Yield the paths that an expression uses, as far as they are known before evaluation."""
     from engine.model.expressions.value_selection import Variable
 
-    for name, suffix, call in _REFERENCE.findall(text):
+    for name, suffix, call in re.findall(rf"(?<![\w.])({'|'.join(names)}){_AFTER_VARIABLE}", text):
         parts = _REFERENCE_PARTS.findall(suffix)
         path: list[Key] = [name]
         for part in parts[:-1] if call else parts:
@@ -303,7 +306,7 @@ def referenced_paths(text: str) -> Iterator[list[Key]]:
 
 
 @lru_cache(4_096)
-def _compiled(text: str) -> Expression:
+def _compiled(text: str, names: tuple[str, ...]) -> Expression:
     # Imported here because most jobs have no expressions.
     from engine.model.expressions.compatibility import with_event_defaults
 
@@ -312,7 +315,7 @@ def _compiled(text: str) -> Expression:
     if not text.strip():
         raise ExpressionError("the expression is empty")
     try:
-        return _env().compile(with_event_defaults(text))
+        return _env(names).compile(with_event_defaults(text))
     except RuntimeError as error:
         raise ExpressionError(_error_message(text, str(error))) from None
 

@@ -170,6 +170,7 @@ def parse_job(
         after_last_run=reader.choice("after_last_run", AfterLastRun, AfterLastRun.KEEP),
         anomaly_sensitivity=_sensitivity(reader),
         pause_after_failures=reader.number("pause_after_failures", 0, 0, FAILURES_MAX, int),
+        success_condition=reader.text("success_condition").strip(),
         dependencies=read_dependencies(reader, namespace, name),
         region_config=read_region_config(reader),
     )
@@ -179,6 +180,10 @@ def parse_job(
         from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
 
         spec = with_declared_inputs(reader, spec)
+    if spec.success_condition:
+        from engine.model.jobs.success_condition import check_condition  # few jobs have one
+
+        check_condition(spec, reader)
     if evaluates_expressions(spec, stored.spec if stored else None):
         spec = structs.replace(spec, has_expressions=True)
     if spec.dependencies and spec.runs_elsewhere:
@@ -433,6 +438,7 @@ def job_document(
         **({"inputs": [*map(input_document, spec.inputs)]} if spec.inputs else {}),
         **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
         **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
+        **({"success_condition": spec.success_condition} if spec.success_condition else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

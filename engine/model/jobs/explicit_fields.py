@@ -90,6 +90,7 @@ FIELDS: Final = (
     _field("inputs"),
     _field("schedule_inputs"),
     _field("pause_after_failures"),
+    _field("success_condition"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)
@@ -194,11 +195,16 @@ def as_written(spec: JobSpec, enabled: bool) -> Document:
         else:
             document.setdefault(first, {})[rest[0]] = full_document[first][rest[0]]
     if spec.calls_a_url:
-        url = _ORIGIN.sub(lambda match: match[0].lower(), full_document["webhook"]["url"], count=1)
+        url = lower_origin(full_document["webhook"]["url"])
         document["webhook"] = {"url": url, **document.get("webhook", {})}
     else:
         document["dispatch"] = _dispatch(spec, full_document["dispatch"])
     return document
+
+
+def lower_origin(url: str) -> str:
+    """Return a URL with its scheme and host in lower case."""
+    return _ORIGIN.sub(lambda match: match[0].lower(), url, count=1)
 
 
 def _dispatch(spec: JobSpec, dispatch: Document) -> Document:

@@ -228,6 +228,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
             earlier release stored sends them as text, unless its run has inputs or events.
         schedule_inputs: input values by the schedule expression that they apply to.
         pause_after_failures: how many consecutive failed runs pause the job; 0 means never.
+        success_condition: a CEL expression that a response must meet, if any.
     """
 
     name: str
@@ -267,6 +268,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     inputs: tuple[Input, ...] = ()
     schedule_inputs: dict[str, dict[str, Any]] = field(default_factory=dict)
     pause_after_failures: int = 0
+    success_condition: str = ""
 
     @property
     def declared_inputs(self) -> tuple[Input, ...]:

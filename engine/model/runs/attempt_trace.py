@@ -111,3 +111,12 @@ def _opening(
         ("prepare", 0, {"job_version": job_version, "node": node}),
     )
     return b",".join(map(_encode, steps)).decode()
+
+
+def with_final_error(trace: str, error: str) -> str:
+    """Return an attempt's trace with an error in place of its `complete` step."""
+    steps = [
+        ("error", step[1], {"error": error}) if step[0] == "complete" else step
+        for step in msgspec.json.decode(trace)
+    ]
+    return msgspec.json.encode(steps).decode()

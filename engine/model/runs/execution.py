@@ -10,7 +10,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Any, Final, NamedTuple
 
-from msgspec import UNSET, UnsetType, structs
+from msgspec import UNSET, UnsetType, field, structs
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record, Value
@@ -173,7 +173,8 @@ class Execution(Record, frozen=True, kw_only=True):
             `due_us` at the latest.
         part: the workflow run of which this run is a step.
         after: the jobs for whose runs this run is waiting, also until `due_us` at the latest.
-        captures_output: whether another step refers to this run's output.
+        captures_output: whether another step refers to this run's output. In a dispatch request,
+            it is also set if the response will be checked.
     """
 
     id: ExecutionId
@@ -315,6 +316,21 @@ class Execution(Record, frozen=True, kw_only=True):
         return self.epoch == EXTERNAL_EPOCH and self.lease is None
 
 
+class WholeResponse(Record, frozen=True, kw_only=True):
+    """A target's whole response, as steps, success conditions and plugins read it.
+
+    Attributes:
+        headers: by lower-case name.
+        body: the decompressed and decoded text.
+        output: an encoded step output, if that is not simply the body: standard output, SQL rows,
+            or the marker for a response that could not be captured.
+    """
+
+    headers: dict[str, str] = field(default_factory=dict)
+    body: str = ""
+    output: str = ""
+
+
 class AttemptResult(Record, frozen=True, kw_only=True):
     """The dispatcher's report on one attempt.
 
@@ -333,6 +349,8 @@ class AttemptResult(Record, frozen=True, kw_only=True):
         output: the encoded value for later workflow steps. Set only if the run has
             `captures_output`.
         injected: set only by the dispatcher's fault injection, never from a response.
+        is_definite: marks a failed success condition, which is not in doubt whatever its status.
+        whole: set only until the response has been checked, so it never enters the Raft log.
     """
 
     execution_id: ExecutionId
@@ -350,6 +368,8 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     lease: Lease | UnsetType = UNSET
     output: str | UnsetType = UNSET
     injected: Injection | UnsetType = UNSET
+    is_definite: bool | UnsetType = UNSET
+    whole: WholeResponse | UnsetType = UNSET
 
     @property
     def is_injected_failure(self) -> bool:
@@ -360,7 +380,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     @property
     def is_in_doubt(self) -> bool:
         """Whether it is unknown if the attempt took effect on its target."""
-        if self.outcome in (AttemptOutcome.SUCCESS, AttemptOutcome.CANCELLED):
+        if self.is_definite or self.outcome in (AttemptOutcome.SUCCESS, AttemptOutcome.CANCELLED):
             return False
         is_unanswered = not self.status_code or self.status_code in GATEWAY_ERRORS
         return self.is_ambiguous or (self.reached and is_unanswered)

@@ -131,6 +131,12 @@ class Node(Checked):
         dict[str, Any] | None,
         Field(description="The retry policy of a step that sends a request, as for a job."),
     ] = None
+    success_condition: Annotated[
+        str,
+        Field(
+            description="A CEL expression that the response must meet, such as response.json.ok."
+        ),
+    ] = ""
     guarantee: Annotated[
         str,
         Field(

@@ -54,6 +54,19 @@ def text_output(text: str) -> str:
     return text if str(number) == text.strip() else value_output(text)
 
 
+def output_text(output: str) -> tuple[str, str]:
+    """Return the text that an output was encoded from, and the reason if it is unavailable.
+
+    >>> [output_text(text_output(text))[0] for text in ("3", "1.10", '"a"', "")]
+    ['3', '1.10', '"a"', '']
+    """
+    if output.startswith(f'{{"{_MARKER}"'):
+        return "", unavailable_reason(parse_output(output)).partition(" and would be")[0]
+    if output.startswith('"') and text_output(output[1:-1]) == output:
+        return output[1:-1], ""
+    return ("" if output == "null" else output), ""
+
+
 def unavailable(reason: str) -> str:
     """Return the marker for a step output that cannot be passed on.
 

@@ -38,7 +38,14 @@ KIND: Final = "workflow"
 FIELDS: Final = tuple(WorkflowSteps.model_fields)
 """The fields that a workflow document has at the top level, and a job has in its options."""
 SCRIPT: Final = "script"
-STEP_JOB_FIELDS: Final = ("timeout", "retry_policy", "guarantee", "semaphores", "on_full")
+STEP_JOB_FIELDS: Final = (
+    "timeout",
+    "retry_policy",
+    "guarantee",
+    "semaphores",
+    "on_full",
+    "success_condition",
+)
 _NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
 """Protocols that a step cannot use directly. It can run a job that uses them."""
 STEPS: Final = (

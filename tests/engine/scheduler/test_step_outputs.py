@@ -11,14 +11,13 @@ from msgspec import structs
 
 from app.features.plugins.payloads import ResponseVerdict, with_answer
 from engine.dispatch.http.response_headers import parse_response_metadata
-from engine.dispatch.step_outputs import http_output, with_output
+from engine.dispatch.response_capture import http_response, step_output, with_output
 from engine.model.jobs.document import parse_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
 from engine.model.workflows.step_output import (
     OUTPUT_BYTES_MAX,
     TOO_LARGE,
     parse_output,
-    unavailable_reason,
 )
 from engine.model.workflows.workflow_document import as_job
 from engine.scheduler import workflows
@@ -88,11 +87,11 @@ def test_the_outputs_of_a_fan_out_count_towards_the_limit_of_the_run():
 def test_a_compressed_response_is_measured_after_decompression():
     notes = parse_response_metadata({"Content-Encoding": "gzip"})
     small, large = gzip.compress(b"[1]"), gzip.compress(b"1" * (OUTPUT_BYTES_MAX + 1))
-    assert http_output(small, notes, len(small)) == "[1]"
-    assert http_output(large, notes, len(large)) == TOO_LARGE
+    assert step_output(http_response(small, notes, len(small))) == "[1]"
+    assert step_output(http_response(large, notes, len(large))) == TOO_LARGE
 
 
-def test_a_plugin_replaces_the_output_unless_it_saw_a_truncated_response():
+def test_a_plugin_replaces_the_output():
     def replaced(response):
         times = {"started_us": 0, "finished_us": 1}
         result = AttemptResult(
@@ -102,7 +101,7 @@ def test_a_plugin_replaces_the_output_unless_it_saw_a_truncated_response():
         return parse_output(with_answer(None, result, ResponseVerdict(body="[2]"), "filter").output)
 
     assert replaced("[1, 2]") == [2]
-    assert "rewritten by a plugin" in unavailable_reason(replaced("x" * 100_000))
+    assert replaced("x" * 100_000) == [2]
 
 
 def test_null_and_booleans_reach_sql_parameters():

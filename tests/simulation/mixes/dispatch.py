@@ -18,7 +18,7 @@ from engine.core.clock import Clock
 from engine.dispatch import worker
 from engine.dispatch.dispatcher import Request, WorkerLimits
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.step_outputs import reply_output, with_output
+from engine.dispatch.response_capture import step_output, text_response, with_output
 from engine.dispatch.target_names import job_target_name
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.workflows.step_output import TOO_LARGE
@@ -120,7 +120,9 @@ class VirtualHttp:
             response=body,
         )
         if request.execution.captures_output:
-            result = with_output(result, reply_output(body) if response.receipt else TOO_LARGE)
+            result = with_output(
+                result, step_output(text_response(body)) if response.receipt else TOO_LARGE
+            )
         del self._in_flight[_key(request)]
         self._ended[_key(request)] = result
         self._reactor.wake()

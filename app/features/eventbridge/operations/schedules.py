@@ -27,7 +27,7 @@ from engine.model.targets.aws import arn_of, aws_name
 from engine.state.view import View
 
 _CHRONOS_ONLY_FIELDS: Final = (
-    *("semaphores", "on_full", "calendar", "on_closed", "inputs"),
+    *("semaphores", "on_full", "calendar", "on_closed", "inputs", "success_condition"),
     *("dependencies", "region_config", "anomaly_sensitivity", "pause_after_failures"),
 )
 """Job fields that AWS clients cannot send, and that an update therefore preserves."""

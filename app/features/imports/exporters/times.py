@@ -85,6 +85,7 @@ def _unsupported(job: Job) -> list[str]:
         "inputs": spec.inputs,
         "${{ ... }}": spec.has_expressions,
         "semaphores": spec.semaphores,
+        "success_condition": spec.success_condition,
         "region_config": spec.region_config,
     }
     return [

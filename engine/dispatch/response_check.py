@@ -1,0 +1,98 @@
+"""Checks a whole response: first with the job's plugins, and then with its success condition."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from typing import Final
+
+from msgspec import UNSET, structs
+
+from engine.core.containment import describe_error, report_item_failure
+from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request, TargetRejection, WorkerLimits
+from engine.dispatch.hooks import DispatchHooks
+from engine.dispatch.response_capture import LOG_PROTOCOLS
+from engine.dispatch.secrets.redactor import redact_result
+from engine.model.jobs.success_condition import condition_error
+from engine.model.runs.attempt_trace import with_final_error
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
+from engine.model.workflows.step_output import unavailable
+
+THREADS: Final = 4
+_NOT_CAPTURED: Final = WholeResponse(output=unavailable("was not provided by the protocol"))
+
+
+def checked_result(request: Request, result: AttemptResult) -> AttemptResult:
+    """Apply the job's success condition, and drop the whole response. This may be slow."""
+    spec, whole = request.job.spec, result.whole or _NOT_CAPTURED
+    result = structs.replace(result, whole=UNSET)
+    if not spec.success_condition or result.outcome is not AttemptOutcome.SUCCESS or result.lease:
+        return result
+    try:
+        reason = condition_error(spec, result.status_code, whole)
+    except Exception as error:  # such as data that the CEL library rejects
+        reason = f"the success condition cannot be evaluated: {describe_error(error)}"
+    return structs.replace(_failed(result, reason), is_definite=True) if reason else result
+
+
+def _failed(result: AttemptResult, reason: str) -> AttemptResult:
+    """Return a retryable failure that does not count against the target, which did respond."""
+    failed = structs.replace(
+        result,
+        outcome=AttemptOutcome.FAILED,
+        error=reason,
+        trace=with_final_error(result.trace, reason),
+        retry_after_us=0,
+        output=UNSET,
+    )
+    return TargetRejection(**structs.asdict(failed))
+
+
+class ResponseChecker:
+    """Checks responses in its own threads, so that the dispatch thread never waits."""
+
+    def __init__(self, hooks: DispatchHooks, limits: WorkerLimits):
+        self._hooks = hooks
+        self._limits = limits
+        self._threads = ThreadPoolExecutor(THREADS, "response-check")
+
+    def check(
+        self,
+        request: Request,
+        result: AttemptResult,
+        secrets: tuple[str, ...],
+        then: Callable[[AttemptResult], None],
+    ) -> None:
+        """Call `then` once, in another thread, with the attempt's final result."""
+        shown_max = self._limits.response_bytes_max
+        if request.execution.part or request.stores_output:
+            shown_max = max(shown_max, STEP_RESPONSE_MAX)
+        if request.job.spec.protocol in LOG_PROTOCOLS or not result.whole:
+            shown_max = max(shown_max, len(result.response))
+
+        def shortened(full: AttemptResult) -> AttemptResult:
+            return structs.replace(full, response=full.response[:shown_max])
+
+        def finish(judged: AttemptResult) -> None:
+            with suppress(RuntimeError):  # the checker has been closed
+                self._threads.submit(lambda: then(checked_result(request, shortened(judged))))
+
+        def start() -> None:
+            try:
+                if not self._hooks.judges(request):
+                    then(checked_result(request, redact_result(shortened(result), secrets)))
+                    return
+                redacted = redact_result(shortened(result), (*secrets, *request.sensitive))
+                # Plugins do not see the step's output, in which later steps need sensitive values.
+                self._hooks.judge(request, structs.replace(redacted, output=result.output), finish)
+            except Exception as error:
+                report_item_failure("job", request.job.id, error)
+                reason = f"the response could not be checked: {describe_error(error)}"
+                finish(_failed(result, reason))
+
+        self._threads.submit(start)
+
+    def close(self) -> None:
+        """Abandon the checks that have not started, and stop the threads."""
+        self._threads.shutdown(cancel_futures=True)
