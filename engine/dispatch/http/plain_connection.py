@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import socket
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Final
+from typing import Final, Protocol
 
 import msgspec
 
@@ -23,11 +23,8 @@ from engine.dispatch.http.recording import (
     attempt_result,
 )
 from engine.dispatch.http.response import ResponseParser
-from engine.dispatch.reactor import FAULT, READ, WRITE
+from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-
-if TYPE_CHECKING:
-    from engine.dispatch.http.plain import PlainHttp
 
 READ_BYTES: Final = 65_536
 _READABLE: Final = READ | FAULT
@@ -109,6 +106,20 @@ class Exchange(msgspec.Struct, eq=False, gc=False):
         )
 
 
+class _Client(Protocol):
+    """The part of `PlainHttp` to which a connection reports its events."""
+
+    reactor: Reactor
+
+    def on_connected(self, exchange: Exchange, connection: Connection) -> None: ...
+    def not_connected(self, exchange: Exchange, connection: Connection, error: int) -> None: ...
+    def note_sent(self, exchange: Exchange) -> None: ...
+    def on_data(self, exchange: Exchange, data: bytes) -> None: ...
+    def finish_exchange(self, exchange: Exchange, error: None, now_us: int) -> None: ...
+    def on_connection_lost(self, exchange: Exchange, error: AttemptFailure) -> None: ...
+    def on_idle_closed(self, connection: Connection) -> None: ...
+
+
 class Connection:
     """A socket to one host and port, and the exchange that is currently using it."""
 
@@ -127,7 +138,7 @@ class Connection:
 
     def __init__(
         self,
-        client: PlainHttp,
+        client: _Client,
         pool_key: HostPort,
         address: Address,
         own: socket.socket,
