@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from collections.abc import Iterator
 
 import pytest
@@ -10,16 +11,18 @@ import pytest
 from engine.dispatch.http.headers import traceparent
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.workflows.step_output import unavailable_reason
-from tests.contract.targets import target_of
+from tests.contract.targets import SECRET, target_of
 from tests.contract.targets.sql import Database
 from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
+from tests.kit.servers.pgbouncer import pgbouncer
 
 pytestmark = pytest.mark.external
 
 RUNNING = {
-    "postgresql": "SELECT count(*) FROM pg_stat_activity WHERE query LIKE 'CALL wait%'",
+    "postgresql": "SELECT count(*) FROM pg_stat_activity "
+    "WHERE query LIKE 'CALL wait%' AND state = 'active'",
     "mysql": "SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'",
 }
 SECURED = {
@@ -154,6 +157,8 @@ def test_a_statement_is_aborted_on_timeout_or_cancellation(
         wait_for(lambda: bench.results)
         assert bench.results[0].outcome is AttemptOutcome.TIMEOUT
         assert bench.results[0].is_in_doubt
+        if bench.results[0].error.endswith("the statement was cancelled"):
+            assert database.ask(RUNNING[database.SCHEME]) == [0]
     wait_for(lambda: database.ask(RUNNING[database.SCHEME]) == [0])
 
 
@@ -181,3 +186,128 @@ def traced_statement(result: AttemptResult) -> str:
 
 def test_the_statement_appears_in_the_trace(bench: DispatchHarness, database: Database) -> None:
     assert traced_statement(bench.one(database.good())) == "INSERT INTO runs VALUES (:execution_id)"
+
+
+on_postgresql = pytest.mark.parametrize("database", ["sql"], indirect=True)
+on_mariadb = pytest.mark.parametrize("database", ["sql_mariadb"], indirect=True)
+COMMITTING = "/* in batches */ DO $$ BEGIN COMMIT; DELETE FROM t; END $$"
+SETTINGS = "SELECT name FROM pg_settings WHERE source = 'session' AND name <> 'application_name'"
+
+
+@pytest.fixture
+def run(bench, database):
+    def run_statement(statement, **options):
+        bench.results.clear()
+        return bench.one(database.job(statement, **options))
+
+    return run_statement
+
+
+@pytest.fixture
+def pooler(database):
+    """The port of a pooler. The database has a table `t` with one row in each of two schemas."""
+    database.ask("CREATE SCHEMA arch; SELECT 1 n INTO arch.t; SELECT 1 n INTO public.t")
+    with pgbouncer(database.server.port, SECRET) as server:
+        yield server.port
+    database.ask("DROP SCHEMA arch CASCADE; DROP TABLE t")
+
+
+@on_postgresql
+def test_no_setting_outlives_a_run_behind_a_pooler(run, database, pooler):
+    url = database.url(port=pooler)
+    backend = database.ask("SELECT pg_backend_pid()", port=pooler)
+    for statement, error in [
+        ("SELECT n FROM t", ""),
+        ("DO $$ BEGIN END $$", ""),
+        ("DELETE FROM t", "read-only transaction"),
+        ("VACUUM t", "connect to the database directly"),
+        (COMMITTING, "connect to the database directly"),
+    ]:
+        result = run(statement, url=url, search_path="arch", read_only=True)
+        assert result.error.endswith(error) if error else not result.error
+        assert database.ask(SETTINGS, port=pooler) == []
+    assert run("DELETE FROM t", url=url).error == ""
+    assert (database.ask("TABLE arch.t"), database.ask("TABLE public.t")) == ([1], [])
+    assert database.ask("SELECT pg_backend_pid()", port=pooler) == backend
+
+
+@on_postgresql
+@pytest.mark.parametrize("schema", ["arch", "public"], ids=["direct", "pooled"])
+def test_statements_that_cannot_run_in_a_transaction_work(run, database, pooler, schema):
+    options = {"search_path": schema} if schema == "arch" else {"url": database.url(port=pooler)}
+    for statement in ("VACUUM t", "CREATE INDEX CONCURRENTLY ON t (n)", COMMITTING):
+        assert run(statement, **options).error == ""
+    assert database.ask("SELECT schemaname FROM pg_indexes WHERE tablename = 't'") == [schema]
+    assert database.ask(f"TABLE {schema}.t") == database.ask(SETTINGS, port=pooler) == []
+
+
+@on_postgresql
+def test_a_cancellation_passes_through_a_pooler(bench, database, pooler):
+    bench.send("exe_1", database.job("CALL wait(:execution_id)", url=database.url(port=pooler)))
+    wait_for(lambda: database.seen)
+    bench.worker.cancel("exe_1")
+    wait_for(lambda: database.ask(RUNNING["postgresql"]) == [0])
+
+
+@on_postgresql
+def test_a_failed_commit_fails_the_run(run, database):
+    database.ask("CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+    assert run("INSERT INTO late VALUES (1), (1)").error.startswith("23505")
+
+
+@on_postgresql
+def test_url_options_choose_the_server(run, database):
+    url = database.url("?channel_binding=require&target_session_attrs=")
+    assert run("SELECT 1", url=url + "primary").error == ""
+    assert "not in hot standby" in run("SELECT 1", url=url + "standby").error
+
+
+def test_a_host_that_hangs_is_passed_over(run, database):
+    with socket.create_server(("127.0.0.1", 0)) as hanging:
+        first = f"@127.0.0.1:{hanging.getsockname()[1]},"
+        url = database.url("?connect_timeout=3").replace("@", first)
+        assert run("SELECT 1", url=url).error == ""
+
+
+@on_postgresql
+def test_the_last_notices_are_shown_even_after_an_error(run):
+    block = "DO $$ BEGIN FOR i IN 1..{} LOOP RAISE WARNING 'batch %', i; END LOOP; {} END $$"
+    assert run(block.format(1, "")).response == "DO\nWARNING: batch 1"
+    assert run(block.format(500, "RAISE 'no';")).response.endswith("\nWARNING: batch 500")
+
+
+@on_mariadb
+@pytest.mark.parametrize("value", ["seq", ":execution_id"], ids=["text", "prepared"])
+def test_all_rows_are_processed(run, database, value):
+    database.ask(
+        "CREATE OR REPLACE FUNCTION process(id TEXT) RETURNS INT "
+        "BEGIN INSERT INTO runs VALUES (id); RETURN 1; END"
+    )
+    assert run(f"SELECT process({value}) FROM seq_1_to_5000").response.startswith("5,000 rows")
+    assert len(database.seen) == 5000
+
+
+@on_mariadb
+@pytest.mark.parametrize("value", ["1", ":attempt"], ids=["text", "prepared"])
+def test_an_error_after_the_first_result_fails_the_run(run, database, value):
+    database.ask(
+        "CREATE OR REPLACE PROCEDURE fail(n INT) "
+        "BEGIN SELECT n; SELECT 2; SIGNAL SQLSTATE '45000'; END"
+    )
+    assert run(f"CALL fail({value})").error.startswith("45000")
+
+
+@on_mariadb
+def test_a_statement_that_cannot_be_prepared_runs_and_shows_its_warnings(run):
+    assert run("EXECUTE IMMEDIATE 'SELECT 1 / 0'").response.endswith("\nWARNING: Division by 0")
+
+
+@on_mariadb
+def test_a_rejected_login_is_not_repeated_without_tls(run, database):
+    denials = (
+        "SELECT variable_value + 0 FROM information_schema.global_status "
+        "WHERE variable_name = 'Access_denied_errors'"
+    )
+    (before,) = database.ask(denials)
+    assert "Access denied" in run("SELECT 1", url=database.url().replace("/jobs", "/mysql")).error
+    wait_for(lambda: database.ask(denials) == [before + 1])

@@ -30,7 +30,7 @@ SERVERS = {
     "mosquitto": "mosquitto|mqtt",
     "nats": "nats",
     "podman": "podman|container",
-    "postgres": r"postgres|[-\[]sql[-\]]",
+    "postgres": r"postgres|pgbouncer|[-\[]sql[-\]]",
     "prometheus": "prometheus|alertmanager",
     "rabbitmq": "rabbitmq",
     "redis": "redis",

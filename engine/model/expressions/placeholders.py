@@ -35,6 +35,7 @@ _MYSQL: Final = re.compile(
     re.DOTALL,
 )
 _COMMENT_DELIMITER: Final = re.compile(r"/\*|\*/")
+_FIRST_TOKEN: Final = re.compile(r"--[^\n]*|(?P<comment>/\*)|(?P<word>\w+)")
 
 
 class PositionalStatement(NamedTuple):
@@ -68,6 +69,20 @@ def for_mysql(statement: str, parameters: Container[str]) -> PositionalStatement
     return PositionalStatement(
         _join_with_markers(pieces, ["?"] * len(occurrences)), tuple(occurrences)
     )
+
+
+def first_keyword(statement: str) -> str:
+    """Return the first word of a PostgreSQL statement, in upper case.
+
+    >>> first_keyword("/* every /* other */ night */ call clean_up()")
+    'CALL'
+    """
+    position = 0
+    while (match := _FIRST_TOKEN.search(statement, position)) and not match["word"]:
+        position = match.end()
+        if match["comment"]:
+            position = _after_comment(statement, position, nests=True)
+    return match["word"].upper() if match else ""
 
 
 def _join_with_markers(pieces: list[str], marks: list[str]) -> str:

@@ -39,6 +39,34 @@ _TLS: Final = {
     "verify_identity": "verify-full",
 }
 """Maps the TLS mode names of libpq and of MySQL's clients to those of libpq."""
+_TLS_OPTIONS: Final = ("sslmode", "ssl-mode")
+_MYSQL_OPTIONS: Final = ("charset", "connect_timeout")
+_POSTGRESQL_OPTIONS: Final = (
+    *("application_name", "channel_binding", "connect_timeout", "keepalives", "keepalives_count"),
+    *("keepalives_idle", "keepalives_interval", "load_balance_hosts", "options", "require_auth"),
+    *("ssl_min_protocol_version", "sslnegotiation", "sslsni", "target_session_attrs"),
+    "tcp_user_timeout",
+)
+"""The libpq options that name no other host, no credentials and no file on the node."""
+
+
+def driver_options(server: Connection) -> dict[str, str]:
+    """Return the parameters of a database's URL that are passed to its driver.
+
+    Raises:
+        ValueError: a parameter is not supported.
+    """
+    supported = _POSTGRESQL_OPTIONS if server.scheme.startswith("postgres") else _MYSQL_OPTIONS
+    query = parse_qsl(urlsplit(server.url).query, keep_blank_values=True)
+    options = {name: value for name, value in query if name not in _TLS_OPTIONS}
+    if unknown := sorted(options.keys() - supported):
+        raise ValueError(
+            f"the database URL has the parameter {unknown[0][:60]!r}; "
+            f"only sslmode, {', '.join(supported)} are supported"
+        )
+    if not options.get("connect_timeout", "1").isdecimal():
+        raise ValueError("connect_timeout in the database URL must be a whole number of seconds")
+    return options
 
 
 def tls_mode(server: Connection) -> str:
@@ -48,14 +76,12 @@ def tls_mode(server: Connection) -> str:
     ('verify-ca', 'prefer')
 
     Raises:
-        ValueError: the URL has another parameter, or an unknown mode.
+        ValueError: the URL has an unknown mode.
     """
     mode = "verify-full" if server.ca or server.certificate else "prefer"
     for name, value in parse_qsl(urlsplit(server.url).query, keep_blank_values=True):
-        if name not in ("sslmode", "ssl-mode"):
-            raise ValueError(
-                f"the database URL has the parameter {name[:60]!r}; only sslmode is supported"
-            )
+        if name not in _TLS_OPTIONS:
+            continue
         if value.lower() not in _TLS:
             raise ValueError(
                 f"the database URL has an unknown sslmode; use one of {', '.join(_MODES)}"
@@ -134,6 +160,7 @@ class Sql(Server):
     @classmethod
     def _check_url_query(cls, url: str) -> str:
         tls_mode(Connection(url))
+        driver_options(Connection(url))
         return url
 
     @field_validator("statement")

@@ -88,10 +88,10 @@ class PostgresqlTarget(Database):
         self.ask("CREATE DATABASE jobs", "postgres")
         self.ask(SETUP)
 
-    def ask(self, statement: str, database: str = "jobs") -> list[Any]:
+    def ask(self, statement: str, database: str = "jobs", port: int = 0) -> list[Any]:
         with psycopg.connect(
             host="127.0.0.1",
-            port=self.server.port,
+            port=port or self.server.port,
             user="ann",
             password=SECRET,
             dbname=database,

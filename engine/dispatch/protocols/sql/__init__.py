@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+import sys
 from typing import ClassVar
 
+from msgspec import structs
+
 from engine.dispatch.carrier import Carrier, Client
-from engine.dispatch.dispatcher import dispatchers
+from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.protocols.sql import mysql, postgresql
+from engine.dispatch.protocols.sql.session import ROLLBACK_S, UnconfirmedCancellation
+from engine.dispatch.replies import AttemptProgress
 from engine.model.connection import Connection
+from engine.model.runs.execution import AttemptResult
 from engine.model.targets.sql import Sql as Options
 from engine.model.targets.sql import tls_mode
 
@@ -27,3 +33,17 @@ class SqlDispatcher(Carrier[Options]):
         if server.scheme.startswith("postgres"):
             return await postgresql.connect(server, mode, self.limits)
         return await mysql.connect(server, mode, self.limits)
+
+    def overrun_us(self, request: Request) -> int:
+        """Return how long an attempt may wait for the server after its timeout."""
+        return round(ROLLBACK_S * 1e6)
+
+    def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
+        """Return the result for the `TimeoutError` that is being handled."""
+        result = super().overdue(request, attempt)
+        if not attempt.reached:
+            return result
+        ending = "the statement was cancelled"
+        if isinstance(sys.exception(), UnconfirmedCancellation):
+            ending = "the server did not confirm the cancellation, so the statement may still run"
+        return structs.replace(result, error=f"{result.error}; {ending}")

@@ -1,6 +1,7 @@
 """SQL client for MySQL and MariaDB, based on asyncmy.
 
-It uses prepared statements, so parameter values are never interpolated into SQL.
+Parameters are bound in prepared statements. MySQL has no settings that are local to a transaction,
+so the timeout and `read_only` are set on the attempt's own connection.
 """
 
 from __future__ import annotations
@@ -9,59 +10,63 @@ import asyncio
 import json
 import ssl
 from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
-from asyncmy import connect as open_session
-from asyncmy.constants import FIELD_TYPE
+from asyncmy.connection import Connection as DriverConnection
+from asyncmy.constants import CLIENT, FIELD_TYPE
 from asyncmy.errors import Error
 
 from engine.core.clock import rfc3339
 from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.credentials.tls import tls_context
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
+from engine.dispatch.pooling import enable_keepalive
+from engine.dispatch.protocols.sql.mysql_results import next_result, read_rows, send_statement
+from engine.dispatch.protocols.sql.outcome import Notices, ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, json_value
+from engine.dispatch.protocols.sql.session import CANCEL_POLL_S, CANCEL_RESPONSE_S, SqlSession
 from engine.dispatch.replies import NotSent, Reply
 from engine.model.connection import Connection
 from engine.model.expressions.placeholders import for_mysql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
-from engine.model.workflows.step_output import unavailable
-
-ROWS_MAX: Final = 1_000
-"""Maximum rows that the server returns for a SELECT. The client reads them all into memory."""
-OUTPUT_ROWS_MAX: Final = 10_000
-"""Maximum number of rows that a workflow step passes to later steps."""
+from engine.model.targets.sql import driver_options
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
     """Open a MySQL session on the first reachable host of the connection."""
-    context = _context(server, mode, limits)
+    context, options = _context(server, mode, limits), driver_options(server)
 
-    async def session(host: str, port: int, way: ssl.SSLContext | None) -> MysqlClient:
-        connect_session = partial(
-            open_session,
+    async def log_in(host: str, port: int, tls: ssl.SSLContext | None) -> Any:
+        session: Any = DriverConnection(
             host=host,
             port=port,
             user=server.username,
             password=server.password.encode(),
             database=server.path or None,
-            charset="utf8mb4",
-            ssl=way,
+            charset=options.get("charset") or "utf8mb4",
+            ssl=tls,
             autocommit=True,
             connect_timeout=max(1, limits.connect_us_max // 1_000_000),
             program_name="chronos",
         )
-        return MysqlClient(await connect_session(), connect_session, limits.response_bytes_max)
+        session._client_flag &= ~CLIENT.MULTI_STATEMENTS  # a job is one statement
+        async with asyncio.timeout(int(options.get("connect_timeout", 0)) or None):
+            await session.connect()
+        enable_keepalive(session._transport.get_extra_info("socket"))
+        return session
 
-    async def reach(host: str, port: int) -> MysqlClient:
+    async def reach(host: str, port: int, tls: ssl.SSLContext | None = context) -> MysqlClient:
+        open_session = partial(log_in, host, port, tls)
         try:
-            return await session(host, port, context)
-        except Error:
-            if mode != "prefer":
+            return MysqlClient(await open_session(), open_session, limits.response_bytes_max)
+        except Error as error:
+            # An error with a SQLSTATE, such as a wrong password, shows that TLS has worked.
+            if mode != "prefer" or tls is None or error.sqlstate:
                 raise
-            return await session(host, port, None)
+            return await reach(host, port, None)
 
     return await connect_to_first_host(hosts_of(server), reach, limits.connect_us_max)
 
@@ -76,10 +81,8 @@ def _context(server: Connection, mode: str, limits: WorkerLimits) -> ssl.SSLCont
     return context
 
 
-class MysqlClient:
+class MysqlClient(SqlSession):
     """MySQL or MariaDB session that runs a single statement."""
-
-    is_open = True
 
     def __init__(
         self, session: Any, connect_session: Callable[[], Awaitable[Any]], output_max: int
@@ -87,9 +90,8 @@ class MysqlClient:
         self._session = session
         self._open_session = connect_session
         self._output_max = output_max
-        self._is_running = False
 
-    async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
+    async def execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Run the job's statement. Where supported, the server aborts it at the job's timeout."""
         run = request.execution
         values: dict[str, Any] = {
@@ -101,28 +103,44 @@ class MysqlClient:
             "scheduled_time": str(rfc3339(run.scheduled_us)).removesuffix("Z").replace("T", " "),
         }
         placed = for_mysql(options.statement, values)
-        rows_max = OUTPUT_ROWS_MAX + 1 if run.captures_output else ROWS_MAX
-        await self._configure_session(options, request, rows_max)
+        await self._configure_session(options, request)
+        is_binary = bool(placed.names)
         try:
-            statement = await self._session.prepare(placed.text)
-            self._is_running = True
-            result = await statement.execute([values[name] for name in placed.names])
-            self._is_running = False
+            await send_statement(
+                self._session, placed.text, [values[name] for name in placed.names]
+            )
+            result = await next_result(self._session)
+            reply = await self._read(
+                result, is_binary, RowCollector() if run.captures_output else None
+            )
+            while result.has_next:
+                result = await next_result(self._session)
+                await self._read(result, is_binary, None)
         except Error as error:
-            self._is_running = False
             raise sql_refusal(str(error.sqlstate or ""), _error_text(error)) from None
-        if result.rows is None:
-            return row_count_reply(result.affected_rows)
-        table = ResultTable(self._output_max)
-        table.name([column[0] for column in result.description])
-        for row in result.rows:
-            table.add([None if cell is None else _text(cell) for cell in row])
-        reply = table.reply(is_cut=len(result.rows) == rows_max)
-        if run.captures_output:
-            return reply._replace(output=await asyncio.to_thread(_step_output, result))
-        return reply
+        notices = Notices(self._output_max)
+        if result.warning_count:
+            with suppress(Error):  # the statement has succeeded
+                for severity, _code, message in await self._session.show_warnings():
+                    notices.add(_text(severity), _text(message))
+        return notices.append_to(reply)
 
-    async def _configure_session(self, options: Options, request: Request, rows_max: int) -> None:
+    async def _read(self, result: Any, is_binary: bool, typed: RowCollector | None) -> Reply:
+        """Read all rows of a result, and keep only the first."""
+        if not result.field_count:
+            return row_count_reply(result.affected_rows)
+        names, types = ([column[index] for column in result.description] for index in (0, 1))
+        table = ResultTable(self._output_max)
+        table.name(names)
+        async for decode in read_rows(self._session, result, is_binary=is_binary):
+            collector = typed if typed and typed.is_collecting else None
+            row = decode() if table.has_capacity or collector else ()
+            table.add([None if cell is None else _text(cell) for cell in row])
+            if collector:
+                collector.add(names, [*map(_value, row, types)])
+        return table.reply()._replace(output=typed.step_output() if typed else "")
+
+    async def _configure_session(self, options: Options, request: Request) -> None:
         timeout_ms = max(1, request.job.spec.timeout_us // 1000)
         is_mariadb = "MariaDB" in self._session.get_server_info()
         bound = (
@@ -131,32 +149,33 @@ class MysqlClient:
             else f"max_execution_time={timeout_ms}"  # applies only to SELECT statements
         )
         try:
-            await self._session.query(f"SET SESSION sql_select_limit={rows_max}, {bound}")
+            await self._session.query(f"SET SESSION {bound}")
             if options.read_only:
                 await self._session.query("SET SESSION TRANSACTION READ ONLY")
         except Error as error:
             raise NotSent(f"cannot configure the database session: {_error_text(error)}") from None
 
-    async def close(self) -> None:
-        """Kill the statement if it is still running, and close the MySQL session."""
-        if self._is_running:
-            kill_session = await self._open_session()
+    async def cancel(self, statement: asyncio.Task[Reply]) -> None:
+        """Kill the statement's session, and wait until the server has rolled its work back.
+
+        `KILL QUERY` is not enough, because a statement that it interrupts can report success.
+        """
+        thread = self._session.thread_id()
+        listed = f"SELECT 1 FROM information_schema.processlist WHERE id = {thread:d}"  # noqa: S608  # a number
+        async with asyncio.timeout(CANCEL_RESPONSE_S) as response:
+            control = await self._open_session()
             try:
-                await kill_session.query(f"KILL {self._session.thread_id()}")
+                await control.query(f"KILL {thread}")
+                while await control.query(listed):
+                    await asyncio.sleep(CANCEL_POLL_S)
+                    response.reschedule(asyncio.get_running_loop().time() + CANCEL_RESPONSE_S)
+                await control.ensure_closed()
             finally:
-                await kill_session.ensure_closed()
+                control.close()
+
+    async def close(self) -> None:
+        """Close the MySQL session."""
         await self._session.ensure_closed()
-
-
-def _step_output(result: Any) -> str:
-    if len(result.rows) > OUTPUT_ROWS_MAX:
-        return unavailable(f"exceeds the limit of {OUTPUT_ROWS_MAX:,} rows and would be truncated")
-    names, types = ([column[index] for column in result.description] for index in (0, 1))
-    collector = RowCollector()
-    for row in result.rows:
-        if collector.is_collecting:
-            collector.add(names, [*map(_value, row, types)])
-    return collector.step_output()
 
 
 def _value(cell: Any, column_type: int) -> Any:

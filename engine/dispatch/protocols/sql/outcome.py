@@ -63,8 +63,8 @@ class ResultTable:
         """Count a result row without keeping it."""
         self._count += 1
 
-    def reply(self, *, is_cut: bool = False) -> Reply:
-        """Format the row count and rows as a table. Set `is_cut` if there may be more rows."""
+    def reply(self) -> Reply:
+        """Format the row count and rows as a table."""
         lines = [list(self._columns), *self._rows]
         widths = [min(WIDTH_MAX, max(map(len, column))) for column in zip(*lines, strict=True)]
         rule = "-+-".join("-" * width for width in widths)
@@ -74,17 +74,27 @@ class ResultTable:
             ).rstrip()
             for cells in lines
         )
-        return Reply(
-            "\n".join(
-                [
-                    ("the first " if is_cut else "") + format_row_count(self._count),
-                    first,
-                    rule,
-                    *row_lines,
-                ]
-            ),
-            detail={"rows": self._count},
-        )
+        text = "\n".join([format_row_count(self._count), first, rule, *row_lines])
+        return Reply(text, detail={"rows": self._count})
+
+
+class Notices:
+    """Collects a server's notices and warnings. The last ones can fill half of a response."""
+
+    def __init__(self, response_max: int):
+        self._response_max = response_max
+        self._text = ""
+
+    def add(self, severity: str, message: str) -> None:
+        """Add a notice, and drop the oldest text if there is too much."""
+        self._text += f"\n{severity.upper()}: {message}"
+        if (excess := len(self._text) - self._response_max // 2) > 0:
+            self._text = "\n..." + self._text[excess:]
+
+    def append_to(self, reply: Reply) -> Reply:
+        """Return a reply with the notices after its text, which is shortened to make them fit."""
+        text = str(reply.text)[: self._response_max - len(self._text)]
+        return reply._replace(text=(text + self._text).removeprefix("\n"))
 
 
 def format_row_count(count: int) -> str:

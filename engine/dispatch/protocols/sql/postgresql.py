@@ -1,9 +1,15 @@
-"""SQL client for PostgreSQL, based on psycopg."""
+"""SQL client for PostgreSQL, based on psycopg.
+
+A pooler such as PgBouncer passes a server's session on to other clients, so a job's settings are
+local to its transaction. Only a statement that needs to run outside one gets session settings, and
+only on a direct connection, whose session ends with the attempt.
+"""
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from typing import Any, Final
 
 from psycopg import AsyncConnection, Error, generators
@@ -15,22 +21,34 @@ from psycopg.waiting import wait_async
 
 from engine.core.clock import rfc3339
 from engine.core.system.files import PrivateFile
-from engine.dispatch.carrier import CLOSE_TIMEOUT_S
+from engine.dispatch import pooling
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, WorkerLimits
-from engine.dispatch.protocols.sql.outcome import ResultTable, row_count_reply, sql_refusal
+from engine.dispatch.protocols.sql.outcome import Notices, ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, count_output, json_value
+from engine.dispatch.protocols.sql.session import CANCEL_POLL_S, CANCEL_RESPONSE_S, SqlSession
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
-from engine.model.expressions.placeholders import for_postgresql
+from engine.model.expressions.placeholders import first_keyword, for_postgresql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
+from engine.model.targets.sql import driver_options
 
 TEXT, INTEGER, INSTANT, ANY = 25, 23, 1184, 0
 """PostgreSQL type OIDs for parameters. With `ANY`, the server infers the type."""
 POLL_INTERVAL_S: Final = 60.0
 """Interval in seconds at which psycopg wakes up during a statement. The value does not matter."""
 NO_FILE: Final = "/dev/null/none"
+
+_COMMITTING_STATEMENTS: Final = ("ANALYSE", "ANALYZE", "CALL", "DO", "VACUUM")
+"""Statements that may commit part of their work. Others are rejected before they do any."""
+_NEEDS_NO_TRANSACTION, _CANNOT_COMMIT = "25001", "2D000"
+_POOLER_ADVICE: Final = (
+    "behind a connection pooler, search_path and read_only need a transaction; "
+    "remove them from the job, or connect to the database directly"
+)
+_COMMIT_WAIT: Final = "60s"
+"""How long the server holds a finished statement's locks for a node that does not commit."""
 
 _ROWS: Final = (ExecStatus.SINGLE_TUPLE, ExecStatus.TUPLES_OK)
 _COPIES: Final = (ExecStatus.COPY_IN, ExecStatus.COPY_OUT, ExecStatus.COPY_BOTH)
@@ -50,6 +68,12 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
         "sslmode": mode,
         "client_encoding": "utf8",
         "application_name": "chronos",
+        # For each host, so that one that hangs leaves time for the others.
+        "connect_timeout": max(2, limits.connect_us_max // 1_000_000 // len(hosts)),
+        "keepalives_idle": pooling.KEEPALIVE_IDLE_S,
+        "keepalives_interval": pooling.KEEPALIVE_INTERVAL_S,
+        "keepalives_count": pooling.KEEPALIVE_PROBES,
+        **driver_options(server),
     }
     with ExitStack() as files:
         if mode.startswith("verify"):
@@ -61,23 +85,86 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
         connection = await AsyncConnection.connect(
             **{name: value for name, value in arguments.items() if value or name == "password"},
             autocommit=True,
-            connect_timeout=max(2, limits.connect_us_max // 1_000_000),
         )
     return PostgresqlClient(connection, limits.response_bytes_max)
 
 
-class PostgresqlClient:
+class PostgresqlClient(SqlSession):
     """PostgreSQL session that runs a single statement."""
-
-    is_open = True
 
     def __init__(self, connection: AsyncConnection[Any], output_max: int):
         self._connection = connection
         self._output_max = output_max
+        self._is_cancelled = False
 
-    async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        """Run the job's statement. The server aborts it at the job's timeout."""
-        await self._configure_session(options, request)
+    async def execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
+        """Run the job's statement, and add the server's notices to its result."""
+        notices = Notices(self._output_max)
+        self._connection.add_notice_handler(
+            lambda notice: notices.add(notice.severity or "", notice.message_primary or "")
+        )
+        try:
+            return notices.append_to(await self._execute(options, headers, request))
+        except Refusal as refusal:
+            refusal.reply = notices.append_to(refusal.reply)
+            raise
+
+    async def _execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
+        may_commit = first_keyword(options.statement) in _COMMITTING_STATEMENTS
+        if may_commit and await self._prepare_without_transaction(options, request):
+            return await self._run(options, headers, request)
+        try:
+            await self._prepare("BEGIN")
+            await self._apply_settings(options, request, is_local=True)
+            reply = await self._run(options, headers, request)
+            await self._query("COMMIT")
+        except Refusal as refusal:
+            state = refusal.reply.detail.get("sqlstate")
+            if self._connection.pgconn.transaction_status == TransactionStatus.INERROR:
+                with suppress(Refusal):  # without a rollback, a pooler discards its connection
+                    await self._query("ROLLBACK")
+            if state == _NEEDS_NO_TRANSACTION:
+                if await self._prepare_without_transaction(options, request):
+                    return await self._run(options, headers, request)
+            elif not (may_commit and state == _CANNOT_COMMIT):
+                raise
+            raise Refusal(f"{refusal}; {_POOLER_ADVICE}", refusal.reply, is_final=True) from None
+        return reply
+
+    async def _prepare_without_transaction(self, options: Options, request: Request) -> bool:
+        """Prepare to run the statement outside a transaction, or return False if it cannot."""
+        # A pooler makes up the process ID that it reports at login.
+        login_pid = str(self._connection.pgconn.backend_pid)
+        same_pid = await self._prepare("SELECT 1 WHERE pg_backend_pid()::text = $1", login_pid)
+        if not same_pid.detail["rows"]:
+            return not (options.search_path or options.read_only)
+        await self._apply_settings(options, request, is_local=False)
+        return True
+
+    async def _apply_settings(self, options: Options, request: Request, *, is_local: bool) -> None:
+        name = self._connection.info.parameter_status("application_name") or "chronos"
+        settings = {
+            "application_name": f"{name} {request.execution.id}",
+            "statement_timeout": str(max(1, request.job.spec.timeout_us // 1000)),
+            "idle_in_transaction_session_timeout": _COMMIT_WAIT,
+        }
+        if options.search_path:
+            settings["search_path"] = options.search_path
+        if options.read_only:
+            settings["transaction_read_only" if is_local else "default_transaction_read_only"] = (
+                "on"
+            )
+        calls = (f"set_config('{key}', ${n}, {is_local})" for n, key in enumerate(settings, 1))
+        await self._prepare(f"SELECT {', '.join(calls)}", *settings.values())
+
+    async def _prepare(self, statement: str, *values: str) -> Reply:
+        """Run a statement that precedes the job's own."""
+        try:
+            return await self._query(statement, [(value, TEXT) for value in values])
+        except Refusal as error:
+            raise NotSent(f"cannot configure the database session: {error}") from None
+
+    async def _run(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         run = request.execution
         builtin_parameters = {
             "execution_id": (run.id, TEXT),
@@ -91,43 +178,39 @@ class PostgresqlClient:
         } | builtin_parameters
         placed = for_postgresql(options.statement, available)
         parameters = [available[name] for name in placed.names]
-        session = self._connection.pgconn
         typed = _TypedRows(self._connection) if run.captures_output else None
+        return await self._query(placed.text, parameters, typed)
+
+    async def _query(
+        self,
+        statement: str,
+        parameters: Sequence[tuple[str | None, int]] = (),
+        typed: _TypedRows | None = None,
+    ) -> Reply:
+        if self._is_cancelled:  # closing the connection rolls an open transaction back
+            raise Refusal("the statement was cancelled")
+        session, table = self._connection.pgconn, ResultTable(self._output_max)
         try:
-            # Avoid `Connection.wait`, which waits for a cancelled statement to finish.
-            return await wait_async(
-                _run_statement(
-                    session, placed.text, parameters, ResultTable(self._output_max), typed
-                ),
-                session.socket,
-                POLL_INTERVAL_S,
-            )
+            # Avoid `Connection.wait`, which waits without limit for a cancelled statement.
+            steps = _run_statement(session, statement, parameters, table, typed)
+            return await wait_async(steps, session.socket, POLL_INTERVAL_S)
         except Error as error:
             raise sql_refusal(error.sqlstate, str(error)) from None
 
-    async def _configure_session(self, options: Options, request: Request) -> None:
-        settings = {
-            "application_name": f"chronos {request.execution.id}",
-            "statement_timeout": str(max(1, request.job.spec.timeout_us // 1000)),
-        }
-        if options.search_path:
-            settings["search_path"] = options.search_path
-        if options.read_only:
-            settings["default_transaction_read_only"] = "on"
-        calls = ", ".join(["set_config(%s, %s, false)"] * len(settings))
-        texts = [text for setting in settings.items() for text in setting]
-        try:
-            await self._connection.execute(f"SELECT {calls}", texts)
-        except Error as error:
-            raise NotSent(f"cannot configure the database session: {error}") from None
+    async def cancel(self, statement: asyncio.Task[Reply]) -> None:
+        """Send cancel requests until the statement ends, since the server ignores an early one."""
+        self._is_cancelled = True
+        async with asyncio.timeout(CANCEL_RESPONSE_S):
+            while not statement.done():
+                with suppress(Error):  # the server's own timeout may still end the statement
+                    await self._connection.cancel_safe()
+                await asyncio.wait([statement], timeout=CANCEL_POLL_S)
+        if isinstance(error := statement.exception(), Refusal) and error.is_doubtful:
+            raise error
 
     async def close(self) -> None:
-        """Cancel the statement if it is still running, and close the PostgreSQL session."""
-        try:
-            if self._connection.pgconn.transaction_status == TransactionStatus.ACTIVE:
-                await self._connection.cancel_safe(timeout=CLOSE_TIMEOUT_S)
-        finally:
-            await self._connection.close()
+        """Close the PostgreSQL session."""
+        await self._connection.close()
 
 
 class _TypedRows(RowCollector):
