@@ -22,7 +22,7 @@ from engine.dispatch.worker import Worker
 from engine.model.runs.attempt_trace import interrupted_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
 from engine.raft.store import Store, accepted
-from engine.state.command_leases import TAKEOVER_US, is_node_command
+from engine.state.command_leases import TAKEOVER_US, is_node_command, takeover_us
 from engine.state.messages import Committed
 from engine.state.messages.executions import RecordExecutions
 from engine.state.messages.workers import AttemptLeased
@@ -31,7 +31,8 @@ log = structlog.get_logger(__name__)
 
 POLL_S: Final = 0.2
 RENEW_S: Final = 2.0
-TERMINATION_S: Final = 5.0
+KILL_WAIT_S: Final = 2.0
+"""How long a stopping node waits for a command after its grace period."""
 
 
 class CommandMonitor:
@@ -97,9 +98,11 @@ class CommandMonitor:
 
     async def terminate_all(self) -> None:
         """Terminate all commands because the node is stopping, and wait for them to end."""
-        for lease in self._leases.current().values():
+        leases = self._leases.current().values()
+        for lease in leases:
             lease.revoke(f"terminated because the node {self._node} stopped")
-        for _ in range(round(TERMINATION_S / POLL_S)):
+        wait_s = max((lease.grace_s for lease in leases), default=0) + KILL_WAIT_S
+        for _ in range(round(wait_s / POLL_S)):
             if not self.running:
                 return
             await asyncio.sleep(POLL_S)
@@ -120,6 +123,10 @@ class CommandMonitor:
         is_running = execution is not None and execution.status is Status.RUNNING
         return execution if execution and is_running and execution.attempt == attempt[1] else None
 
+    def _takeover_us(self, execution: Execution) -> int:
+        job = self._store.view.sent_by(execution)
+        return takeover_us(job) if job else TAKEOVER_US
+
     async def _renew(self, due: list[tuple[CommandLease, Execution]], now: float) -> None:
         renewals = tuple(
             AttemptResult(
@@ -128,7 +135,7 @@ class CommandMonitor:
                 outcome=AttemptOutcome.SUCCESS,
                 started_us=execution.attempt_started_us,
                 finished_us=execution.attempt_started_us,
-                lease=Lease(silence_us=TAKEOVER_US),
+                lease=Lease(silence_us=self._takeover_us(execution)),
             )
             for _, execution in due
         )

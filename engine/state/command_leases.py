@@ -12,6 +12,7 @@ from msgspec import structs
 
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
+from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import EXTERNAL_EPOCH, Execution, Lease
 from engine.state.worker_registry import SILENCE_US
@@ -32,15 +33,21 @@ def is_node_command(execution: Execution, job: Job) -> bool:
     return is_command(job) and not (execution.lease and execution.lease.worker)
 
 
-def lease_to_former_leader(execution: Execution, at: Instant) -> Execution:
+def takeover_us(job: Job) -> int:
+    """Return how long the cluster waits for a silent node to terminate a job's command."""
+    return TAKEOVER_US + extra_grace_us(job.spec)
+
+
+def lease_to_former_leader(execution: Execution, job: Job, at: Instant) -> Execution:
     """Return the attempt with a lease that the former leader renews while its command runs."""
-    lease = Lease(silence_us=TAKEOVER_US, heard_us=at)
+    lease = Lease(silence_us=takeover_us(job), heard_us=at)
     return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease)
 
 
-def mark_stopping(execution: Execution, reason: str, at: Instant) -> Execution:
+def mark_stopping(execution: Execution, job: Job, reason: str, at: Instant) -> Execution:
     """Return the attempt marked as stopping while its node or worker ends the command."""
     lease = execution.lease or Lease(heard_us=at)
     wait_us = SILENCE_US if lease.worker else TAKEOVER_US  # until its own lease has expired
+    wait_us += extra_grace_us(job.spec)
     lease = structs.replace(lease, until_us=at + wait_us, stop_reason=reason or "cancelled")
     return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease)

@@ -97,6 +97,10 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((4, "the field resume_on_ping of a heartbeat"))
     if spec.target is not None and any(map(_has_computed_credential, spec.parts)):
         requirements.append((5, "an expression in an environment variable for a credential"))
+    if spec.target is not None and any(map(_has_grace_period, spec.parts)):
+        requirements.append((5, "the field grace_period of a command"))
+    if spec.target is not None and any(map(_has_driver_options, spec.parts)):
+        requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
     if spec.concurrency is Concurrency.QUEUE:
@@ -117,6 +121,18 @@ def _has_computed_credential(spec: JobSpec) -> bool:
     from engine.model.targets.shell_command import holds_secret  # few jobs get here
 
     return any(holds_secret(name, str(value)) for name, value in env.items())
+
+
+def _has_grace_period(spec: JobSpec) -> bool:
+    is_command = spec.protocol in ("command", "ssh", "container")
+    return is_command and spec.target is not None and "grace_period" in spec.target.options
+
+
+def _has_driver_options(spec: JobSpec) -> bool:
+    if spec.target is None or spec.protocol != "sql":
+        return False
+    query = spec.target.options.get("url", "").rpartition("@")[2].partition("?")[2]
+    return any(part and not part.startswith(("sslmode=", "ssl-mode=")) for part in query.split("&"))
 
 
 def _has_non_object_input(spec: JobSpec) -> bool:

@@ -15,6 +15,7 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.namespace_set import NamespaceSet
+from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
 from engine.state.broadcast import pinned_worker
@@ -84,9 +85,17 @@ def reassignable_runs(state: State, runs: Sequence[Execution], at: Instant) -> S
     return [
         run
         for run in runs
+        if _is_past_grace_period(state, run, at)
         if pinned_worker(state, run)
         or any(labels.issuperset(state.job_of(run).spec.labels) for labels in available_labels)
     ]
+
+
+def _is_past_grace_period(state: State, run: Execution, at: Instant) -> bool:
+    """Return whether an unresponsive worker has had the time to terminate a run's command."""
+    assert run.lease is not None
+    extra_us = extra_grace_us(state.dispatched_version(run).spec)
+    return state.workers.known[run.lease.worker].is_silent(at - extra_us)
 
 
 def silent_workers_to_handle(state: State, at: Instant, leased: Iterable[Execution]) -> list[str]:

@@ -341,7 +341,9 @@ class WorkerService:
         repeatable = []
         for attempt in attempts:
             execution = self._leased_execution(name, attempt)
-            job = execution and (self._view.job(execution.job_id) or self._view.sent_by(execution))
+            if execution is None or self._view.is_bound_to_worker(execution):
+                continue
+            job = self._view.job(execution.job_id) or self._view.sent_by(execution)
             if job and job.spec.guarantee is not Guarantee.AT_MOST_ONCE:
                 required = set(job.spec.labels)
                 if any(required.issubset(labels) for labels in other_labels):

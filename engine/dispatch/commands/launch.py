@@ -5,6 +5,8 @@ from __future__ import annotations
 import os
 import pwd
 import re
+import shutil
+import tempfile
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
@@ -55,14 +57,17 @@ class Launch(NamedTuple):
 
     `environment` is its complete environment, and `files` are descriptors that stay open for it.
     The process joins a control group by writing its ID to `cgroup_file`, if that is set.
+    `script_folder` is a temporary directory that is removed when the command ends.
     """
 
     arguments: list[str]
     environment: dict[str, str]
     account: Account
+    grace_s: float
     files: tuple[int, ...] = ()
     is_sandbox: bool = False
     cgroup_file: str = ""
+    script_folder: str = ""
 
 
 def own_account() -> Account:
@@ -110,18 +115,39 @@ def host_launch(order: Order, command: Command, settings: CommandSettings) -> La
     environment = command_environment(order, command, account)
     script = START_IN_DIRECTORY if command.directory else START_IN_HOME
     folder = command.directory or environment["HOME"]
-    program, files = program_of(command)
-    line = [SHELL, "-c", script, "chronos", folder, *program]
-    return Launch(line, environment, account, files)
+    start = [SHELL, "-c", script, "chronos", folder]
+    launch = Launch(
+        [*start, command.shell, "-c", command.script], environment, account, order.grace_s
+    )
+    if not (interpreter := interpreter_of(command)):
+        return launch
+    try:
+        path = _save_script(command.script.encode(), account)
+    except OSError:  # the disk is full or read-only; most interpreters can also read a descriptor
+        file = anonymous_file(command.script.encode())
+        return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{file}"], files=(file,))
+    return launch._replace(
+        arguments=[*start, *interpreter, str(path)], script_folder=str(path.parent)
+    )
 
 
-def program_of(command: Command) -> tuple[list[str], tuple[int, ...]]:
-    """Return the arguments that run a command, and descriptors that the caller must close."""
-    interpreter = interpreter_of(command)
-    if not interpreter:
-        return [command.shell, "-c", command.run], ()
-    script = anonymous_file(command.run.encode())
-    return [*interpreter, f"/dev/fd/{script}"], (script,)
+def _save_script(script: bytes, account: Account) -> Path:
+    """Write a script to a file that only `account` can read.
+
+    It gets its own directory, because interpreters import the modules that are next to a script.
+    """
+    parent = "/tmp" if account.is_other_user else None  # noqa: S108  # our TMPDIR may be private
+    path = Path(tempfile.mkdtemp(prefix="chronos-script-", dir=parent), "script")
+    try:
+        path.write_bytes(script)
+        path.chmod(0o500)
+        if account.is_other_user:
+            os.chown(path, account.uid, account.gid)
+            path.parent.chmod(0o711)
+    except OSError:
+        shutil.rmtree(path.parent)
+        raise
+    return path
 
 
 def interpreter_of(command: Line) -> list[str]:

@@ -18,7 +18,8 @@ LEASE_S: Final = NODE_LEASE_US / SECOND_US
 class CommandLease:
     """A lease that lets a command run for `seconds` after the start, and after each renewal."""
 
-    def __init__(self, seconds: float):
+    def __init__(self, seconds: float, grace_s: float):
+        self.grace_s = grace_s
         self._seconds = seconds
         self._until = time.monotonic() + seconds
         self.revoked_for = ""
@@ -52,9 +53,11 @@ class CommandLeases:
         return self._leases.copy()
 
     @contextmanager
-    def hold(self, execution: ExecutionId, attempt: int) -> Iterator[CommandLease]:
+    def hold(
+        self, execution: ExecutionId, attempt: int, grace_s: float = 0.0
+    ) -> Iterator[CommandLease]:
         """Hold a lease while a command runs."""
-        lease = self._leases[execution, attempt] = CommandLease(self._seconds)
+        lease = self._leases[execution, attempt] = CommandLease(self._seconds, grace_s)
         try:
             yield lease
         finally:

@@ -11,6 +11,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
+from engine.model.jobs.grace_period import grace_us
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
 
@@ -51,6 +52,11 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     def redacted_texts(self) -> tuple[str, ...]:
         """The texts that must be kept out of logs."""
         return *self.secrets.values(), *self.sensitive
+
+    @property
+    def grace_s(self) -> float:
+        """The seconds between SIGTERM and SIGKILL when the command is terminated."""
+        return grace_us(self.options) / 1e6
 
     @property
     def command(self) -> Command:

@@ -7,6 +7,7 @@ import contextlib
 import marshal
 import math
 import os
+import shutil
 import signal
 import socket
 import subprocess
@@ -74,7 +75,7 @@ class Process:
     """A running command, started immediately on the current event loop.
 
     Args:
-        launch: the command to start. Its `files` are closed here.
+        launch: the command to start. Its `files` are closed here, and its script is removed.
         stdin: the descriptor of the command's standard input.
         timeout_s: seconds after which the command is terminated.
         lock_file: a file that stays locked until the command has ended. Empty for none.
@@ -104,11 +105,13 @@ class Process:
         self._loop = asyncio.get_running_loop()
         self._ended = asyncio.Event()
         self._lease = lease
+        self._script_folder = launch.script_folder
         self._report = b""
         self._renewal: asyncio.TimerHandle | None = None
         self.exit = Exit()
         self.stdout: int | None
         with contextlib.ExitStack() as always, contextlib.ExitStack() as on_error:
+            on_error.callback(self._remove_script)
             for file in launch.files:
                 always.callback(os.close, file)
 
@@ -151,10 +154,9 @@ class Process:
         """Wait until the command has ended."""
         await self._ended.wait()
 
-    async def terminate(self) -> None:
-        """Terminate all of the command's processes, and wait until they have ended."""
+    def terminate(self) -> None:
+        """Send SIGTERM to all of the command's processes, and SIGKILL after its grace period."""
         self._send(shim.TERMINATE)
-        await self._ended.wait()
 
     def kill(self) -> None:
         """Send SIGKILL to all of the command's processes."""
@@ -195,9 +197,14 @@ class Process:
             self.exit = Exit(**marshal.loads(self._report))  # noqa: S302  # written by the shim
         else:
             self._kill_session()
+            self._remove_script()
             self.exit = Exit(status=-signal.SIGKILL)
         self._shim.wait()
         self._ended.set()
+
+    def _remove_script(self) -> None:
+        if self._script_folder:
+            shutil.rmtree(self._script_folder, ignore_errors=True)
 
     def _kill_session(self) -> None:
         """Kill the process session of the shim that supervises the command.
@@ -220,6 +227,8 @@ def _spec(launch: Launch) -> dict[str, Any]:
         "environment": launch.environment,
         "files": launch.files,
         "user": user,
+        "grace_s": launch.grace_s,
+        "script_folder": launch.script_folder,
         "is_sandbox": launch.is_sandbox,
         "cgroup_file": launch.cgroup_file,
         "parent": os.getpid(),

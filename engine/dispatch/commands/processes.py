@@ -37,16 +37,26 @@ def _children(process: int) -> list[int]:
 
 
 def descendant_usage(process: int) -> ProcessUsage:
-    """Return the total usage of a process's descendants. Shared pages count once for each."""
+    """Return the total usage of a process's descendants. Pages that they share count once."""
     memory, ticks = 0, 0
-    for pid in descendants(process):
+    for pid in list(descendants(process)):
         with contextlib.suppress(OSError, ValueError, IndexError):
-            status = (_PROC / str(pid) / "status").read_text()
-            for line in status.splitlines():
-                if line.startswith(("RssAnon:", "RssShmem:")):
-                    memory += int(line.split()[1]) << 10
+            memory += _memory_bytes(pid)
             # After the name, which may contain anything: CPU time of the process and reaped
             # children.
             fields = (_PROC / str(pid) / "stat").read_text().rpartition(")")[2].split()
             ticks += sum(map(int, fields[11:15]))
     return ProcessUsage(memory, ticks / _TICKS)
+
+
+def _memory_bytes(pid: int) -> int:
+    """Return a process's proportional set size (PSS), or its resident size if that is hidden."""
+    with contextlib.suppress(OSError):
+        if size := _sum_of_fields(pid, "smaps_rollup", ("Pss_Anon:", "Pss_Shmem:")):
+            return size
+    return _sum_of_fields(pid, "status", ("RssAnon:", "RssShmem:"))
+
+
+def _sum_of_fields(pid: int, file: str, fields: tuple[str, ...]) -> int:
+    lines = (_PROC / str(pid) / file).read_text().splitlines()
+    return sum(int(line.split()[1]) << 10 for line in lines if line.startswith(fields))

@@ -28,7 +28,7 @@ async def run(
     """Run a command and return its result. A failing command never raises an exception.
 
     If the command has not finished after `order.timeout_us`, all its processes get SIGTERM, and
-    SIGKILL three seconds later. The same happens when the call is cancelled, before the
+    SIGKILL after the grace period. The same happens when the call is cancelled, before the
     cancellation continues.
 
     Args:
@@ -84,7 +84,8 @@ async def _wait_for_result(
             await (box or process).wait()
         except asyncio.CancelledError:
             try:
-                await process.terminate()
+                process.terminate()
+                await (box or process).wait()
             finally:
                 for transport in transports:
                     transport.close()

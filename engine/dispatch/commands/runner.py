@@ -8,14 +8,16 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from typing import Final, NamedTuple
 
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
 
-WAIT_S: Final = 10.0
-"""Longest wait for an earlier command. By then it has had SIGKILL and cannot run code."""
+KILL_WAIT_S: Final = 7.0
+"""Longest wait after an earlier command's grace period. It has had SIGKILL and cannot run code."""
 
 
 class _Command(NamedTuple):
@@ -29,30 +31,43 @@ class _Command(NamedTuple):
         return is_ending or self.order.execution_id == order.execution_id
 
 
+class RunningCommands:
+    """Tracks the commands of one event loop, so that none starts beside one that it succeeds."""
+
+    def __init__(self) -> None:
+        self._running: dict[asyncio.Future[None], _Command] = {}
+
+    @asynccontextmanager
+    async def admit(self, order: Order, lease: LeaseEnd = no_lease) -> AsyncIterator[None]:
+        """Wait until no command of the same job or semaphore is terminating, and track this one."""
+        task = asyncio.current_task()
+        assert task is not None
+        if grace_periods := {
+            ended: command.order.grace_s
+            for ended, command in self._running.items()
+            if _are_related(command.order, order) and command.precedes(order)
+        }:
+            await asyncio.wait(grace_periods, timeout=max(grace_periods.values()) + KILL_WAIT_S)
+        ended = asyncio.get_running_loop().create_future()
+        self._running[ended] = _Command(order, task, lease)
+        try:
+            yield
+        finally:
+            del self._running[ended]
+            ended.set_result(None)
+
+
 class CommandRunner:
     """Runs the commands that `settings` allow, on one event loop."""
 
     def __init__(self, settings: CommandSettings):
         self._settings = settings
-        self._running: dict[asyncio.Future[None], _Command] = {}
+        self._commands = RunningCommands()
 
     async def run(self, order: Order, on_output: OnOutput, lease: LeaseEnd = no_lease) -> Ran:
-        """Run a command once no command of the same job or semaphore is terminating here."""
-        task = asyncio.current_task()
-        assert task is not None
-        if predecessors := [
-            ended
-            for ended, command in self._running.items()
-            if _are_related(command.order, order) and command.precedes(order)
-        ]:
-            await asyncio.wait(predecessors, timeout=WAIT_S)
-        ended = asyncio.get_running_loop().create_future()
-        self._running[ended] = _Command(order, task, lease)
-        try:
+        """Run a command once its predecessors on this machine have ended."""
+        async with self._commands.admit(order, lease):
             return await run(order, self._settings, on_output, lease)
-        finally:
-            del self._running[ended]
-            ended.set_result(None)
 
 
 def _are_related(first: Order, second: Order) -> bool:

@@ -19,8 +19,8 @@ from engine.dispatch.commands.launch import (
     Refused,
     account_of,
     command_environment,
+    interpreter_of,
     own_account,
-    program_of,
 )
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.dispatch.commands.seccomp import seccomp_filter
@@ -41,6 +41,9 @@ _NOBODY: Final = "nobody"
 _OVERHEAD_PROCESSES: Final = 3
 """Extra processes allowed for the sandbox itself."""
 MIB: Final = 1 << 20
+_STACK_MIB: Final = 8
+"""The address space that a thread reserves for its stack, and mostly leaves unused."""
+_SCRIPT: Final = "/run/chronos/script"
 
 
 def sandbox_launch(
@@ -80,18 +83,20 @@ def sandbox_launch(
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
     ]
+    program, scripts = [command.shell, "-c", command.script], []
+    if interpreter := interpreter_of(command):
+        program, scripts = [*interpreter, _SCRIPT], [anonymous_file(command.script.encode())]
+        options = ["--perms", "0500", "--file", str(scripts[0]), _SCRIPT, *options]
     calls = anonymous_file(seccomp_filter())
     # Passed in a file: they include the environment, and any user can read a command line.
     arguments = anonymous_file("\0".join(options).encode())
-    program, scripts = program_of(command)
     line = [
         *(wrap, "--args", str(arguments), "--seccomp", str(calls), "--json-status-fd", str(status)),
         *("--", *_prlimit_arguments(command, is_bounded)),
         *program,
     ]
-    return Launch(
-        line, {"PATH": SYSTEM_PATH}, account, (arguments, calls, *scripts), is_sandbox=True
-    )
+    files = (arguments, calls, *scripts)
+    return Launch(line, {"PATH": SYSTEM_PATH}, account, order.grace_s, files, is_sandbox=True)
 
 
 def _account(user: str, settings: CommandSettings) -> Account:
@@ -178,5 +183,6 @@ def _prlimit_arguments(command: Command, is_bounded: bool) -> Iterator[str]:
     # This counts only the sandbox's processes, because it has its own user namespace.
     yield f"--nproc={command.processes + _OVERHEAD_PROCESSES}"
     if not is_bounded:
-        yield f"--data={command.memory * MIB}"
+        # This counts reserved memory, and only bounds a process between two checks of its usage.
+        yield f"--data={(command.memory + command.processes * _STACK_MIB) * MIB}"
     yield "--"

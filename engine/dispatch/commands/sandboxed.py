@@ -37,7 +37,7 @@ class SandboxedCommand:
         self, order: Order, command: Command, settings: CommandSettings, start: StartProcess
     ):
         self._command = command
-        self._cpu_seconds_max = command.cpus * order.timeout_us / 1e6
+        self._cpu_seconds_max = command.cpus * (order.timeout_us / 1e6 + order.grace_s)
         self._group = _group(f"{order.execution_id}.{order.attempt}", command)
         self._reason = ""
         self._memory_bytes = 0
@@ -72,7 +72,10 @@ class SandboxedCommand:
                 async with asyncio.timeout(USAGE_POLL_INTERVAL_S):
                     await self.process.wait()
                     return
-            used = descendant_usage(self.process.id)
+            used = await asyncio.to_thread(descendant_usage, self.process.id)
+            if used.memory_bytes > self._command.memory << 20:
+                # Shared pages count too often if a process exits during the measurement.
+                used = await asyncio.to_thread(descendant_usage, self.process.id)
             self._memory_bytes = max(self._memory_bytes, used.memory_bytes)
             if used.memory_bytes > self._command.memory << 20:
                 self._reason = self._memory_error

@@ -28,7 +28,7 @@ else:
     import _signal as signal  # `signal` imports `enum`, which takes as long as all the rest
 
 GRACE_S = 3.0
-"""Time between SIGTERM and SIGKILL. A node gives up on an attempt 5 s after its timeout."""
+"""The most that remains of a grace period once the parent has died, as its restart must wait."""
 GIVE_UP_S = 0.5
 """Time after SIGKILL until processes that the shim may not signal are reported as survivors."""
 POLL_S = 0.05
@@ -54,6 +54,7 @@ class Shim:
         self._pid = 0
         self._status: int | None = None
         self._cpu_s = 0.0
+        self._kill_at = 0.0
         self._is_subreaper = become_subreaper()
         self._wakeup, wakeup = os.pipe()
         os.set_blocking(wakeup, False)
@@ -142,10 +143,12 @@ class Shim:
 
     def _terminate(self) -> bool:
         """Send SIGTERM and then SIGKILL, and return whether every process has ended."""
-        kill_at = time.monotonic() + GRACE_S
+        self._kill_at = time.monotonic() + self._spec["grace_s"]
         tree = descendants(os.getpid())
         if self._spec["is_sandbox"]:  # SIGTERM to bubblewrap would kill all inside it at once
-            tree.pop(self._pid, None)
+            # So would its exit, which follows that of the command's first process.
+            if bubblewrap := tree.pop(self._pid, None):
+                send({self._pid: bubblewrap}, signal.SIGSTOP)
         elif self._status is None:  # unlike `send`, this reaches a process that is being forked
             tree = {pid: stat for pid, stat in tree.items() if stat.group != self._pid}
             self._signal_group(signal.SIGTERM)
@@ -153,9 +156,11 @@ class Shim:
         send(tree, signal.SIGTERM)
         send(tree, signal.SIGCONT)
         if not self._is_subreaper:
-            return self._wait_for_orphans(tree, kill_at)
+            return self._wait_for_orphans(tree)
         while self._reap():
-            if (overdue_s := time.monotonic() - kill_at) >= 0:
+            if self._spec["is_sandbox"]:
+                self._resume_empty_sandbox()
+            if (overdue_s := self._overdue_s()) >= 0:
                 tree = descendants(os.getpid())
                 is_killable = send(tree, signal.SIGKILL) and tree
                 if not is_killable and overdue_s > GIVE_UP_S:
@@ -164,17 +169,29 @@ class Shim:
                 os.read(self._wakeup, 1 << 16)
         return True
 
-    def _wait_for_orphans(self, tree: dict[int, Stat], kill_at: float) -> bool:
+    def _resume_empty_sandbox(self) -> None:
+        """Let bubblewrap exit once all processes inside it have ended."""
+        tree = descendants(os.getpid())
+        if all(stat.is_zombie for pid, stat in tree.items() if pid != self._pid):
+            send(tree, signal.SIGCONT)
+
+    def _wait_for_orphans(self, tree: dict[int, Stat]) -> bool:
         """Finish `_terminate` by polling the process table, as orphans are not our children."""
         while True:
             tree = descendants(os.getpid(), known=tree)
             if not self._reap() and all(stat.is_zombie for stat in tree.values()):
                 return not self._is_output_open()
-            if (overdue_s := time.monotonic() - kill_at) >= 0:
+            if (overdue_s := self._overdue_s()) >= 0:
                 is_killable = send(tree, signal.SIGKILL) and tree
                 if not is_killable and overdue_s > GIVE_UP_S:
                     return False
             time.sleep(POLL_S)
+
+    def _overdue_s(self) -> float:
+        """Return the seconds since the grace period ended, which are negative while it lasts."""
+        if os.getppid() != self._spec["parent"]:
+            self._kill_at = min(self._kill_at, time.monotonic() + GRACE_S)
+        return time.monotonic() - self._kill_at
 
     def _is_output_open(self) -> bool:
         """Return whether a process that could not be found still holds the command's output."""
@@ -217,6 +234,10 @@ def main(control: int, spec_file: int) -> None:
         os.set_inheritable(descriptor, False)
     result = Shim(control, spec).run()
     try:
+        if spec["script_folder"]:  # the parent may not live to remove it
+            import shutil
+
+            shutil.rmtree(spec["script_folder"], ignore_errors=True)
         os.write(control, marshal.dumps(result))
     finally:
         os._exit(0)  # even if the parent has exited

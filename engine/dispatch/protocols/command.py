@@ -23,6 +23,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.response_capture import text_response, with_response
 from engine.dispatch.target_names import job_target_name
 from engine.model.credentials.redaction import redacted_body
+from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.command import Command
@@ -66,6 +67,10 @@ class CommandDispatcher(AsyncDispatcher):
         """Return the command's target name. Commands with the same labels share workers."""
         return job_target_name(request.job.spec)
 
+    def overrun_us(self, request: Request) -> int:
+        """Return the extra time for two grace periods: the command's and its predecessor's."""
+        return 2 * extra_grace_us(request.job.spec)
+
     async def carry(self, request: Request) -> AttemptResult:
         """Run an attempt's command and return its result."""
         order, started_us = order_of(request), self._clock.now_us()
@@ -75,7 +80,7 @@ class CommandDispatcher(AsyncDispatcher):
             self._on_live(order.execution_id, order.attempt, text)
 
         command = order.command
-        with self._leases.hold(order.execution_id, order.attempt) as lease:
+        with self._leases.hold(order.execution_id, order.attempt, order.grace_s) as lease:
             ran = await self._runner.run(order, show, lease.end)
         if ran.is_lost and lease.revoked_for:
             ran = structs.replace(ran, error=lease.revoked_for)

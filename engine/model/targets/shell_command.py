@@ -5,12 +5,15 @@ from __future__ import annotations
 import re
 from typing import Annotated, ClassVar, Final, TypeAlias
 
-from pydantic import Field, ValidationInfo, field_validator
+from pydantic import AfterValidator, Field, ValidationInfo, field_validator
 
+from engine.core.durations import parse_duration
 from engine.model.connection import connection_of
 from engine.model.credentials.redaction import is_secret_reference, is_sensitive
 from engine.model.credentials.references import REFERENCE
+from engine.model.jobs.grace_period import DEFAULT_GRACE, GRACE_MAX
 from engine.model.targets import EVALUATED, Options
+from engine.model.validation.checked import Duration
 
 TEXT_MAX: Final = 64 * 1024
 OUTPUT_MAX: Final = 64 * 1024
@@ -38,6 +41,24 @@ OutputLimit: TypeAlias = Annotated[
         description=(
             "How many bytes of the command's output are stored, taken from its beginning and end."
         ),
+    ),
+]
+
+
+def _check_grace_period(text: str) -> str:
+    if not text or parse_duration(text) > parse_duration(GRACE_MAX):
+        raise ValueError(f"must be a duration up to {GRACE_MAX}, such as 30s")
+    return text
+
+
+GracePeriod: TypeAlias = Annotated[
+    Duration,
+    AfterValidator(_check_grace_period),
+    Field(
+        description=(
+            "How long the command has to clean up between SIGTERM and SIGKILL, when it times out "
+            f"or is cancelled. At most {GRACE_MAX}."
+        )
     ),
 ]
 
@@ -82,6 +103,7 @@ class Line(Options):
     ] = "/bin/sh"
     success_codes: SuccessCodes = (0,)
     output: OutputLimit = 16 * 1024
+    grace_period: GracePeriod = DEFAULT_GRACE
 
     @field_validator("run")
     @classmethod
@@ -104,6 +126,15 @@ class Line(Options):
     @classmethod
     def _is_absolute(cls, path: str) -> str:
         return check_absolute_path(path)
+
+    @property
+    def script(self) -> str:
+        """The text to run. Windows line ends are converted if the shebang line has one.
+
+        Any other carriage return may be intended, as in a request that is piped to a server.
+        """
+        is_from_windows = self.run.startswith("#!") and self.run.partition("\n")[0].endswith("\r")
+        return self.run.replace("\r\n", "\n") if is_from_windows else self.run
 
     @property
     def is_login(self) -> bool:

@@ -251,8 +251,8 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
     recovered = 0
     for execution in tuple(state.executions.values()):
         if execution.status is Status.RUNNING and execution.epoch < command.epoch:
-            if context.level >= 4 and is_command(state.dispatched_version(execution)):
-                yield AttemptLeased(execution=lease_to_former_leader(execution, context.at))
+            if context.level >= 4 and is_command(job := state.dispatched_version(execution)):
+                yield AttemptLeased(execution=lease_to_former_leader(execution, job, context.at))
                 continue
             event = yield from lose_attempt(state, execution, context)
             recovered += isinstance(event, RetryScheduled)

@@ -136,7 +136,8 @@ def stop(
     if not (is_running and is_command(state.dispatched_version(execution))):
         yield from stop_now(state, execution, reason, context)
     elif not execution.stop_reason:
-        yield AttemptLeased(execution=mark_stopping(execution, reason, context.at))
+        job = state.dispatched_version(execution)
+        yield AttemptLeased(execution=mark_stopping(execution, job, reason, context.at))
 
 
 def end_stopped(

@@ -10,6 +10,7 @@ from msgspec import structs
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
+from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.runs.attempt_trace import interrupted_trace_json
 from engine.model.runs.execution import (
     EXTERNAL_EPOCH,
@@ -121,7 +122,8 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
         event = begin_attempt(state, execution, command.restrictions, context, has_worker=True)
         assert event is not None  # the run leaves the queue in any case
         if isinstance(event, AttemptBegun):
-            timeout_us = state.job_of(execution).spec.timeout_us
+            spec = state.job_of(execution).spec
+            timeout_us = spec.timeout_us + extra_grace_us(spec)
             running = _on_worker(worker, event.execution, timeout_us, context.at)
             event = structs.replace(event, execution=running)
             assigned.append(execution.id)

@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from engine.core.ids import Instant
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.model.runs.execution import Execution
+from engine.state.broadcast import pinned_worker
 from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
@@ -33,6 +34,15 @@ class WorkerView(BaseView):
     def worker(self, name: str) -> Worker | None:
         """Return the worker with this name, or None."""
         return self._state.workers.known.get(name)
+
+    def is_bound_to_worker(self, execution: Execution) -> bool:
+        """Return whether a run is pinned to one worker, and holds no semaphore to pass on."""
+        with self._lock:
+            state = self._state
+            if execution.part is None or not pinned_worker(state, execution):
+                return False
+            runs = execution, state.executions[execution.part.run]
+            return not any(state.job_of(run).spec.semaphores for run in runs)
 
     def silent_workers(self, at: Instant, leased: Iterable[Execution]) -> list[str]:
         """Return the unresponsive workers that must now be marked lost, lose runs or be removed.

@@ -5,6 +5,7 @@ from msgspec import structs
 
 from engine.model.runs.execution import Lease, Status
 from engine.state.command_leases import TAKEOVER_US
+from engine.state.features import level_needed_by
 from engine.state.messages.executions import (
     Begin,
     CancelExecution,
@@ -17,17 +18,17 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.resources import ApplyResources, Draft
-from engine.state.messages.workers import EndLeases, ReportAttempts
+from engine.state.messages.workers import EndLeases, NoteWorkers, ReportAttempts
 from engine.state.worker_registry import SILENCE_US
 from tests.engine.state.test_workers import claim, command, fire, join, lead, result, waiting
 from tests.kit.jobs import SECOND, Log, new_job
 
 
-def running(**fields):
+def running(grace_period="3s", **fields):
     """Return a log in which the command run `old` holds a mutex that job_b also needs."""
     log = Log()
     log.ok(ApplyResources(save=(Draft(kind="semaphore", namespace="default", name="m", body={}),)))
-    dispatch = {"type": "command", "command": {"run": "true"}}
+    dispatch = {"type": "command", "command": {"run": "true", "grace_period": grace_period}}
     job = new_job("a", webhook=None, dispatch=dispatch, semaphores=["m"], **fields)
     log.with_jobs(job, new_job("b", semaphores=["m"]))
     lead(log)
@@ -160,3 +161,36 @@ def test_an_at_most_once_command_keeps_its_mutex_until_its_lease_expires():
     expire(log)
     assert last_status(log) is Status.UNKNOWN
     assert starts(log, "next")
+
+
+@pytest.mark.parametrize("is_cancelled", [True, False])
+def test_a_command_keeps_its_mutex_during_its_grace_period(is_cancelled):
+    log = running(grace_period="63s")
+    log.ok(TriggerJob(job_id="job_b", execution_id="next"))
+    if is_cancelled:
+        log.ok(CancelExecution(id="old"))
+    else:
+        change_leader(log)
+    before = log.state.executions["old"]
+    log.now += 59 * SECOND
+    expire(log)
+    assert log.state.executions["old"] == before
+    assert not starts(log, "next")
+    expire(log)
+    assert log.state.executions.get("old") != before
+
+
+def test_another_worker_takes_over_only_after_the_grace_period():
+    options = {"run": "true", "labels": {"host": "db1"}, "grace_period": "63s"}
+    job = new_job("a", webhook=None, timeout="1s", dispatch={"type": "command", "command": options})
+    assert level_needed_by(job.spec)[0] == 5
+    log, epoch = waiting(job)
+    run = fire(log, epoch)
+    join(log)
+    join(log, "w2")
+    claim(log)
+    for wait_us, attempt in ((SILENCE_US + 59 * SECOND, 1), (2 * SECOND, 2)):
+        log.now += wait_us
+        log.ok(NoteWorkers(heard=("w2",)))
+        log.ok(EndLeases(workers=("w1",), attempts=(LostAttempt(run, 1),)))
+        assert log.state.executions[run].attempt == attempt

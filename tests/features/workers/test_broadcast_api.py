@@ -217,3 +217,11 @@ def test_older_nodes_never_receive_the_field(is_set, level):
     spec, _ = parse_job(as_job({"name": "nightly", "nodes": nodes}))
     assert level_needed_by(spec)[0] == level
     assert ("every_worker" in spec.target.options["nodes"]["rotate"]) is is_set
+
+
+@pytest.mark.parametrize("every_worker", [True, False])
+async def test_a_command_that_no_other_worker_can_take_over_has_no_lease(cluster, every_worker):
+    await cluster.join("a", "b")
+    await cluster.start(every_worker=every_worker, config=CONFIG | {"env": {}})
+    response = await claim(cluster.client, "/api/v1/workers/a", session="s", turn=1)
+    assert (len(response["orders"]), bool(response["fenced"])) == (1, not every_worker)

@@ -52,7 +52,10 @@ OUTPUT_INTERVAL_S: Final = 2.0
 RENEW_S: Final = 2.0
 """How often the leases of running commands are renewed."""
 FENCE_MARGIN_S: Final = GRACE_S + 2.0
-"""How long before possible reassignment a command gets SIGTERM, so SIGKILL is in time."""
+"""How long before possible reassignment a command gets SIGTERM, so SIGKILL is in time.
+
+The cluster postpones the reassignment of a command that has a longer grace period.
+"""
 OUTPUT_CHARS_MAX: Final = 4_096
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""

@@ -10,6 +10,7 @@ from engine.core.clock import Clock
 from engine.dispatch.carrier import PooledDispatcher, connect_to_first_host
 from engine.dispatch.commands import Order, Ran, order_of
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.runner import RunningCommands
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.protocols.command import OnLive, result_of_run
@@ -20,6 +21,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import NotSent, Refusal, describe_error
 from engine.dispatch.secrets.redactor import secrets_of
 from engine.model.connection import Connection
+from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.runs.execution import AttemptResult
 from engine.model.targets.server import hosts_of
 from engine.model.targets.ssh import Ssh as Options
@@ -44,6 +46,7 @@ class SshDispatcher(PooledDispatcher[SshClient]):
         on_live: OnLive = lambda _execution, _attempt, _text: None,
     ):
         self._on_live = on_live
+        self._commands = RunningCommands()
         super().__init__(reactor, limits, clock, may_send)
 
     async def connect(self, server: Connection) -> SshClient:
@@ -52,12 +55,17 @@ class SshDispatcher(PooledDispatcher[SshClient]):
         enter = partial(connect_to_first_host, hosts_of(server), reach, self.limits.connect_us_max)
         return SshClient(enter, await enter())
 
+    def overrun_us(self, request: Request) -> int:
+        """Return the extra time for two grace periods: the command's and its predecessor's."""
+        return 2 * extra_grace_us(request.job.spec)
+
     async def carry(self, request: Request) -> AttemptResult:
         """Run the job's command over SSH and report it in the same form as a local command."""
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
-        ran = await self._run_command(request, order, options)
+        async with self._commands.admit(order):
+            ran = await self._run_command(request, order, options)
         took_us = self._clock.monotonic_us() - begun_us
         return result_of_run(request, order, options, ran, started_us, took_us)
 
@@ -78,7 +86,7 @@ class SshDispatcher(PooledDispatcher[SshClient]):
                 script = build_ssh_script(
                     options, order.variables(), separate_stdout=order.captures_output
                 )
-                await session.run(script)
+                await session.run(script, order.grace_s)
         except TimeoutError:
             if not session.has_begun:
                 waited_s = order.timeout_us / 1e6

@@ -11,6 +11,7 @@ import secrets
 from collections.abc import Mapping
 from typing import Final
 
+from engine.core.durations import parse_duration
 from engine.dispatch.commands.launch import interpreter_of
 from engine.model.targets.shell_command import Line
 
@@ -59,11 +60,12 @@ _TERMINATE: Final = (
     'export LC_ALL=C PATH="/usr/bin:/bin:$PATH"; '
     f"watcher=$(exec /bin/sh -c 'echo $PPID'); {_MEMBERS}; "
     "pids=$(members $$); kill -TERM -$$ $pids; "
-    "for pause in 0.1 0.9 2; do "
-    'sleep $pause; pids=$(members -1) && [ -z "$pids" ] && exit; done; '
+    'sleep "$chronos_grace" & timer=$!; pause=0.1; '
+    "while kill -0 $timer; do sleep $pause; pause=0.4; "
+    'pids=$(members -1) && [ -z "$pids" ] && { kill -KILL $timer; exit; }; done; '
     '[ -z "$3" ] || rm -f -- "$3"; kill -KILL $pids -$$'
 )
-"""Shell code that sends SIGTERM, then SIGKILL to any process left after three seconds."""
+"""Shell code that sends SIGTERM, then SIGKILL to what is left after `$chronos_grace` seconds."""
 _WATCH: Final = (
     "chronos=; trap chronos=terminated TERM; exec 3<&0 4>&2 </dev/null 2>/dev/null; "
     f"{{ read -r _; trap '' TERM; exec </dev/null; {_TERMINATE}; }} "
@@ -114,8 +116,9 @@ def build_ssh_script(
     steps = [
         _DEFINE_NEWLINE,
         f"export {exported}",
+        f"chronos_grace={parse_duration(command.grace_period) / 1e6:g}",
         *([f"cd -- {_quoted(command.directory)} || exit 126"] if command.directory else []),
-        f"set -- {_quoted(command.run)} {_quoted(command.input)}",
+        f"set -- {_quoted(command.script)} {_quoted(command.input)}",
         *([_SAVE] if interpreter else []),
         f"{_WATCH} {_PIPE_INPUT if command.input else ''}{run}",
         _CLEAN_UP_AND_EXIT,

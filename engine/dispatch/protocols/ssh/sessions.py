@@ -21,8 +21,8 @@ SESSIONS_PER_CONNECTION: Final = 10
 """Maximum sessions per SSH connection. This is OpenSSH's default for MaxSessions."""
 WINDOW: Final = 256 * 1024
 """SSH flow control window: the bytes of output that a host may send unacknowledged."""
-GRACE_S: Final = 4.0
-"""Seconds to wait for a cancelled command: three for the host to kill it, plus network time."""
+KILL_WAIT_S: Final = 1.0
+"""Seconds to wait for a cancelled command after its grace period."""
 OUTPUT_DRAIN_TIMEOUT_S: Final = 2.0
 """Seconds to wait for output after a command exits. Its background processes may keep it open."""
 _INCOMPLETE: Final = unavailable(
@@ -54,7 +54,7 @@ class Session(SSHClientSession[bytes]):
         self.has_begun = False
         """Whether any part of the command may have run."""
 
-    async def run(self, script: str) -> None:
+    async def run(self, script: str, grace_s: float) -> None:
         """Run a script until it exits. Cancelling this call also terminates it on the host."""
         self.has_begun = True
         try:
@@ -70,7 +70,7 @@ class Session(SSHClientSession[bytes]):
                 self._timed_out = True
                 self._channel.write_eof()
                 try:
-                    async with asyncio.timeout(GRACE_S):
+                    async with asyncio.timeout(grace_s + KILL_WAIT_S):
                         await self._finished.wait()
                 except TimeoutError:
                     self._error = "may still be running on the host"

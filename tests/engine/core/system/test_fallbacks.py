@@ -26,9 +26,8 @@ needs_ps = pytest.mark.skipif(not Path("/bin/ps").exists(), reason="needs ps")
 
 
 def restrict_shim(monkeypatch, code):
-    """Run `code` at the start of each shim, and shorten the time before it sends SIGKILL."""
-    start = process._IMPORT_SHIM.replace("import shim;", "import shim; shim.GRACE_S = 0.1;")
-    arguments = ("-I", "-S", "-c", f"{code}; {start}", *process._SHIM_PATH)
+    """Run `code` at the start of each shim."""
+    arguments = ("-I", "-S", "-c", f"{code}; {process._IMPORT_SHIM}", *process._SHIM_PATH)
     monkeypatch.setattr(process, "_SHIM_ARGUMENTS", arguments)
 
 
@@ -47,7 +46,7 @@ def restrict_shim(monkeypatch, code):
 async def test_a_child_that_ignores_sigterm_is_killed(platform, line, tmp_path, monkeypatch):
     restrict_shim(monkeypatch, platform)
     child = shlex.quote("trap '' TERM; echo $$ > new; mv new pid; exec sleep 600")
-    command = order(line.format(child=child), directory=str(tmp_path))
+    command = order(line.format(child=child), directory=str(tmp_path), grace_period="100ms")
     running = asyncio.create_task(run(command, ALL, print))
     await asyncio.to_thread(wait_for, (tmp_path / "pid").exists)
     running.cancel()

@@ -7,6 +7,7 @@ import os
 import pwd
 import shlex
 import signal
+import tempfile
 import time
 from pathlib import Path
 
@@ -16,7 +17,7 @@ from msgspec import structs
 from engine.dispatch.commands import CommandSettings, run
 from engine.dispatch.commands.runner import CommandRunner
 from tests.kit.commands import ALL, order, run_line, run_sandboxed
-from tests.kit.programs import require_root
+from tests.kit.programs import require_program, require_root
 
 CURRENT_USER = pwd.getpwuid(os.geteuid())
 
@@ -305,3 +306,27 @@ async def test_another_user_has_their_own_home_and_groups() -> None:
     lines = result.output.splitlines()
     assert lines[:3] == ["nobody", "nogroup", f"nobody {nobody.pw_dir}"]
     assert "CapEff:\t0000000000000000" in lines
+
+
+@pytest.mark.external
+@pytest.mark.parametrize("start", [run_line, run_sandboxed])
+async def test_an_interpreter_that_resolves_the_path_of_its_script_works(start):
+    node = require_program("/usr/bin/node", "nodejs")
+    assert (await start(f"#!{node}\nconsole.log(6 * 7)")).output == "42\n"
+
+
+async def test_only_a_script_from_windows_has_its_line_ends_converted():
+    assert (await run_line("#!/bin/bash\r\nexit 0\r\n")).exit_status == 0
+    assert (await run_line("printf 'a\r\n' | wc -c")).output.strip() == "3"
+
+
+@pytest.mark.parametrize("ending", ["exit", "kill -9 $$", "kill -9 $PPID"])
+async def test_a_script_is_private_and_removed(ending):
+    listing = (await run_line(f"#!/bin/sh\nls -l $0; {ending}")).output.split()
+    assert listing[0].startswith("-r-x------")
+    assert not os.access(Path(listing[-1]).parent, os.F_OK)
+
+
+async def test_a_script_runs_without_a_usable_temporary_directory(monkeypatch, tmp_path):
+    monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
+    assert (await run_line("#!/bin/sh\necho ran")).output == "ran\n"

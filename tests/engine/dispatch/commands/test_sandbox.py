@@ -6,6 +6,7 @@ sandbox, where they must print OUT, so that a broken command cannot pass by acci
 
 from __future__ import annotations
 
+import asyncio
 import os
 import shutil
 import socket
@@ -19,9 +20,9 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from engine.dispatch.commands import CommandSettings
+from engine.dispatch.commands import CommandSettings, run
 from engine.dispatch.protocols.command import error_of
-from tests.kit.commands import ALL, run_line, run_sandboxed
+from tests.kit.commands import ALL, order, run_line, run_sandboxed
 from tests.kit.programs import require_program
 
 pytestmark = pytest.mark.external
@@ -260,7 +261,7 @@ ALLOCATE_MEMORY = (
 @pytest.mark.parametrize(
     ("line", "options", "word"),
     [
-        (f"{PYTHON} -c 'a = bytearray(200 << 20); print(\"OUT\")'", {"memory": 64}, "MemoryError"),
+        (f"{PYTHON} -c 'a = bytearray(900 << 20); print(\"OUT\")'", {"memory": 64}, "MemoryError"),
         (
             f"{ALLOCATE_MEMORY} & {ALLOCATE_MEMORY} & {ALLOCATE_MEMORY} & wait; echo OUT",
             {"memory": 64},
@@ -284,7 +285,7 @@ async def test_resource_limits_are_enforced(line: str, options: dict[str, Any], 
 @pytest.mark.parametrize(
     "line",
     [
-        f"{PYTHON} -c 'bytearray(300 << 20)'",
+        f"{PYTHON} -c 'bytearray(900 << 20)'",
         "for i in $(seq 50); do sleep 5 & done",
         "head -c 100M /dev/zero > /tmp/a",
     ],
@@ -338,3 +339,31 @@ async def test_nothing_runs_if_the_sandbox_cannot_be_created() -> None:
     result = await run_sandboxed("echo ran")
     assert (result.began, result.is_final, result.output) == (False, True, "")
     assert "setting up uid map: Permission denied" in result.error
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "data = b'x' * (120 << 20); multiprocessing.Pool(4).map(time.sleep, [1] * 4)",
+        "for _ in range(40): threading.Thread(target=time.sleep, args=[1]).start()",
+    ],
+    ids=["shared", "reserved"],
+)
+async def test_only_memory_in_use_is_counted(code):
+    script = f"#!{PYTHON}\nimport multiprocessing, threading, time\n{code}"
+    result = await run_sandboxed(script, memory=256)
+    assert (result.exit_status, result.error) == (0, "")
+
+
+async def test_a_child_can_clean_up_after_the_first_process_has_ended():
+    require_program("bwrap", "bubblewrap")
+    line = "(trap 'sleep 1; : > cleaned; exit' TERM; echo ready; while sleep 1; do :; done); true"
+    with tempfile.TemporaryDirectory() as folder:
+        os.chmod(folder, 0o777)
+        command = order(line, mode="sandbox", write=[folder], directory=folder, grace_period="1h")
+        ready = asyncio.Event()
+        running = asyncio.create_task(run(command, ALL, lambda _: ready.set()))
+        await ready.wait()
+        running.cancel()
+        await asyncio.wait([running])
+        assert os.listdir(folder) == ["cleaned"]
