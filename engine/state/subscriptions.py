@@ -6,21 +6,49 @@ from dataclasses import dataclass, field
 from typing import Final
 
 from engine.core.ids import Instant
-from engine.core.value import Record
+from engine.core.value import Record, Value
 
 SEEN_MAX: Final = 100_000
 """Number of published events that are remembered to detect duplicates."""
+END: Final = 2**31 - 1
+"""A position after all events of a log entry."""
+LIVE, ABANDONED, REPLAY = "live", "abandoned", "replay"
+"""A subscription's ranges: new events, resent abandoned events, and events resent since a time."""
+
+
+class Cursor(Value, frozen=True, kw_only=True):
+    """The progress of delivery through a range. A position is a log index and an offset in it.
+
+    Attributes:
+        reached: the events up to this position were delivered or abandoned, except for `waiting`.
+        waiting: the positions of those exceptions, in order.
+        upto: the log index at which a resend ends, or 0 for live delivery.
+    """
+
+    reached: tuple[int, int]
+    waiting: tuple[tuple[int, int], ...] = ()
+    upto: int = 0
+
+    @property
+    def start(self) -> tuple[int, int]:
+        """The position after which delivery continues."""
+        return (self.waiting[0][0], self.waiting[0][1] - 1) if self.waiting else self.reached
+
+    @property
+    def is_resending(self) -> bool:
+        return bool(self.upto) and self.start < (self.upto, END)
 
 
 class DeliveryPosition(Record, frozen=True, kw_only=True):
     """The log position up to which a subscription's events were delivered or abandoned.
 
     Attributes:
-        turn: how often a user has repositioned the subscription.
+        turn: the number of resends below log level 5. It is part of every delivery ID.
         again: abandoned events from log entries after this index are redelivered.
         again_upto: the log index at which that redelivery ends.
         waits_since_us: the time of the oldest undelivered event, or 0 if there is none.
         fault: the error that is holding up that event.
+        cursors: from log level 5, the exact progress of each range. Read it through `ranges`.
     """
 
     entry: int
@@ -30,6 +58,15 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
     again_upto: int = 0
     waits_since_us: Instant = 0
     fault: str = ""
+    cursors: dict[str, Cursor] = {}  # noqa: RUF012  # msgspec copies an empty default
+
+    @property
+    def ranges(self) -> dict[str, Cursor]:
+        """The cursor of each range, at any log level."""
+        ranges = {LIVE: Cursor(reached=(self.entry, self.position))}
+        if self.again_upto:
+            ranges[ABANDONED] = Cursor(reached=(self.again, END), upto=self.again_upto)
+        return ranges | self.cursors
 
 
 @dataclass(slots=True)

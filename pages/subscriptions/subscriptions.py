@@ -76,7 +76,7 @@ def _undelivered(console: Console, name: str) -> None:
     lost = status["undelivered"]
     with card(
         f"Undelivered events of {plain(name)}",
-        "abandoned after too many failed attempts",
+        "abandoned after a rejection or an expression error",
         key="undelivered",
     ):
         if lost:
@@ -120,7 +120,7 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
             st.rerun()
 
     if status["again"]:
-        st.caption("The undelivered events are being sent again.")
+        st.caption("A resend is in progress.")
     with st.container(horizontal=True, vertical_alignment="bottom", key="resend"):
         if status["undelivered"] and st.button(
             "Resend undelivered events", icon=":material/replay:"

@@ -16,6 +16,8 @@ class EventReceiver:
     def __init__(self) -> None:
         self.came: defaultdict[str, list[dict[str, Any]]] = defaultdict(list)
         self.headers: list[dict[str, str]] = []
+        self.keys: defaultdict[str, set[str]] = defaultdict(set)
+        """The idempotency keys of all requests, by event ID."""
         self.answer: Callable[[str, dict[str, Any]], int] = lambda *_: 200
         program = self
 
@@ -24,6 +26,7 @@ class EventReceiver:
 
             def do_POST(self) -> None:
                 event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+                program.keys[event["id"]].add(self.headers["Idempotency-Key"])
                 status = program.answer(self.path, event)
                 if status < 300:
                     program.came[self.path].append(event)
@@ -38,7 +41,7 @@ class EventReceiver:
         self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
         self.server.daemon_threads = True
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
-        threading.Thread(target=self.server.serve_forever, daemon=True).start()
+        threading.Thread(target=self.server.serve_forever, args=(0.02,), daemon=True).start()
 
     def close(self) -> None:
         """Stop the server."""

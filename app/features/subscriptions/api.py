@@ -61,19 +61,22 @@ def _status_document(services: Services, subscription: Resource) -> Subscription
     since_us = progress.waits_since_us if progress else 0
     lag_us = max(0, services.clock.now_us() - since_us) if since_us else 0
     error = services.view.suspension(subscription.key) or (progress.fault if progress else "")
+    is_resending = progress is not None and any(
+        cursor.is_resending for cursor in progress.ranges.values()
+    )
     if not subscription.body.get("enabled", True):
         state = "off"
     elif error:
         state = "failing"
     else:
-        state = "behind" if since_us else "delivered"
+        state = "behind" if since_us or is_resending else "delivered"
     return {
         "subscription": f"{subscription.namespace}/{subscription.name}",
         "state": state,
         "waits_since": rfc3339(since_us or None),
         "lag_s": lag_us / SECOND_US,
         "error": error,
-        "redelivering": progress is not None and progress.again < progress.again_upto,
+        "redelivering": is_resending,
     }
 
 
@@ -107,6 +110,7 @@ async def resend_events(request: Request, ref: str, key: Key) -> Reply[Subscript
     since, after = str((await read_object(request)).get("since") or ""), None
     if since:
         since_us = instant(since, "since")
+        await catch_up(request)
         after = await run_in_threadpool(entry_before, services.history, since_us)
     await (
         node_services(request)

@@ -40,6 +40,7 @@ def status(
             if state["waits_since"]
             else ()
         ),
+        *(["a resend is in progress"] if state["again"] else ()),
         *(
             rows(state["undelivered"], COLUMNS)
             if state["undelivered"]

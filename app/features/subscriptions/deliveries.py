@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 import structlog
 
 from app.features.subscriptions.delivery import Delivery
+from app.features.subscriptions.ranges import EventPage, EventRange
 from app.node.event_sender import EventRequestBuilder, EventSender, MakeWorker
 from app.node.keyring import Keyring
 from engine.core.clock import Clock
@@ -18,17 +19,15 @@ from engine.core.containment import contained, describe_error
 from engine.core.errors import ChronosError
 from engine.core.supervisor import spawn
 from engine.history.queries.journal import (
-    END,
-    JournalEvent,
     LogPosition,
-    events_after,
+    named_events_after,
     undelivered_after,
 )
 from engine.history.readable import Readable
 from engine.model.resource import CONNECTION, Resource
 from engine.raft.store import Store
 from engine.state.messages.subscriptions import DeliveryProgress, MoveSubscriptions
-from engine.state.subscriptions import DeliveryPosition
+from engine.state.subscriptions import ABANDONED, END, LIVE, REPLAY, Cursor, DeliveryPosition
 
 log = structlog.get_logger(__name__)
 
@@ -38,32 +37,39 @@ CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which a subscription without events records its position."""
 CACHED_PAGES_MAX: Final = 16
 
-EventPage = tuple[list[JournalEvent], LogPosition]
-
 
 class DeliveryKey(NamedTuple):
-    """Identifies a delivery task: a subscription, and the values whose change restarts it."""
+    """Identifies a delivery task. If one of these values changes, its progress is void."""
 
     name: str
-    versions: tuple[int, ...]
+    created_us: int
     turn: int
-    is_again: bool
+
+
+class DeliveryTask(NamedTuple):
+    """A running delivery, which is drained and replaced when its `revision` is outdated."""
+
+    delivery: Delivery
+    task: asyncio.Task[None]
+    revision: tuple[int, ...]
 
 
 class SharedEventReader:
     """Reads events from the history once for all subscriptions at the same log position."""
 
-    def __init__(self, history: Readable):
+    def __init__(self, history: Readable, store: Store):
+        self._store = store
         self._history = history
         self._parts: OrderedDict[LogPosition, asyncio.Task[EventPage]] = OrderedDict()
 
     async def after(self, place: LogPosition) -> EventPage:
         """Return the next events after a position, and the position that was read up to."""
-        if self._history.watermark <= place.entry:
+        if place >= (self._history.watermark, END):
             return [], place
         part = self._parts.get(place)
         if part is None or (part.done() and part.exception() is not None):
-            part = asyncio.create_task(asyncio.to_thread(events_after, self._history, place))
+            read = asyncio.to_thread(named_events_after, self._history, place, self._store.view.job)
+            part = asyncio.create_task(read)
             self._parts[place] = part
             if len(self._parts) > CACHED_PAGES_MAX:
                 self._parts.popitem(last=False)
@@ -99,10 +105,8 @@ class SubscriptionManager:
         self._keyring = keyring
         self._epoch = epoch
         self._sender = EventSender(make_worker, clock)
-        self._journal = SharedEventReader(history)
-        self._active: dict[DeliveryKey, tuple[Delivery, asyncio.Task[None]]] = {}
-        self._recorded_counts: dict[DeliveryKey, int] = {}
-        """For each delivery task, the number of finished events already recorded in the log."""
+        self._journal = SharedEventReader(history, store)
+        self._active: dict[DeliveryKey, DeliveryTask] = {}
         self._errors: dict[str, str] = {}
         """The errors of subscriptions whose delivery cannot be started."""
 
@@ -111,8 +115,8 @@ class SubscriptionManager:
         try:
             while True:
                 try:
-                    await self._reconcile()
-                    await self.note()
+                    self._reconcile()
+                    await self._record_progress()
                 except ChronosError as error:
                     log.warning("subscription progress not recorded; retrying", error=str(error))
                 await asyncio.sleep(POLL_INTERVAL_S)
@@ -120,33 +124,31 @@ class SubscriptionManager:
             self._end([*self._active])
             await self._sender.close()
 
-    async def _reconcile(self) -> None:
-        """Start delivery for new subscriptions, and stop it for changed or deleted ones."""
-        desired = {}
-        for subscription in self._store.view.resources("subscription"):
-            progress = self._store.view.delivery_position(subscription.key)
-            if progress is None or not self._store.view.is_active(subscription):
-                continue
-            revision = (
-                subscription.created_us,
-                subscription.version,
-                *self._connection(subscription),
-            )
-            desired[DeliveryKey(subscription.key, revision, progress.turn, False)] = (
-                subscription,
-                progress,
-            )
-            if progress.again < progress.again_upto:
-                desired[DeliveryKey(subscription.key, revision, progress.turn, True)] = (
-                    subscription,
-                    progress,
-                )
-        self._end(self._active.keys() - desired.keys())
-        for key in desired.keys() - self._active.keys():
-            with contained("subscription", key.name) as outcome:
-                self._begin(key, *desired[key])
-            if outcome.error is not None:
-                self._errors[key.name] = describe_error(outcome.error)
+    def _subscriptions(self) -> dict[DeliveryKey, tuple[Resource, DeliveryPosition]]:
+        view = self._store.view
+        return {
+            DeliveryKey(resource.key, resource.created_us, progress.turn): (resource, progress)
+            for resource in view.resources("subscription")
+            if (progress := view.delivery_position(resource.key))
+        }
+
+    def _reconcile(self) -> None:
+        """Start, replace and stop delivery tasks to match the subscriptions and their resends."""
+        subscriptions = self._subscriptions()
+        self._end(self._active.keys() - subscriptions.keys())
+        for key, (subscription, progress) in subscriptions.items():
+            is_active = self._store.view.is_active(subscription)
+            resends = (cursor.upto for cursor in progress.ranges.values())
+            revision = (subscription.version, *self._connection(subscription), *resends)
+            if running := self._active.get(key):
+                running.delivery.is_draining = running.revision != revision or not is_active
+                if running.delivery.is_drained:
+                    self._end([key])
+            if is_active and key not in self._active:
+                with contained("subscription", key.name) as outcome:
+                    self._begin(key, subscription, progress, revision)
+                if outcome.error is not None:
+                    self._errors[key.name] = describe_error(outcome.error)
 
     def _connection(self, subscription: Resource) -> tuple[int, ...]:
         """Return the creation time and version of a subscription's connection, if it has one."""
@@ -154,104 +156,85 @@ class SubscriptionManager:
         connection = self._store.view.resource(server) if server else None
         return (connection.created_us, connection.version) if connection else ()
 
-    def _begin(self, key: DeliveryKey, subscription: Resource, progress: DeliveryPosition) -> None:
+    def _begin(
+        self,
+        key: DeliveryKey,
+        subscription: Resource,
+        progress: DeliveryPosition,
+        revision: tuple[int, ...],
+    ) -> None:
         sealed = subscription.sealed.get("secret")
         self._errors.pop(subscription.key, None)
         try:
             secret = self._keyring.open(sealed, f"{subscription.key}.secret") if sealed else ""
-            letters = EventRequestBuilder(subscription, self._store.view.resource, secret)
+            requests = EventRequestBuilder(subscription, self._store.view.resource, secret)
         except (ChronosError, ValueError) as error:
             self._errors[subscription.key] = str(error)
             return
-        start, turn, read = (
-            LogPosition(progress.entry, progress.position),
-            str(progress.turn),
-            self._journal.after,
-        )
-        if key.is_again:
-            start, turn = LogPosition(progress.again, END), f"{turn} again"
-            read = partial(self._read_undelivered, subscription, progress.again_upto)
+        abandoned = partial(self._read_abandoned, subscription)
+        ranges = {
+            name: EventRange(cursor, abandoned if name == ABANDONED else self._journal.after)
+            for name, cursor in progress.ranges.items()
+        }
         delivery = Delivery(
-            subscription, turn, start, read, letters, self._sender, self._store.view
+            subscription, key.turn, ranges, requests, self._sender, self._store.view
         )
-        self._active[key] = (
-            delivery,
-            spawn("subscription-delivery", delivery.run, item=subscription.key),
-        )
+        task = spawn("subscription-delivery", delivery.run, item=subscription.key)
+        self._active[key] = DeliveryTask(delivery, task, revision)
 
-    async def _read_undelivered(
-        self, subscription: Resource, upto: int, after: LogPosition
-    ) -> EventPage:
-        if after.entry >= upto and after.position == END:
-            return [], after
+    async def _read_abandoned(self, subscription: Resource, after: LogPosition) -> EventPage:
         return await asyncio.to_thread(
-            undelivered_after, self._history, subscription.namespace, subscription.name, after, upto
+            undelivered_after, self._history, subscription.namespace, subscription.name, after
         )
 
     def _end(self, keys: Collection[DeliveryKey]) -> None:
-        for key in [*keys]:
-            _, task = self._active.pop(key)
-            self._recorded_counts.pop(key, None)
-            task.cancel()
+        for key in keys:
+            self._active.pop(key).task.cancel()
 
     # ---- progress in the Raft log ----
 
-    async def note(self) -> None:
-        """Write the progress of subscriptions, and their undelivered events, to the Raft log."""
+    async def _record_progress(self) -> None:
+        """Write the progress of subscriptions, and their abandoned events, to the Raft log."""
         moved: list[DeliveryProgress] = []
-        reported: dict[DeliveryKey, tuple[int, int]] = {}
-        for subscription in self._store.view.resources("subscription"):
-            progress = self._store.view.delivery_position(subscription.key)
-            if progress is None:
-                continue
-            now = self._current_progress(subscription.key, progress)
-            deliveries = {
-                key: served
-                for key, (served, _) in self._active.items()
-                if key.name == subscription.key
-            }
-            is_news = any(
-                served.over != self._recorded_counts.get(key, 0)
-                for key, served in deliveries.items()
+        cursors: dict[str, dict[str, Cursor]] = {}
+        finished: dict[Delivery, int] = {}
+        for key, (_, recorded) in self._subscriptions().items():
+            ranges, waits_since_us, error = recorded.ranges, 0, self._errors.get(key.name, "")
+            delivery = self._active[key].delivery if key in self._active else None
+            if delivery:
+                delivery.collect_abandoned()
+                ranges |= {name: events.cursor for name, events in delivery.ranges.items()}
+                waits_since_us, error = (
+                    delivery.waits_since_us,
+                    delivery.loop_error or delivery.error,
+                )
+                if delivery.unrecorded:
+                    finished[delivery] = delivery.unrecorded
+            entry, position = (
+                ranges[ABANDONED].start if ABANDONED in ranges else (recorded.again, END)
             )
-            if is_news or _is_worth_recording(progress, now):
+            again = entry if position == END else entry - 1
+            now = DeliveryProgress(
+                key.name, key.turn, *ranges[LIVE].start, again, waits_since_us, error
+            )
+            has_replayed = ranges.get(REPLAY) != recorded.cursors.get(REPLAY)
+            if delivery in finished or has_replayed or _is_worth_recording(recorded, now):
                 moved.append(now)
-                reported |= {
-                    key: (served.over, len(served.lost)) for key, served in deliveries.items()
-                }
+                cursors[key.name] = ranges
         if not moved:
             return
-        lost = [event for key in reported for event in self._active[key][0].lost]
         command = MoveSubscriptions(
-            epoch=self._epoch(), moved=tuple(moved), undelivered=tuple(lost)
+            epoch=self._epoch(),
+            moved=tuple(moved),
+            undelivered=tuple(event for delivery in finished for event in delivery.lost),
+            cursors=cursors if self._store.view.level() >= 5 else None,
         )
         await self._store.propose(command, actor=self._node)
-        for key, (over, count) in reported.items():
-            served = self._active[key][0]
-            self._recorded_counts[key] = over
-            del served.lost[:count]
-            served.settle()
-
-    def _current_progress(self, name: str, progress: DeliveryPosition) -> DeliveryProgress:
-        """Return a subscription's current delivery position and error."""
-        position, redelivered, waits_since_us = (
-            LogPosition(progress.entry, progress.position),
-            progress.again,
-            0,
-        )
-        error = self._errors.get(name, "")
-        for key, (delivery, _) in self._active.items():
-            if key.name != name or key.turn != progress.turn:
-                continue
-            error = error or delivery.loop_error or delivery.error
-            if key.is_again:
-                # The next leader resends a log entry that was only partly delivered.
-                redelivered = delivery.done.entry - (delivery.done.position != END)
-            else:
-                position, waits_since_us = delivery.done, delivery.waits_since_us
-        return DeliveryProgress(
-            name, progress.turn, *position, max(redelivered, progress.again), waits_since_us, error
-        )
+        for delivery, count in finished.items():
+            delivery.unrecorded -= count
+            delivery.lost.clear()
+        if any(delivery.is_drained for delivery in finished):
+            self._reconcile()
 
 
 def _is_worth_recording(recorded: DeliveryPosition, now: DeliveryProgress) -> bool:

@@ -1,126 +1,146 @@
 """Delivers events to one subscription, in order per ordering key, and retries rejections.
 
-It reads ahead, but its recorded position stays before the first unfinished event. A new leader
-continues from there, and so delivers some events again under the same IDs.
+Live and resent events come from separate ranges, and share the queues of their ordering keys.
 """
 
 from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from operator import attrgetter
 from typing import Final
 
 import orjson
 import structlog
 
+from app.features.subscriptions.ranges import EventRange
 from app.node.event_sender import EventRequestBuilder, EventSender
 from engine.core.clock import SECOND_US
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import target_error_of
-from engine.history.queries.journal import JournalEvent, LogPosition, with_job
-from engine.model.events.event import HOPS, hops_of, identity_of
-from engine.model.expressions.expression import ExpressionError, as_text, evaluate
+from engine.history.queries.journal import JournalEvent
+from engine.model.events.event import HOPS, Event, hops_of, identity_of, matches_event_type
+from engine.model.expressions.expression import ExpressionError, MissingValue, as_text, evaluate
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.subscriptions import Undelivered
+from engine.state.subscriptions import ABANDONED, LIVE, REPLAY
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
 POLL_INTERVAL_S: Final = 0.25
 READ_AHEAD_MAX: Final = 1_000
-"""Maximum number of events read ahead of the first unfinished one."""
+"""Number of unfinished events at which a range is not read any further."""
 IN_FLIGHT_MAX: Final = 64
 WAIT_US: Final = SECOND_US
 WAIT_US_MAX: Final = 60 * SECOND_US
 """Upper limit of the delay, which doubles each time, after a rejection or no response."""
 LOST_BYTES: Final = 1 << 20
-
-ReadEvents = Callable[[LogPosition], Awaitable[tuple[list[JournalEvent], LogPosition]]]
-"""Returns the next events after a position, and the position that was read up to."""
+TRY_LATER_STATUSES: Final = (429, 503)
+"""The statuses with which a subscriber requests a pause. They never count against an event."""
+SUSPECT_RETRIES_MIN: Final = 2
+"""Minimum number of retries for an event whose failures could also be short outages."""
 
 
 @dataclass(slots=True, eq=False)
 class PendingEvent:
-    """An event that is being delivered. `refusals` counts the responses that rejected it."""
+    """An event that is being delivered.
 
-    position: LogPosition
-    at_us: int
-    event: dict[str, object]
+    Attributes:
+        refusals: the number of failures that counted against it.
+        accepted_before: how many events the subscriber had accepted when this one first failed.
+        error: why it cannot be delivered, if its last attempt or an expression failed.
+    """
+
+    range: EventRange
+    entry: JournalEvent
     identity: str
-    key: str
+    key: str = ""
     attempt: int = 0
     refusals: int = 0
-    is_over: bool = False
-    lost: Undelivered | None = None
+    accepted_before: int | None = None
+    status_code: int = 0
+    error: str = ""
+
+    @property
+    def event(self) -> Event:
+        """The event as the subscriber receives it."""
+        return self.entry.event | {HOPS: hops_of(self.entry.event) + 1}
 
 
 class Delivery:
-    """The delivery loop of one event subscription.
+    """The delivery loop of one version of an event subscription.
 
     Args:
         subscription: the subscription resource.
-        turn: part of the delivery IDs, so that a requested redelivery does not look like a
-            duplicate.
-        start: the position after which delivery starts.
-        read: returns the next events.
-        letters: builds the request for an event.
-        courier: sends the requests.
-        view: the cluster state, used to look up the jobs of events.
+        turn: see `DeliveryPosition`.
+        ranges: the events to deliver, by the name of their range.
+        requests: builds the request for an event.
+        sender: sends the requests.
+        view: the cluster state, used to notice edits.
     """
 
     def __init__(
         self,
         subscription: Resource,
-        turn: str,
-        start: LogPosition,
-        read: ReadEvents,
-        letters: EventRequestBuilder,
-        courier: EventSender,
+        turn: int,
+        ranges: Mapping[str, EventRange],
+        requests: EventRequestBuilder,
+        sender: EventSender,
         view: View,
     ):
         self._subscription = subscription
         self._spec = SubscriptionSpec.model_construct(None, **subscription.body)
         self._turn = turn
-        self._read_upto = self.done = start
-        self._read = read
-        self._requests = letters
-        self._sender = courier
+        self.ranges = ranges
+        self._requests = requests
+        self._sender = sender
         self._view = view
-        self._window: deque[PendingEvent] = deque()
         self._by_key: dict[str, deque[PendingEvent]] = {}
         self._ready: deque[PendingEvent] = deque()
         self._in_flight: dict[str, PendingEvent] = {}
+        self._abandoned: deque[PendingEvent] = deque()
         self._wakeup = asyncio.Event()
+        self._accepted = 0
+        self._unanswered: set[str] = set()
+        """The events that found the subscriber unavailable since it last handled one."""
         self._wait_us = 0
         self._waits_until_us = 0
         self.lost: list[Undelivered] = []
-        """Abandoned events that have not been recorded in the Raft log yet."""
+        """Abandoned events that must be recorded in the Raft log together with the cursors."""
         self.error = ""
         self.loop_error = ""
         """The unexpected error that ended `run`, until a restart completes a round."""
-        self.over = 0
-        """The number of events that have been delivered or abandoned."""
+        self.unrecorded = 0
+        """The number of finished events that the cursors in the Raft log do not cover yet."""
+        self.is_draining = False
+        """Whether it only waits for the requests in flight, because it is being replaced."""
 
     @property
     def waits_since_us(self) -> int:
-        """The time of the oldest event that is waiting for delivery, or 0 if there is none."""
-        return self._window[0].at_us if self._window else 0
+        """The time of the oldest live event that is waiting for delivery, or 0 if there is none."""
+        return next(iter(self.ranges[LIVE].waiting.values()), 0)
+
+    @property
+    def is_drained(self) -> bool:
+        """Whether a successor can continue from the Raft log without repeating an event."""
+        return self.is_draining and not (self._in_flight or self._abandoned or self.unrecorded)
 
     async def run(self) -> None:
         """Read and deliver the subscription's events, until cancelled."""
         try:
             while True:
                 self._wakeup.clear()
-                is_behind = len(self._window) < READ_AHEAD_MAX and await self._read_more()
+                has_more = [await self._read_more(name) for name in self.ranges]
                 self._send()
                 self.loop_error = ""
-                if not is_behind:
+                if not any(has_more):
                     await self._wait()
         except Exception as error:
             self.loop_error = describe_error(error)
@@ -138,147 +158,190 @@ class Delivery:
         except TimeoutError:
             return
 
-    async def _read_more(self) -> bool:
-        """Queue the next events from the history, and return whether there may be more."""
-        entries, reached = await self._read(self._read_upto)
-        if reached == self._read_upto:
+    async def _read_more(self, name: str) -> bool:
+        """Queue the next events of a range, and return whether there may be more."""
+        events = self.ranges[name]
+        if self.is_draining or len(events.waiting) >= READ_AHEAD_MAX:
             return False
-        for parcel in (
-            await asyncio.to_thread(lambda: [*self._select_events(entries)]) if entries else ()
-        ):
-            self._window.append(parcel)
-            queue = self._by_key.setdefault(parcel.key, deque())
-            queue.append(parcel)
+        entries, end = await events.next_page()
+        current = self._view.resource(self._subscription.key)
+        # Events that follow an edit are left to the successor, which may select others.
+        if end == events.read_upto or not current or current.version != self._subscription.version:
+            return False
+        if name == REPLAY:  # live delivery will send the others, and in the right order
+            entries = [entry for entry in entries if self.ranges[LIVE].is_finished(entry.position)]
+        selected = (
+            await asyncio.to_thread(lambda: [*self._select(name, entries)]) if entries else []
+        )
+        events.advance(end, (pending.entry for pending in selected))
+        for pending in selected:
+            if pending.error:
+                self._abandoned.append(pending)
+                continue
+            queue = self._by_key.setdefault(pending.key, deque())
+            queue.append(pending)
             if len(queue) == 1:
-                self._ready.append(parcel)
-        self._read_upto = reached
-        self.settle()
+                self._ready.append(pending)
         return True
 
-    def _select_events(self, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
-        """Yield the events that the subscription selects, prepared for delivery."""
+    def _select(self, name: str, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
+        """Yield the events that the subscription selects, or for which an expression fails."""
+        spec, subscription = self._spec, self._subscription
         for entry in entries:
-            try:
-                named = with_job(entry, self._view.job)
-                if named is not None and (parcel := self._prepare(named)):
-                    yield parcel
-            except ExpressionError as error:
-                log.warning(
-                    "event skipped because of an expression error",
-                    subscription=self._subscription.key,
-                    error=str(error),
+            event = entry.event
+            if name == ABANDONED:  # its namespace was checked the first time, and is not stored
+                is_wanted = matches_event_type(event["type"], spec.event_types)
+            else:
+                is_wanted = spec.accepts_event(
+                    subscription.namespace, event["type"], entry.namespace
                 )
+            if not is_wanted:
+                continue
+            mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
+            identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
+            pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
+            try:
+                if not self._passes_filter(event):
+                    continue
+                field = "key"
+                pending.key = (
+                    as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
+                )
+            except ExpressionError as error:
+                pending.error = f"the {field} cannot be evaluated: {error}"
             except Exception as error:
-                self._report(entry.event, error)
+                self._report(pending, f"the {field} cannot be evaluated", error)
+            yield pending
 
-    def _prepare(self, entry: JournalEvent) -> PendingEvent | None:
-        """Prepare an event for delivery, or return None if the subscription does not select it."""
-        spec, subscription, event = self._spec, self._subscription, entry.event
-        if not spec.accepts_event(subscription.namespace, event["type"], entry.namespace):
-            return None
-        if spec.filter and evaluate(spec.filter, {"event": event}) is not True:
-            return None
-        mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
-        identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
-        key = as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
-        return PendingEvent(
-            entry.position, entry.at_us, event | {HOPS: hops_of(event) + 1}, identity, key
-        )
+    def _passes_filter(self, event: Event) -> bool:
+        try:
+            return not self._spec.filter or evaluate(self._spec.filter, {"event": event}) is True
+        except MissingValue as error:
+            log.info(
+                "event lacks a field of the filter",
+                subscription=self._subscription.key,
+                error=str(error),
+            )
+            return False
 
-    def _report(self, event: dict[str, object], error: Exception) -> None:
-        report_item_failure("event", f"{self._subscription.key} {event.get('id')}", error)
+    def _report(self, pending: PendingEvent, reason: str, error: Exception) -> None:
+        report_item_failure("event", f"{self._subscription.key} {pending.entry.event['id']}", error)
+        pending.error = f"{reason}: {describe_error(error)}"
 
     # ---- sending ----------------------------------------------------------------------------
 
     def _send(self) -> None:
         clock = self._sender.clock
-        most = (
-            1 if self.error else IN_FLIGHT_MAX
-        )  # a single probe tests whether the target has recovered
-        if clock.monotonic_us() < self._waits_until_us:
+        if self.is_draining or clock.monotonic_us() < self._waits_until_us:
             return
-        now = clock.now_us()
-        while self._ready and len(self._in_flight) < most:
-            parcel = self._ready.popleft()
-            parcel.attempt += 1
-            key = parcel.key if self._spec.key else ""
+        is_probing, now = bool(self._wait_us), clock.now_us()
+        while self._ready and len(self._in_flight) < (1 if is_probing else IN_FLIGHT_MAX):
+            # The best probe is the event that is least likely to have caused the failures.
+            pending = min(self._ready, key=attrgetter("attempt")) if is_probing else self._ready[0]
+            self._ready.remove(pending)
+            if pending.identity in self._in_flight:  # a sender reused an ID with another key
+                self._retry_after(WAIT_US, pending)
+                continue
+            pending.attempt += 1
+            key = pending.key if self._spec.key else ""
             try:
                 request = self._requests.request(
-                    parcel.event, parcel.identity, key, parcel.attempt, now
+                    pending.event, pending.identity, key, pending.attempt, now
                 )
             except Exception as error:
-                self._report(parcel.event, error)
-                self._give_up(parcel, 0, f"the request cannot be built: {describe_error(error)}")
+                self._report(pending, "the request cannot be built", error)
+                self._abandon(pending)
                 continue
-            self._in_flight[parcel.identity] = parcel
-            self._sender.send(request, partial(self._on_result, parcel))
+            self._in_flight[pending.identity] = pending
+            self._sender.send(request, partial(self._on_result, pending))
 
-    def _on_result(self, parcel: PendingEvent, result: AttemptResult) -> None:
+    def _on_result(self, pending: PendingEvent, result: AttemptResult) -> None:
         """Handle the result of a delivery attempt, and send the events that are now ready."""
-        del self._in_flight[parcel.identity]
-        self._apply_result(parcel, result)
+        del self._in_flight[pending.identity]
+        if result.outcome is AttemptOutcome.SUCCESS:
+            self._accepted += 1
+            self._note_available()
+            self._finish(pending)
+            self._release_key(pending)
+        else:
+            self._on_failure(pending, result)
         self._send()
         self._wakeup.set()
 
-    def _apply_result(self, parcel: PendingEvent, result: AttemptResult) -> None:
-        wait_us = result.retry_after_us
-        if result.outcome is AttemptOutcome.SUCCESS:
-            self.error, self._wait_us = "", 0
-            self._finish(parcel)
-        elif wait_us is not None and target_error_of(result):
-            # The target is down. The event is not at fault, and all others would fail too.
-            self.error = result.error or f"HTTP {result.status_code}"
-            now = self._sender.clock.monotonic_us()
-            # otherwise it was sent before the current backoff began
-            if now >= self._waits_until_us:
-                self._wait_us = min(2 * self._wait_us or WAIT_US, WAIT_US_MAX)
-                self._waits_until_us = now + max(self._wait_us, wait_us)
-            self._ready.appendleft(parcel)
+    def _on_failure(self, pending: PendingEvent, result: AttemptResult) -> None:
+        pending.status_code = result.status_code
+        pending.error = result.error or f"HTTP {result.status_code}"
+        if pending.accepted_before is None:
+            pending.accepted_before = self._accepted
+        wait_us, retries = result.retry_after_us, self._spec.retries
+        if wait_us is not None and target_error_of(result):
+            self._note_unavailable(pending, wait_us)
+            fails_alone = len(self._unanswered) == 1 and self._accepted > pending.accepted_before
+            if fails_alone and result.reached and result.status_code not in TRY_LATER_STATUSES:
+                pending.refusals += 1
+            retries = max(retries, SUSPECT_RETRIES_MIN)
         else:
-            self.error, self._wait_us = "", 0
-            parcel.refusals += 1
-            if wait_us is None or parcel.refusals > self._spec.retries:
-                reason = result.error or f"HTTP {result.status_code}"
-                self._give_up(parcel, result.status_code, reason)
-            else:
-                pause_us = min(WAIT_US << (parcel.refusals - 1), WAIT_US_MAX)
-                loop = asyncio.get_running_loop()
-                loop.call_later(max(pause_us, wait_us) / SECOND_US, self._retry, parcel)
+            self._note_available()
+            pending.refusals += 1
+        if wait_us is None or pending.refusals > retries:
+            self._note_available()
+            self._abandon(pending)
+        else:
+            pause_us = min(WAIT_US << (pending.attempt - 1), WAIT_US_MAX)
+            self._retry_after(max(pause_us, wait_us), pending)
 
-    def _retry(self, parcel: PendingEvent) -> None:
-        self._ready.append(parcel)
-        self._wakeup.set()
+    def _note_available(self) -> None:
+        self.error, self._wait_us = "", 0
+        self._unanswered.clear()
 
-    def _give_up(self, parcel: PendingEvent, status_code: int, reason: str) -> None:
-        parcel.lost = Undelivered(
-            self._subscription.key,
-            orjson.dumps(parcel.event).decode(),
-            parcel.attempt,
-            status_code,
-            reason,
-        )
-        self._finish(parcel)
+    def _note_unavailable(self, pending: PendingEvent, requested_us: int) -> None:
+        """Pause all delivery if the subscriber requests it, or fails for more than one event."""
+        self.error = pending.error
+        now = self._sender.clock.monotonic_us()
+        if now >= self._waits_until_us:  # otherwise it was sent before the current pause began
+            if self._unanswered and pending.identity not in self._unanswered:
+                self._wait_us = min(2 * self._wait_us or WAIT_US, WAIT_US_MAX)
+            self._waits_until_us = now + max(self._wait_us, requested_us)
+        self._unanswered.add(pending.identity)
 
-    def _finish(self, parcel: PendingEvent) -> None:
-        """Mark an event as finished, so that the next event with its ordering key can be sent."""
-        parcel.is_over = True
-        queue = self._by_key[parcel.key]
+    def _retry_after(self, wait_us: int, pending: PendingEvent) -> None:
+        def retry() -> None:
+            self._ready.append(pending)
+            self._wakeup.set()
+
+        asyncio.get_running_loop().call_later(wait_us / SECOND_US, retry)
+
+    def _abandon(self, pending: PendingEvent) -> None:
+        self._abandoned.append(pending)
+        self._release_key(pending)
+
+    def _release_key(self, pending: PendingEvent) -> None:
+        """Let the next event with the same ordering key be sent."""
+        queue = self._by_key[pending.key]
         queue.popleft()
         if queue:
             self._ready.append(queue[0])
         else:
-            del self._by_key[parcel.key]
-        self.settle()
+            del self._by_key[pending.key]
 
-    def settle(self) -> None:
-        """Advance a subscription's cursor past finished events, batching the undeliverable ones."""
+    def _finish(self, pending: PendingEvent) -> None:
+        pending.range.finish(pending.entry.position)
+        self.unrecorded += 1
+
+    def collect_abandoned(self) -> None:
+        """Move as many abandoned events to `lost` as fit in a log entry, and finish them."""
         size = sum(len(undelivered.event) for undelivered in self.lost)
-        while self._window and self._window[0].is_over and size < LOST_BYTES:
-            parcel = self._window.popleft()
-            self.done = parcel.position
-            self.over += 1
-            if parcel.lost is not None:
-                self.lost.append(parcel.lost)
-                size += len(parcel.lost.event)
-        if not self._window:
-            self.done = self._read_upto
+        while self._abandoned and size < LOST_BYTES:
+            pending = self._abandoned.popleft()
+            text = orjson.dumps(pending.event).decode()
+            self.lost.append(
+                Undelivered(
+                    self._subscription.key,
+                    text,
+                    pending.attempt,
+                    pending.status_code,
+                    pending.error,
+                )
+            )
+            size += len(text)
+            self._finish(pending)

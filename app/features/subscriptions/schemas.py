@@ -10,7 +10,7 @@ from app.api.envelope import ApiModel, ResponseModel, renamed
 
 
 class GivenUp(ResponseModel):
-    """An event whose delivery was abandoned because the subscriber rejected it too often."""
+    """An event that was abandoned because the subscriber rejected it or an expression failed."""
 
     at: str
     id: str
@@ -38,7 +38,7 @@ class SubscriptionState(ResponseModel):
     error: str
     """Why events cannot currently be delivered."""
     redelivering: bool
-    """Whether events whose delivery was abandoned are being redelivered."""
+    """Whether a resend is in progress."""
 
 
 @renamed()

@@ -18,7 +18,6 @@ from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.history.queries.journal import (
-    END,
     JournalEvent,
     LogPosition,
     entry_before,
@@ -29,6 +28,7 @@ from engine.history.readable import Readable
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event
 from engine.raft.store import Store
 from engine.state.messages.events import HearJobs
+from engine.state.subscriptions import END
 
 log = structlog.get_logger(__name__)
 

@@ -15,16 +15,22 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
-from engine.model.events.event import NODE_JOINED, NODE_LEADS, RUN_RETRYING, RUN_STARTED, Event
+from engine.model.events.event import (
+    HOPS,
+    NODE_JOINED,
+    NODE_LEADS,
+    RUN_RETRYING,
+    RUN_STARTED,
+    Event,
+)
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution
 from engine.state.messages import Committed
 from engine.state.messages.cluster import LeadershipClaimed, NodeRegistered
 from engine.state.messages.executions import AttemptBegun, RetryScheduled
 from engine.state.messages.subscriptions import EventsPublished, EventsUndelivered
+from engine.state.subscriptions import END
 
-END: Final = 2**31 - 1
-"""A position that is after all rows of a log entry."""
 EVENTS_PER_READ: Final = 256
 """Maximum number of events read at a time. Each can be 1 MiB."""
 ENTRIES_PER_READ: Final = 2_000
@@ -118,23 +124,33 @@ def _event(identity: str, type_: str, source: str, at: Instant, data: Any) -> Ev
 def events_after(history: Readable, after: LogPosition) -> tuple[list[JournalEvent], LogPosition]:
     """Return the next events after a log position, and the position up to which it has read."""
     upto = min(history.watermark, after.entry + ENTRIES_PER_READ)
-    if upto <= after.entry:
+    if after >= (upto, END):
         return [], after
     events = [_journal_event(row) for row in _rows(history, "happened", after, upto)]
     return events, _read_position(events, upto)
 
 
 def undelivered_after(
-    history: Readable, namespace: str, subscription: str, after: LogPosition, upto: int
+    history: Readable, namespace: str, subscription: str, after: LogPosition
 ) -> tuple[list[JournalEvent], LogPosition]:
     """Return the next events that a subscription did not receive, and the position reached."""
+    upto = history.watermark
+    if after >= (upto, END):
+        return [], after
     filters = {"namespace": namespace, "subscription": subscription}
     rows = _rows(history, "given_up", after, upto, **filters)
     events = [
-        JournalEvent(LogPosition(entry, position), at_us, namespace, orjson.loads(event))
+        JournalEvent(LogPosition(entry, position), at_us, namespace, _as_received(event))
         for entry, position, at_us, event in rows
     ]
     return events, _read_position(events, upto)
+
+
+def _as_received(abandoned: str) -> Event:
+    """Decode an abandoned event, without the hop that its failed delivery added."""
+    event: Event = orjson.loads(abandoned)
+    hops = event.pop(HOPS, 1) - 1
+    return event | {HOPS: hops} if hops else event
 
 
 def _rows(history: Readable, query: str, after: LogPosition, upto: int, **more: str) -> list[Any]:
@@ -212,13 +228,28 @@ def with_job(entry: JournalEvent, find_job: Callable[[str], Job | None]) -> Jour
     if not entry.job_id:
         return entry
     job = find_job(entry.job_id)
-    if job is None:
-        return None
-    about = {"job": job.name, "namespace": job.namespace}
-    source = f"/jobs/{job.namespace}/{job.name}"
+    return _with_name(entry, job.name, job.namespace) if job else None
+
+
+def named_events_after(
+    history: Readable, after: LogPosition, find_job: Callable[[str], Job | None]
+) -> tuple[list[JournalEvent], LogPosition]:
+    """Like `events_after`, but with the names of jobs, including those that were deleted since."""
+    entries, end = events_after(history, after)
+    named = (with_job(entry, find_job) or _with_deleted_job(history, entry) for entry in entries)
+    return [*named], end
+
+
+def _with_deleted_job(history: Readable, entry: JournalEvent) -> JournalEvent:
+    with history.cursor() as db:
+        row = db.execute(sql("last_job_name"), {"job": entry.job_id}).fetchone()
+    return _with_name(entry, *row) if row else entry
+
+
+def _with_name(entry: JournalEvent, name: str, namespace: str) -> JournalEvent:
     event = entry.event | {
-        "source": source,
-        "subject": job.name,
-        "data": entry.event["data"] | about,
+        "source": f"/jobs/{namespace}/{name}",
+        "subject": name,
+        "data": entry.event["data"] | {"job": name, "namespace": namespace},
     }
-    return entry._replace(namespace=job.namespace, event=event)
+    return entry._replace(namespace=namespace, event=event)

@@ -49,11 +49,16 @@ _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w
 _LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(in container ''\)")
+_MISSING: Final = re.compile("key not found|select to non-message|index out of", re.IGNORECASE)
 _INTEGERS: Final = range(-(2**63), 2**63)
 
 
 class ExpressionError(ValueError):
     """An expression is invalid or cannot be evaluated; the message gives the reason."""
+
+
+class MissingValue(ExpressionError):
+    """An expression refers to a field or list item that its input does not have."""
 
 
 class CelUnavailable(InvalidDocument):
@@ -111,7 +116,8 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
     if value is True or value is False:  # the usual result of a filter
         return value
     if result.type().name() == "ERROR":
-        raise ExpressionError(_error_message(text, str(value)))
+        kind = MissingValue if _MISSING.search(str(value)) else ExpressionError
+        raise kind(_error_message(text, str(value)))
     return _to_json(value)
 
 
@@ -342,7 +348,7 @@ def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
                 continue
         except (KeyError, IndexError):
             pass
-        raise ExpressionError(f"{name} has no {key}")
+        raise MissingValue(f"{name} has no {key}")
     # `steps` is a lazy mapping, which cannot be encoded as JSON.
     return _materialize(value)
 

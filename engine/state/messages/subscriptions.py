@@ -11,7 +11,7 @@ from typing import NamedTuple
 from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup
 from engine.state.messages import Command, Event
-from engine.state.subscriptions import DeliveryPosition
+from engine.state.subscriptions import Cursor, DeliveryPosition
 
 FEATURE = "event subscriptions"
 
@@ -66,6 +66,11 @@ class MoveSubscriptions(Command, frozen=True, kw_only=True):
     epoch: int
     moved: tuple[DeliveryProgress, ...]
     undelivered: tuple[Undelivered, ...] = ()
+    cursors: dict[str, dict[str, Cursor]] | None = None
+    """The cursors of the subscriptions in `moved`, by subscription and range."""
+
+    def required_level(self) -> tuple[int, str]:
+        return 5 if self.cursors else self.LEVEL, self.FEATURE
 
 
 class ResendEvents(Command, frozen=True, kw_only=True):

@@ -20,7 +20,15 @@ from engine.state.messages.subscriptions import (
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
-from engine.state.subscriptions import SEEN_MAX, DeliveryPosition
+from engine.state.subscriptions import (
+    ABANDONED,
+    END,
+    LIVE,
+    REPLAY,
+    SEEN_MAX,
+    Cursor,
+    DeliveryPosition,
+)
 
 LISTENERS: Final = ("subscription", "trigger")
 """The resource kinds that declare which event types they want."""
@@ -70,8 +78,26 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
             waits_since_us=progress.waits_since_us,
             fault=progress.fault,
         )
+        if context.level >= 5:
+            before = positions[progress.subscription]
+            cursors = _advanced(
+                before.ranges, (command.cursors or {}).get(progress.subscription, now.ranges)
+            )
+            entry, position = cursors[LIVE].start
+            again = max(before.again, now.again)
+            now = structs.replace(now, entry=entry, position=position, again=again, cursors=cursors)
         yield SubscriptionMoved(subscription=progress.subscription, delivered=now)
     return Accepted(value=len(current))
+
+
+def _advanced(stored: dict[str, Cursor], reported: dict[str, Cursor]) -> dict[str, Cursor]:
+    """Move cursors forward. The progress of a replay that was restarted meanwhile is ignored."""
+    cursors = dict(stored)
+    for name, old in stored.items():
+        new = reported.get(name, old)
+        if new.start >= old.start and (name != REPLAY or new.upto == old.upto):
+            cursors[name] = structs.replace(new, upto=old.upto)
+    return cursors
 
 
 def _turn(delivered: DeliveryPosition | None) -> int:
@@ -90,16 +116,27 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
         message = f"there is no {command.subscription}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
     now = structs.replace(delivered, turn=delivered.turn + 1)
-    if command.after is None:
+    if context.level >= 5:
+        now = _with_resend(delivered, command.after, context.index)
+    elif command.after is None:
         now = structs.replace(now, again_upto=context.index)
     else:
-        now = structs.replace(now, entry=min(command.after, context.index), position=_END_OF_ENTRY)
+        now = structs.replace(now, entry=min(command.after, context.index), position=END)
     yield SubscriptionMoved(subscription=command.subscription, delivered=now)
     return Accepted(value=now.turn)
 
 
-_END_OF_ENTRY: Final = 2**31 - 1
-"""A position after all events of a log entry."""
+def _with_resend(delivered: DeliveryPosition, after: int | None, upto: int) -> DeliveryPosition:
+    """Add a resend, which includes what remains of an earlier one of the same kind."""
+    if after is None:
+        delivered = structs.replace(delivered, again_upto=upto)
+        resent = {ABANDONED: structs.replace(delivered.ranges[ABANDONED], upto=upto)}
+    else:
+        start, earlier = (after, END), delivered.cursors.get(REPLAY)
+        if earlier is not None and earlier.is_resending:
+            start = min(start, earlier.start)
+        resent = {REPLAY: Cursor(reached=start, upto=upto)}
+    return structs.replace(delivered, cursors=delivered.cursors | resent)
 
 
 @evolves(SubscriptionMoved)
@@ -124,7 +161,7 @@ def follow(state: State, resource: Resource, *, gone: bool = False) -> None:
             del subscriptions.delivered[resource.key]
         elif resource.key not in subscriptions.delivered:
             subscriptions.delivered[resource.key] = DeliveryPosition(
-                entry=state.applied_index, position=_END_OF_ENTRY, again=state.applied_index
+                entry=state.applied_index, position=END, again=state.applied_index
             )
     wanted_types = {
         type_

@@ -6,7 +6,8 @@ import asyncio
 import random
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import AsyncExitStack, asynccontextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +24,7 @@ from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.event_receiver import EventReceiver
 from tests.kit.item_failures import Injector
 
+CRM = "subscription/default/crm"
 KEY = "whsec_bXktc2VjcmV0LXNpZ25pbmcta2V5"
 
 
@@ -182,10 +184,13 @@ async def test_a_new_leader_resumes_delivery_and_past_events_can_be_resent(
             assert {event["data"]["job"] for event in received} == {"load"}
             key = "subscription/default/ends"
             await until(lambda: door.store.view.delivery_position(key).entry >= begun)
+        run("exe_2")
+        ended = door.store.index
+        (await client.delete(f"/api/v1/jobs/{job_id}")).raise_for_status()
         async with run_manager(door):
-            run("exe_2")
             received = await wait_for_events(program, "/ends", 4)
             assert [event["data"]["execution_id"] for event in received[2:]] == ["exe_2", "exe_2"]
+            await until(lambda: door.store.view.delivery_position(key).entry >= ended)
             since = {"since": rfc3339(door.clock.now_us() - 3_600_000_000)}
             response = await client.post("/api/v1/subscriptions/ends/-/resend", json=since)
             assert response.is_success, response.text
@@ -215,20 +220,152 @@ async def test_an_event_that_cannot_be_sent_does_not_block_later_ones(
     tmp_path: Path, program: EventReceiver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     injector = Injector(monkeypatch)
-    injector.fail(delivery, "hops_of", lambda event: event["id"] == "1")
+    injector.fail(delivery, "evaluate", lambda _, values: values["event"]["id"] == "1")
     injector.fail(delivery.EventRequestBuilder, "request", lambda _, event, *__: event["id"] == "2")
     async with open_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "shop", program.url, key="'same'")
         await send(client, (1, {}), (2, {}), (3, {}))
         assert [event["id"] for event in await wait_for_events(program, "/shop", 1)] == ["3"]
+        await status(client, "shop", lambda data: len(data["undelivered"]) == 2)
     assert [name[-1] for _, name in injector.reported] == ["1", "2"]
 
 
 async def test_an_unexpected_error_shows_in_the_status_until_it_ends(program, tmp_path):
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(delivery.Delivery, "_read_more", lambda _: 1 / 0)
+            patch.setattr(delivery.Delivery, "_read_more", lambda *_: 1 / 0)
             await subscribe(client, "crm", program.url)
             failing = await status(client, "crm", lambda data: data["state"] == "failing")
             assert failing["fault"] == "ZeroDivisionError: division by zero"
         await status(client, "crm", lambda data: not data["fault"])
+
+
+async def resend(client: httpx.AsyncClient, since_us: int | None = None) -> None:
+    body = {"since": rfc3339(since_us) or ""}
+    (await client.post("/api/v1/subscriptions/crm/-/resend", json=body)).raise_for_status()
+
+
+async def edit(client: httpx.AsyncClient, **fields: Any) -> None:
+    (await client.patch("/api/v1/subscriptions/crm", json=fields)).raise_for_status()
+
+
+async def settled(door: Door, client: httpx.AsyncClient) -> dict[str, str]:
+    """Wait until all events so far are finished, and return the errors of the abandoned ones."""
+    index = door.store.index
+    await send(client, (f"last-{index}", {"shop": "last", "total": 1_000}))
+    await until(lambda: door.store.view.delivery_position(CRM).entry > index)
+    await status(client, "crm", lambda data: data["state"] == "delivered")
+    response = await client.get("/api/v1/subscriptions/crm/-/status?limit=1000")
+    return {event["id"]: event["error"] for event in response.json()["data"]["undelivered"]}
+
+
+def accepted(program: EventReceiver) -> list[int]:
+    return [int(event["id"]) for event in program.came["/crm"] if event["id"].isdecimal()]
+
+
+async def test_a_resend_since_a_time_skips_no_waiting_event(program, tmp_path):
+    program.answer = lambda *_: 503
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(client, "crm", program.url, key="'same'")
+        await send(client, *((n, {}) for n in range(5)))
+        await status(client, "crm", lambda data: data["state"] == "failing")
+        await resend(client, door.clock.now_us() + 60_000_000)
+        await send(client, (5, {}))
+        program.answer = lambda *_: 200
+        assert await settled(door, client) == {}
+    assert accepted(program) == [*range(6)]
+
+
+@pytest.mark.slow
+async def test_nothing_is_repeated_or_blocked_behind_a_waiting_event(
+    program, tmp_path, monkeypatch
+):
+    monkeypatch.setattr(delivery, "READ_AHEAD_MAX", 2)
+    program.answer = lambda _, event: 503 if event["id"] == "0" else 200
+    changes = [{"description": "new"}, {"key": "event.id"}, {"enabled": False}]
+    async with scratch_door(tmp_path) as (door, client):
+        await subscribe(client, "crm", program.url, key="event.data.shop", retries=0)
+        await send(client, (0, {"shop": "a"}))
+        async with run_manager(door) as manager:
+            for number, change in enumerate(changes, 1):
+                await send(client, (number, {"shop": "b"}))
+                await wait_for_events(program, "/crm", number)
+                await resend(client)
+                await edit(client, **change)
+            await until(lambda: not manager._active)
+        program.answer = lambda *_: 200
+        await edit(client, enabled=True)
+        async with run_manager(door):
+            assert await settled(door, client) == {}
+    assert accepted(program) == [1, 2, 3, 0]
+
+
+async def test_an_expression_error_abandons_the_event_until_it_is_corrected(program, tmp_path):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(
+            client, "crm", program.url, key="event.data.shop", filter="event.data.total > 100"
+        )
+        await send(client, (1, {"total": 130}), (2, {"total": "130"}), (3, {}), (4, "text"))
+        errors = await settled(door, client)
+        assert errors.pop("1") == "the key cannot be evaluated: event.data has no shop"
+        assert errors.pop("2").startswith("the filter cannot be evaluated")
+        assert not errors
+        await edit(client, key="'same'", filter="int(event.data.total) > 100")
+        await resend(client)
+        assert await settled(door, client) == {}
+    assert accepted(program) == [1, 2]
+    assert {event["chronoshops"] for event in program.came["/crm"]} == {1}
+
+
+async def test_an_event_that_crashes_the_subscriber_blocks_no_other_key(program, tmp_path):
+    program.answer = lambda _, event: 502 if event["id"] == "0" else 200
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(client, "crm", program.url, key="event.data.shop", retries=2)
+        await send(client, (0, {"shop": 0}))
+        await until(lambda: len(program.headers) > 4)  # so far, it could be an outage
+        await send(client, *((n, {"shop": n % 5}) for n in range(1, 6)))
+        assert [*await settled(door, client)] == ["0"]
+    assert sorted(accepted(program)) == [1, 2, 3, 4, 5]
+
+
+@pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2, 3))])
+async def test_every_selected_event_is_delivered_or_abandoned(program, tmp_path, seed):
+    chosen, count = random.Random(seed), 40 if seed else 8
+    failures = {
+        str(n): chosen.choices([422, 429, 500, 502, 503], k=chosen.randrange(4))
+        for n in range(count)
+    }
+    program.answer = lambda _, event: (failures.get(event["id"]) or [200]).pop()
+    orders = [(n, {"shop": chosen.randrange(3), "total": n % 4}) for n in range(count)]
+    selected = {n for n, order in orders if order["total"]}
+    async with scratch_door(tmp_path) as (door, client), AsyncExitStack() as leader:
+
+        async def change_leader() -> None:
+            await leader.aclose()
+            await leader.enter_async_context(run_manager(door))
+
+        disturbances = [
+            change_leader,
+            lambda: resend(client),
+            lambda: resend(client, door.clock.now_us() + chosen.choice([-1, 1]) * 10**9),
+            lambda: edit(client, retries=chosen.randrange(3)),
+        ]
+        await subscribe(
+            client, "crm", program.url, key="event.data.shop", filter="event.data.total > 0"
+        )
+        await change_leader()
+        positions = []
+        for first in range(0, count, 4):
+            await send(client, *orders[first : first + 4])
+            await until(partial(program.keys.get, str(first + 1)))
+            for disturb in chosen.sample(disturbances, 2):
+                await disturb()
+                positions.append(door.store.view.delivery_position(CRM).entry)
+        abandoned = await settled(door, client)
+        assert {*map(int, abandoned), *accepted(program)} == selected
+        failures.clear()
+        await resend(client)
+        assert await settled(door, client) == {}
+    assert set(accepted(program)) == selected
+    assert positions == sorted(positions)
+    assert all(len(keys) == 1 for keys in program.keys.values())
