@@ -14,7 +14,7 @@ from engine.state.messages.subscriptions import (
     Undelivered,
 )
 from engine.state.rules import subscriptions
-from engine.state.subscriptions import DeliveryPosition
+from engine.state.subscriptions import ABANDONED, END, LIVE, REPLAY, Cursor, DeliveryPosition
 
 KEY = "subscription/default/s"
 
@@ -37,6 +37,7 @@ def test_a_recent_event_is_published_once(machine, monkeypatch):
 
 
 def test_a_subscription_starts_at_its_creation_and_keeps_its_position_when_edited(machine):
+    machine.level = 4
     machine.save(KEY, event_types=[])
     assert machine.view.delivery_position(KEY).entry == machine.index
     assert move(machine, 0) == 1
@@ -48,7 +49,8 @@ def test_a_subscription_starts_at_its_creation_and_keeps_its_position_when_edite
     assert machine.refused(ResendEvents(subscription=KEY)).code == "NOT_FOUND"
 
 
-def test_a_resend_overrides_progress_that_was_reported_before_it(machine):
+def test_below_level_5_a_resend_overrides_earlier_progress(machine):
+    machine.level = 4
     machine.save(KEY, event_types=[])
     assert machine.ok(ResendEvents(subscription=KEY, after=1)) == 1
     assert (move(machine, 0), machine.events()) == (0, [])
@@ -63,3 +65,20 @@ def test_frequent_events_are_watched_only_while_a_listener_wants_them(machine, k
     assert machine.do(Barrier()).watched == (RUN_STARTED,)
     machine.delete(key)
     assert machine.do(Barrier()).watched == ()
+
+
+def test_resends_have_their_own_cursors_and_the_live_one_never_moves_back(machine):
+    machine.save(KEY, event_types=[])
+    live = Cursor(reached=(machine.index, END))
+    for after in (1, None, 2):
+        machine.ok(ResendEvents(subscription=KEY, after=after))
+    last = machine.index
+    stale = {LIVE: Cursor(reached=(1, 0)), REPLAY: Cursor(reached=(last - 2, END), upto=last - 2)}
+    machine.lead(
+        MoveSubscriptions, moved=(DeliveryProgress(KEY, 0, 1, 0, 0),), cursors={KEY: stale}
+    )
+    assert machine.view.delivery_position(KEY).ranges == {
+        LIVE: live,
+        ABANDONED: Cursor(reached=live.reached, upto=last - 1),
+        REPLAY: Cursor(reached=(1, END), upto=last),
+    }
