@@ -9,6 +9,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
+from itertools import islice
+from math import ceil
 from typing import Final, NamedTuple
 
 from engine.core.clock import SECOND_US
@@ -20,7 +22,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
 from engine.state.broadcast import pinned_worker
 from engine.state.state import State
-from engine.state.worker_registry import SILENCE_US
+from engine.state.worker_registry import SILENCE_US, Worker
 
 WORKER_EXPIRY_US: Final = 24 * 3600 * SECOND_US
 """How long a worker may be out of contact before it is deregistered."""
@@ -57,6 +59,39 @@ def next_run_for_worker(
         return None
     runs = next(iter(best[1].values()))
     return state.executions[next(iter(runs))]
+
+
+def fair_share(state: State, worker: Worker, at: Instant) -> int | None:
+    """Return how many waiting runs a worker should take, or None if it need not leave any.
+
+    The workers that could take its next run end up with the same fraction of their slots in use.
+    Unlike a split of the waiting runs alone, this does not depend on which of them claims first.
+    """
+    lines, scope = matching_queues(state, worker.all_labels), worker.scope
+    run = next_run_for_worker(state, lines, scope)
+    if run is None or pinned_worker(state, run):
+        return None
+    spec = state.job_of(run).spec
+    labels = set(spec.labels)
+    slots = {
+        peer.name: peer.places
+        for peer in state.workers.known.values()
+        if not peer.is_silent(at) and labels.issubset(peer.labels) and spec.namespace in peer.scope
+    } | {worker.name: worker.places}
+    queues = (
+        runs
+        for line in lines
+        for namespace, jobs in state.workers.waiting[line].items()
+        if namespace in scope
+        for runs in jobs.values()
+    )
+    capacity = sum(slots.values())
+    waiting = sum(map(len, islice(queues, capacity)))
+    if len(slots) == 1 or waiting >= capacity:
+        return None
+    running = runs_by_worker(state.executions.values() if waiting > 1 else ())
+    demand = waiting + sum(len(running[name]) for name in slots)
+    return max(1, ceil(demand * worker.places / capacity) - len(running[worker.name]))
 
 
 def runs_by_worker(executions: Iterable[Execution]) -> defaultdict[str, list[Execution]]:

@@ -309,6 +309,9 @@ class VisibleView(View):
         )
         return use._replace(holders=holders, line=line)
 
+    def fair_share(self, worker: Worker, at: Instant) -> int | None:
+        return None  # it depends on runs that the caller may not see
+
     def has_work(self, worker: Worker, places: NamespaceSet) -> bool:
         return self._unscoped.has_work(worker, places.within(self._visibility.runs))
 

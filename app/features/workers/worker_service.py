@@ -54,6 +54,8 @@ log = structlog.get_logger(__name__)
 
 LIVENESS_INTERVAL_S: Final = 5.0
 """Seconds between Raft log entries that record which workers are alive."""
+SHARED_CLAIMS_MAX: Final = 3
+"""Number of claims in a row, 50 ms apart, after which a worker takes what others have not."""
 RUN_PERMISSION: Final = "worker:run"
 USE_SECRET_PERMISSION: Final = "secret:use"
 OUTDATED_VERSIONS: Final = ("", "0.1.0")
@@ -88,6 +90,8 @@ class WorkerService:
         self._on_live = on_live
         self._followers: set[Follower] = set()
         self._seen_workers: set[str] = set()
+        self._shared_claims: dict[str, int] = {}
+        """How often each worker has left runs to others since it last found none waiting."""
         self._liveness_task: asyncio.Task[None] | None = None
         self._confirmations = RequestBatcher(self._confirm)
         self._is_over = False
@@ -154,6 +158,8 @@ class WorkerService:
                         return ClaimResponse(index, turn, orders, fenced=fenced, lease_s=lease_s)
                     if claimed:  # every claimed run had ended or could not be sent
                         continue
+                if asked.most:
+                    self._shared_claims.pop(name, None)
                 left_us = 0 if self._is_over else until_us - self._clock.monotonic_us()
                 if left_us <= 0 or not await follower.wait(left_us / 1e6):
                     return ClaimResponse(self._view.applied_index, turn)
@@ -168,6 +174,14 @@ class WorkerService:
         is_outdated = namespaces != worker.scope and self._view.level() >= 4
         return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
 
+    def _claim_limit(self, name: str, free_slots: int) -> int:
+        """Limit a claim to the worker's share, unless the others seem to have stopped claiming."""
+        worker, shared = self._view.worker(name), self._shared_claims.get(name, 0)
+        if worker is None or shared >= SHARED_CLAIMS_MAX:
+            return free_slots
+        self._shared_claims[name] = shared + 1
+        return min(free_slots, self._view.fair_share(worker, self._clock.now_us()) or free_slots)
+
     async def _claim(
         self, name: str, claim: Claim, turn: int, actor: str
     ) -> tuple[list[ExecutionId], tuple[Order, ...]]:
@@ -177,7 +191,7 @@ class WorkerService:
             worker=name,
             session=claim.session,
             turn=turn,
-            most=claim.most,
+            most=self._claim_limit(name, claim.most),
             namespaces=tuple(sorted(namespaces.names)),
             others=namespaces.others,
             restrictions=self._view.worker_restrictions(self._clock.now_us()),

@@ -12,6 +12,7 @@ from engine.state.view.position import BaseView
 from engine.state.worker_registry import Worker
 from engine.state.workers import (
     UnservedRuns,
+    fair_share,
     matching_queues,
     next_run_for_worker,
     silent_workers_to_handle,
@@ -61,6 +62,11 @@ class WorkerView(BaseView):
         with self._lock:
             lines = matching_queues(self._state, worker.all_labels)
             return next_run_for_worker(self._state, lines, namespaces) is not None
+
+    def fair_share(self, worker: Worker, at: Instant) -> int | None:
+        """Return how many waiting runs a worker should take, or None if it need not leave any."""
+        with self._lock:
+            return fair_share(self._state, worker, at)
 
     def missed_workers(
         self, at: Instant, namespaces: NamespaceSet = EVERYWHERE

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import httpx
+import pytest
 
 from app.node.health import silent_worker_alarms
 from engine.state.messages.cluster import Barrier
@@ -253,3 +254,24 @@ async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client)
     ]
     store.apply(NoteWorkers(heard=("w1",)))
     assert list(silent_worker_alarms(store.view)) == []
+
+
+@pytest.mark.parametrize(
+    ("other", "claims"),
+    [
+        ({"places": 8}, [("w1", 4), ("w2", 4)]),
+        ({"places": 24}, [("w1", 2), ("w2", 6)]),
+        ({"places": 24}, [("w2", 6), ("w1", 2)]),
+        ({"places": 8, "labels": {"host": "db2"}}, [("w1", 8)]),
+        ({"places": 100}, [("w1", 1), ("w1", 1), ("w1", 1), ("w1", 5)]),  # w2 has just died
+    ],
+)
+async def test_idle_workers_share_a_burst(door, client, other, claims) -> None:
+    worker = {"session": "s", "labels": {"host": "db1"}, "places": 8}
+    await client.put(W1, json=worker)
+    await client.put("/api/v1/workers/w2", json=worker | other)
+    for number in range(8):
+        await pending_run(door, client, f"job-{number}")
+    for turn, (name, count) in enumerate(claims, 1):
+        handed = await claim(client, f"/api/v1/workers/{name}", turn=turn, most=8)
+        assert len(handed["orders"]) == count
