@@ -12,7 +12,7 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.widgets.format import plain
 from app.console.widgets.resource_form import Fields, ResourceForm, ref_of
-from engine.model.kinds.channel import scheme_error
+from engine.model.kinds.channel import MAIL_TLS_MODES, scheme_error
 from pages.notifications.resource_list import EditForm
 
 Values = Mapping[str, Any]
@@ -68,6 +68,8 @@ def _email_address(values: Values) -> str:
     query = {"to": ",".join(recipients)}
     if sender := _checked(values, "from", _EMAIL, "an email address"):
         query["from"] = sender
+    if values.get("tls", "auto") != "auto":
+        query["tls"] = values["tls"]
     user, password = (quote(values.get(name, ""), safe="") for name in ("username", "password"))
     if password and not user:
         raise InvalidField("username", "is required with a password")
@@ -110,7 +112,17 @@ TYPES: Final = {
             "port": {"type": "integer", "minimum": 1, "maximum": 65_535, "default": 587},
             "username": _text("Username"),
             "password": _MASKED,
-            "from": _text("Sender", "chronos@example.com"),
+            "from": _text(
+                "Sender",
+                "chronos@example.com",
+                "By default, the username if it is an email address.",
+            ),
+            "tls": {
+                "x-label": "TLS",
+                "enum": [*MAIL_TLS_MODES],
+                "default": "auto",
+                "description": "auto uses TLS if it is offered. unverified trusts any certificate.",
+            },
         },
         ("to", "server"),
         _email_address,
@@ -134,7 +146,7 @@ TYPES: Final = {
         },
         ("routing_key",),
         _pagerduty_address,
-        "Use the key of an Events API v2 integration. The test does not page anyone.",
+        "Use the key of an Events API v2 integration. The test opens and resolves an incident.",
     ),
     "Webhook": ChannelType(
         {

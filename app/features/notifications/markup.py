@@ -6,8 +6,10 @@ escaping. `links` are the URLs in a text that Chronos put there; only these beco
 
 from __future__ import annotations
 
+import html
 import re
 from collections.abc import Callable, Collection, Iterator
+from functools import partial
 from typing import Final
 
 from engine.model.jobs.job import Document
@@ -57,13 +59,13 @@ def code_block(text: str, length_max: int) -> str:
     return f"{fence}\n{text}\n{fence}"
 
 
-def slack_fallback(text: str) -> str:
+def slack_fallback(text: str, links: Collection[str] = ()) -> str:
     """Escape text for the top-level `text` field of a Slack message.
 
     Slack shows it in notifications. Mattermost and Rocket.Chat show it instead of the blocks, and
     read it as Markdown.
     """
-    return escape_markdown(text).replace("&", "&amp;").replace("<", "&lt;").replace(">", "&gt;")
+    return _outside_links(escape_markdown(text, links), links, partial(html.escape, quote=False))
 
 
 def slack_elements(text: str, links: Collection[str] = ()) -> list[Document]:

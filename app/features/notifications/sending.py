@@ -88,6 +88,7 @@ class NotificationContent(NamedTuple):
             same in all messages of an incident.
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
             come from users and targets and must be escaped.
+        is_test: whether a user is testing the channel.
     """
 
     id: str
@@ -102,6 +103,7 @@ class NotificationContent(NamedTuple):
     output: str = ""
     job_name: str = ""
     links: tuple[str, ...] = ()
+    is_test: bool = False
 
     @property
     def is_about_incident(self) -> bool:
@@ -258,10 +260,10 @@ class Sender:
             cause=cause,
             opened_us=now,
             last_us=now,
-            resolved_us=now,  # so that no service pages anyone
+            resolved_us=now,  # so that no alert stays open
         )
         note = self.note(incident, incident.message(channel, NotificationReason.RESOLVED, now))
-        self.send_to_channel(channel, note._replace(title=incident.title, text=cause))
+        self.send_to_channel(channel, note._replace(title=incident.title, text=cause, is_test=True))
 
     def note(self, incident: Incident, message: Message) -> NotificationContent:
         """Render a message of an incident. Blocks while it reads the history."""

@@ -30,6 +30,7 @@ SCHEMES: Final = (
 """The built-in address schemes. The node passes others to an extension or to Apprise."""
 SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
 """Schemes that look like a misspelled built-in one, but are not."""
+MAIL_TLS_MODES: Final = ("auto", "required", "unverified", "off")
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
 """URL schemes whose host is safe to show. Other schemes may have a token in that position."""
@@ -68,8 +69,9 @@ class ChannelSpec(Spec):
     description: Description = ""
 
     def new_problems(self) -> list[Problem]:
-        """Return a problem if the scheme of the address is mistyped."""
-        reason = scheme_error(self.address.get_secret_value())
+        """Return a problem if the scheme or the TLS mode of the address is mistyped."""
+        address = self.address.get_secret_value()
+        reason = scheme_error(address) or _tls_error(address.strip())
         return [Problem("address", reason)] if reason else []
 
     def reads(self, namespace: str) -> tuple[str, ...]:
@@ -137,3 +139,19 @@ def mail_parameter(address: str, name: str) -> list[str]:
     return [
         unquote(_PLUS_FOR_SPACE.sub(" ", text)) for key, _, text in pairs if key == name and text
     ]
+
+
+def mail_tls_mode(address: str) -> str:
+    """Return an email channel's TLS mode. Other values, such as a stored `true`, mean `auto`."""
+    return next((mode for mode in mail_parameter(address, "tls") if mode in MAIL_TLS_MODES), "auto")
+
+
+def _tls_error(address: str) -> str:
+    if not address.lower().startswith(("smtp:", "smtps:")):
+        return ""
+    for mode in mail_parameter(address, "tls"):
+        if mode not in MAIL_TLS_MODES and (
+            similar := get_close_matches(mode.lower(), MAIL_TLS_MODES)
+        ):
+            return f"tls={mode} is not a known mode; did you mean tls={similar[0]}?"
+    return ""

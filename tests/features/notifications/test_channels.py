@@ -247,3 +247,13 @@ def test_messages_without_an_incident_reach_phones_and_pagerduty() -> None:
     assert phone.read(push)["text"] == JOB_NOTE.text
     assert path == "/v2/change/enqueue"
     assert json.loads(event)["payload"]["summary"].startswith(JOB_NOTE.title)
+
+
+async def test_a_pagerduty_test_opens_an_incident_and_resolves_it(client) -> None:
+    with receiver(202) as (host, received):
+        channel = {"name": "pager", "address": f"pagerduty+http://key@{host}"}
+        (await client.post("/api/v1/channels", json=channel)).raise_for_status()
+        (await client.post("/api/v1/channels/pager/-/test")).raise_for_status()
+    opening, resolution = (json.loads(body) for _, _, body in received)
+    assert (opening["event_action"], resolution["event_action"]) == ("trigger", "resolve")
+    assert opening["dedup_key"] == resolution["dedup_key"]

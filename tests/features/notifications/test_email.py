@@ -5,6 +5,7 @@ from __future__ import annotations
 import ssl
 
 import pytest
+from aiosmtpd.smtp import AuthResult
 
 from app.features.notifications.channels.smtp import send
 from app.features.notifications.notifier import attempt_delivery
@@ -106,9 +107,54 @@ def test_email_trusts_the_certificate_authorities_of_the_node(tmp_path, scheme, 
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(*authority.issue("mail"))
     with mailbox(**{option: context}) as box:
-        address = f"{scheme}://127.0.0.1:{box.port}?to={VALID}"
+        address = f"{scheme}://127.0.0.1:{box.port}?to={VALID}&tls=required"
         with pytest.raises(Undelivered, match="certificate"):
             send(address, NOTE)
         with using_route(Route(HttpSettings(ca_file=authority.file))):
             send(address, NOTE)
     assert len(box.mails) == 1
+
+
+@pytest.fixture
+def untrusted(tmp_path):
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(*Authority(tmp_path).issue("mail"))
+    return context
+
+
+def test_a_local_relay_needs_a_trusted_certificate_only_for_a_password(untrusted):
+    with mailbox(tls_context=untrusted, require_starttls=True) as box:
+        server = f"127.0.0.1:{box.port}?to={VALID}"
+        send(f"smtp://{server}", NOTE)
+        for address, error in {
+            f"smtp://{server}&tls=off": "SMTP 530",
+            f"smtp://me:word@{server}": "tls=unverified",
+            f"smtp://me:word@{server}&tls=off": "password was not sent",
+        }.items():
+            with pytest.raises(Undelivered, match=error):
+                send(address, NOTE)
+    assert len(box.mails) == 1
+
+
+def test_required_tls_is_not_skipped():
+    with mailbox() as box, pytest.raises(Undelivered, match="no encryption"):
+        send(f"smtp://127.0.0.1:{box.port}?to={VALID}&tls=required", NOTE)
+    assert not box.attempts
+
+
+@pytest.mark.filterwarnings("ignore:Session.login_data")
+@pytest.mark.parametrize("excluded", ["PLAIN", "LOGIN"])
+def test_the_login_is_the_sender_and_its_password_may_be_any_text(untrusted, excluded):
+    def check(*arguments):
+        return AuthResult(
+            success=arguments[-1] == (VALID.encode(), "grüß€".encode()), handled=False
+        )
+
+    with mailbox(
+        tls_context=untrusted, authenticator=check, auth_exclude_mechanism=[excluded]
+    ) as box:
+        server = f"127.0.0.1:{box.port}?to={BUSY}&tls=unverified"
+        send(f"smtp://{VALID}:grüß€@{server}", NOTE)
+        with pytest.raises(Undelivered, match="SMTP 535"):
+            send(f"smtp://{VALID}:grün@{server}", NOTE)
+    assert [mail["From"] for _, mail in box.mails] == [VALID]

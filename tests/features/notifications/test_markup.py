@@ -69,7 +69,8 @@ def body_for(service, query=""):
 
 def check_slack():
     body = body_for("slack")
-    assert assert_plain_markdown(body["text"]) == TITLE  # as Mattermost and Rocket.Chat read it
+    shown = assert_plain_markdown(body["text"])  # as Mattermost and Rocket.Chat read it
+    assert shown.split() == f"{TITLE} {COMMENT} The run: {LINK}".split()
     assert "<" not in body["text"]
     header, rich_text = body["blocks"]
     assert header["text"] == {"type": "plain_text", "text": TITLE}

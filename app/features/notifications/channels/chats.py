@@ -83,7 +83,8 @@ def _slack(url: str, note: NotificationContent) -> tuple[str, Document]:
         label = {"type": "plain_text", "text": "Acknowledge"}
         button = {"type": "button", "action_id": "0", "text": label, "value": note.command}
         blocks.append({"type": "actions", "elements": [button]})
-    return url, {"text": markup.slack_fallback(note.title), "blocks": blocks}
+    text = markup.slack_fallback(f"{note.title}\n{note.summary}", note.links)
+    return url, {"text": text, "blocks": blocks}
 
 
 def _discord(url: str, note: NotificationContent) -> tuple[str, Document]:

@@ -39,4 +39,6 @@ def send(address: str, note: NotificationContent) -> None:
         "dedup_key": note.thread,
         "payload": payload | {"severity": "error"},
     }
+    if note.is_test:
+        post(f"{scheme}://{host}/v2/enqueue", event | alert | {"event_action": "trigger"})
     post(f"{scheme}://{host}/v2/enqueue", event | alert)

@@ -4,8 +4,8 @@ Example address:
 
 `smtp://user:password@host:587?to=ops@example.com&from=chronos@example.com`
 
-With `smtps`, TLS is used from the start. `smtp` uses STARTTLS if the server offers it, and requires
-it before sending a password. All emails about one incident form one thread.
+With `smtps`, TLS is used from the start. `smtp` uses STARTTLS according to the `tls` parameter. A
+password is never sent without TLS. All emails about one incident form one thread.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from __future__ import annotations
 import smtplib
 import socket
 import ssl
+from base64 import b64encode
 from collections import OrderedDict, defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
@@ -27,11 +28,12 @@ from app.features.notifications.sending import (
     Undelivered,
     current_route,
 )
+from engine.core.hosts import is_this_machine
 from engine.dispatch.credentials.tls import shared_context
 from engine.dispatch.http.outbound import HostRefused
 from engine.model.connection import Connection
 from engine.model.incident import NotificationReason
-from engine.model.kinds.channel import mail_parameter
+from engine.model.kinds.channel import mail_parameter, mail_tls_mode
 
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
@@ -76,6 +78,19 @@ class _Smtp(smtplib.SMTP):
             self.refusals[recip] = _Reply.of(code, text)
         return code, text
 
+    def log_in(self, user: str, password: str) -> None:
+        """Log in with credentials in UTF-8 (RFC 4616), which `login` would encode as ASCII."""
+        if (user + password).isascii():
+            self.login(user, password)
+            return
+        has_plain = "PLAIN" in self.esmtp_features.get("auth", "").upper().split()
+        code, text = self.docmd("AUTH", "PLAIN" if has_plain else "LOGIN")
+        for response in [f"\0{user}\0{password}"] if has_plain else [user, password]:
+            if code == 334:
+                code, text = self.docmd(b64encode(response.encode()).decode())
+        if code != 235:
+            raise smtplib.SMTPAuthenticationError(code, text)
+
 
 class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
     """An SMTP client that uses TLS from the start."""
@@ -118,7 +133,9 @@ def _build_mail(address: str, note: NotificationContent) -> EmailMessage:
             is_final=True,
         )
     mail["Subject"] = " ".join(note.title.split())
-    mail["From"] = next(iter(mail_parameter(address, "from")), f"chronos@{host}")
+    login = unquote(urlsplit(address).username or "")
+    default_sender = login if "@" in login else f"chronos@{host}"
+    mail["From"] = next(iter(mail_parameter(address, "from")), default_sender)
     mail["Date"] = formatdate(localtime=False)
     mail["Message-ID"] = f"<{note.id}@{host}>"
     mail["References"] = f"<{note.thread}@{host}>"
@@ -142,6 +159,10 @@ def _transmit(address: str, mail: EmailMessage, recipients: list[str]) -> dict[s
         outcome = _Reply("the server closed the connection", is_temporary=True)
     except (smtplib.SMTPNotSupportedError, HostRefused) as error:
         outcome = _Reply(str(error), is_temporary=False)
+    except ssl.SSLCertVerificationError as error:
+        hint = "add its issuer to dispatcher.http.ca_file, or tls=unverified to the address"
+        reason = f"the server's certificate is not trusted: {error.verify_message}; {hint}"
+        outcome = _Reply(reason, is_temporary=True)
     except (OSError, Undelivered) as error:
         outcome = _Reply(str(error) or type(error).__name__, is_temporary=True)
     return {name: refusals.get(name, outcome) for name in recipients}
@@ -149,25 +170,35 @@ def _transmit(address: str, mail: EmailMessage, recipients: list[str]) -> dict[s
 
 @contextmanager
 def _session(address: str) -> Iterator[_Smtp]:
-    """Connect to a channel's SMTP server, start TLS if it is offered, and log in."""
+    """Connect to a channel's SMTP server, start TLS as its mode requires, and log in."""
     parts = urlsplit(address)
     host, port = parts.hostname or "", parts.port or PORTS[parts.scheme]
-    context = shared_context(Connection(address), current_route().settings.ca_file)
+    mode = mail_tls_mode(address)
+    is_local_relay = parts.scheme == "smtp" and not parts.username and is_this_machine(address)
+    if mode == "unverified" or (mode == "auto" and is_local_relay):
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    else:
+        context = shared_context(Connection(address), current_route().settings.ca_file)
     if parts.scheme == "smtps":
         server: _Smtp = _SmtpOverTls(host, port, timeout=TIMEOUT_S, context=context)
     else:
         server = _Smtp(host, port, timeout=TIMEOUT_S)
     with closing(server):
         server.ehlo()
-        if parts.scheme == "smtp" and server.has_extn("starttls"):
+        if parts.scheme == "smtp" and mode != "off" and server.has_extn("starttls"):
             server.starttls(context=context)
             server.ehlo()
+        needs_tls = parts.username or mode in ("required", "unverified")
+        if needs_tls and not isinstance(server.sock, ssl.SSLSocket):
+            cause = (
+                "TLS is off" if mode == "off" else f"the SMTP server {host} offers no encryption"
+            )
+            raise Undelivered(
+                f"{cause}, so the {'password' if parts.username else 'email'} was not sent"
+            )
         if parts.username:
-            if not isinstance(server.sock, ssl.SSLSocket):
-                raise Undelivered(
-                    f"the SMTP server {host} offers no encryption, so the password was not sent"
-                )
-            server.login(unquote(parts.username), unquote(parts.password or ""))
+            server.log_in(unquote(parts.username), unquote(parts.password or ""))
         yield server
         with suppress(OSError):  # the server already has the email
             server.quit()
