@@ -8,10 +8,8 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Any, Final, NamedTuple, Protocol, TypeVar
-from urllib.parse import unquote
-
-import orjson
+from functools import partial
+from typing import Final, NamedTuple, Protocol, TypeVar
 
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
@@ -22,12 +20,12 @@ from engine.model.connection import Connection
 from engine.model.events.event import (
     CLUSTER_EVENT_PREFIX,
     EVENT_BYTES_MAX,
-    STRUCTURED,
+    TOO_LARGE_INTEGER,
     Event,
-    data_of,
     event_of,
 )
-from engine.model.jobs.cloudevent import BINDINGS, KAFKA, Binding
+from engine.model.events.incoming import cloud_events, data_of, only_event
+from engine.model.jobs.cloudevent import BINDINGS, KAFKA
 
 READ_BATCH_MAX: Final = 1_000
 """Maximum number of messages read from a source at once, which is what one log entry holds."""
@@ -42,7 +40,6 @@ LOOKBACK_MAX_US: Final = 7 * 86_400_000_000
 TYPE: Final = f"{CLUSTER_EVENT_PREFIX}message.received"
 """Event type given to a message that is not a CloudEvent."""
 T = TypeVar("T")
-_REQUIRED_ATTRIBUTES: Final = frozenset({"specversion", "id", "source", "type"})
 
 
 class SourceMessage(NamedTuple):
@@ -140,60 +137,34 @@ sources: Final[Registry[SourceOpener]] = Registry(
 
 
 def event_from_message(message: SourceMessage, protocol: str, topic: str, now: str) -> Event:
-    """Convert a message to a CloudEvent that can always be stored.
+    """Convert a message to a CloudEvent that can be stored.
 
     A message that is not itself a CloudEvent becomes the data of a new event.
 
     >>> event_from_message(SourceMessage("orders/0/7", b'{"n": 1}'), "kafka", "orders", "")["data"]
     {'n': 1}
-    """
-    position, source = message.place or new_request_id(), f"/{protocol}/{topic}"
-    for read in (_parse_cloud_event, _parse_data, _parse_text):
-        with suppress(InvalidDocument, ValueError, TypeError, RecursionError):
-            attributes = read(message, BINDINGS.get(protocol, KAFKA))
-            return event_of(
-                attributes, identity=position, now=message.time or now, source=source, type_=TYPE
-            )
-    raise AssertionError(
-        "bug: even the plain-text fallback could not convert a message to an event"
-    )
-
-
-def _parse_cloud_event(message: SourceMessage, binding: Binding) -> dict[str, Any]:
-    """Parse a CloudEvent from a message's headers (binary mode) or body (structured mode).
 
     Raises:
-        ValueError: the message is not a CloudEvent.
+        InvalidDocument: the message is a CloudEvent with a number that would lose digits.
     """
-    if message.kind.partition(";")[0].strip().lower() == STRUCTURED:
-        attributes = orjson.loads(message.body)
-    else:
-        # AMQP allows either an underscore or a colon after the prefix.
-        prefixes = tuple({binding.prefix, binding.prefix.replace("Events_", "Events:")})
-        attributes = {
-            name[len(binding.prefix) :]: unquote(value) if binding.is_encoded else value
-            for name, value in message.headers.items()
-            if name.startswith(prefixes)
-        }
-        if message.body:
-            attributes |= ({"datacontenttype": message.kind} if message.kind else {}) | _parse_data(
-                message, binding
-            )
-    if not isinstance(attributes, dict) or not attributes.keys() >= _REQUIRED_ATTRIBUTES:
-        raise ValueError("the message is not a CloudEvent")
-    return attributes
-
-
-def _parse_data(message: SourceMessage, _: Binding) -> dict[str, Any]:
-    kind = message.kind.partition(";")[0].strip().lower()
-    parsed = data_of(kind, message.body)
-    # A body without a media type may be plain text.
-    return parsed if kind or "data" in parsed else _parse_text(message, _)
-
-
-def _parse_text(message: SourceMessage, _: Binding) -> dict[str, Any]:
-    """Treat a message as plain text, for when it wrongly claims to be JSON or an event."""
-    return data_of("text/plain", message.body)
+    binding = BINDINGS.get(protocol, KAFKA)
+    complete = partial(
+        event_of,
+        identity=message.place or new_request_id(),
+        now=message.time or now,
+        source=f"/{protocol}/{topic}",
+        type_=TYPE,
+    )
+    try:
+        events = cloud_events(message.headers, message.kind, message.body, binding)
+        if event := only_event(events, message.kind):
+            return complete(event)
+    except InvalidDocument as error:
+        if TOO_LARGE_INTEGER in error.problems:
+            raise
+    with suppress(InvalidDocument):
+        return complete(data_of(message.kind, message.body, binding))
+    return complete(data_of("text/plain", message.body, binding))  # it wrongly claims to be JSON
 
 
 # Names that extensions written for release 0.1.0 import.

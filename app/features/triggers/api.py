@@ -14,13 +14,13 @@ from starlette.responses import Response
 from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
-from app.api.problems import Refusal, Reply, answer, fetched, invalid
+from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, check
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.writes import SubscriptionWrites
 from app.features.triggers.metrics import source_states
-from app.features.triggers.results import event_results
+from app.features.triggers.results import check_event_count, event_results
 from app.features.triggers.schemas import (
     EventLog,
     LoggedEvent,
@@ -39,12 +39,11 @@ from engine.model.events.event import (
     BATCH,
     CLUSTER_EVENT_PREFIX,
     EVENTS_PER_REQUEST_MAX,
-    PREFIX,
     STRUCTURED,
     Event,
-    binary_event,
     event_of,
 )
+from engine.model.events.incoming import cloud_events, decode_json, events_in
 from engine.model.kinds import KINDS
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
 
@@ -108,6 +107,7 @@ async def send_events(
     services = services_of(request)
     now = rfc3339(services.clock.now_us())
     written = await _read_events(request)
+    check_event_count(written)
     events, problems = [], []
     gate, actor = node_services(request).gate, actor_of(request)
     for number, raw_event in enumerate(written):
@@ -175,36 +175,26 @@ async def validate_event_sender(
 
 async def _read_events(request: Request) -> list[Event]:
     """Read the events from a request, before defaults and validation are applied."""
-    kind = content_type(request)
-    # A structured event may repeat its attributes in headers.
-    if f"{PREFIX}specversion" in request.headers and kind not in (STRUCTURED, BATCH):
-        return [binary_event(request.headers, kind, await body_of(request))]
-    value = await (_read_json_fast(request) if kind == BATCH else read_json(request))
-    if kind == BATCH or isinstance(value, list):
-        if not isinstance(value, list) or not all(isinstance(item, dict) for item in value):
-            raise invalid("body", "is not a list of events", 'send [{"id": "1", "data": {}}]')
-        if len(value) > EVENTS_PER_REQUEST_MAX:
-            message = (
-                f"the request has {len(value):,} events, "
-                f"but the limit is {EVENTS_PER_REQUEST_MAX:,}"
-            )
-            raise Refusal("TOO_LARGE", message)
-        return value
-    is_event = isinstance(value, dict) and (kind == STRUCTURED or {"type", "data"} <= value.keys())
-    if kind in YAML_TYPES and not is_event:
+    kind, body = content_type(request), await body_of(request)
+    try:
+        events = cloud_events(request.headers, request.headers.get("content-type", ""), body)
+    except InvalidDocument:
+        if kind in (STRUCTURED, BATCH):
+            await read_json(request)  # reports a syntax error as all other routes do
+        raise
+    if events is not None:
+        return events
+    value = await read_json(request)  # checks a handwritten body, but rounds large JSON integers
+    if kind not in YAML_TYPES:
+        return events_in(decode_json(text_of(request, body)), kind)
+    events = events_in(value, kind)
+    if events == [{"data": value}]:
         from app.formats.document import parse  # most clients send only JSON
 
-        text = text_of(request, await body_of(request))
-        (value,) = parse(text, "body", field="data", warn=warn_about_body)
-    return [value if is_event else {"data": value}]
-
-
-async def _read_json_fast(request: Request) -> Any:
-    """Parse a machine-generated JSON body with the fast parser."""
-    try:
-        return orjson.loads(await body_of(request))
-    except orjson.JSONDecodeError:
-        return await read_json(request)  # the slower parser explains what is wrong
+        (events[0]["data"],) = parse(
+            text_of(request, body), "body", field="data", warn=warn_about_body
+        )
+    return events
 
 
 @all_triggers.get("/sources", responses=errors(503))

@@ -20,7 +20,7 @@ from app.features.triggers.metrics import SourceStates
 from app.features.triggers.writes import EventWrites
 from engine.core.clock import Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, InvalidDocument
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.replies import describe_error as reason_of
@@ -175,7 +175,10 @@ class SourceReader:
             try:
                 event = event_from_message(message, self._protocol, self._spec.topic, now)
             except Exception as error:
-                report_item_failure("message", f"{self._name} {message.place}", error)
+                if isinstance(error, InvalidDocument):
+                    log.warning("message skipped: invalid", trigger=self._name, id=message.place)
+                else:
+                    report_item_failure("message", f"{self._name} {message.place}", error)
                 placeholder = event_from_message(SourceMessage("", b""), self._protocol, "", now)
                 skipped.append((placeholder, f"left out: {describe_error(error)}"))
                 continue

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Any, Final
+from typing import Annotated, Any, Final
 
-from fastapi import APIRouter
+from fastapi import APIRouter, Query
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse
 
@@ -13,14 +13,14 @@ from app.api.deps import node_services
 from app.api.envelope import Envelope, documents
 from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import TypedRoute
-from app.features.triggers.results import event_results
+from app.features.triggers.results import check_event_count, event_results
 from app.features.triggers.schemas import ReceivedEvents
 from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
 from engine.model.events.event import EVENT_BYTES_MAX, event_of
-from engine.model.events.hooks import SENDERS, challenge_of, hook_event
+from engine.model.events.hooks import SENDERS, challenge_of, hook_cloud_events, hook_event
 from engine.model.events.signatures import Hook
 from engine.model.resource import key_of
 
@@ -37,7 +37,12 @@ _REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
     openapi_extra=_REQUEST_BODY_SCHEMA,
 )
 async def take_hook(
-    request: Request, namespace: str, name: str
+    request: Request,
+    namespace: str,
+    name: str,
+    cloudevents: Annotated[
+        bool, Query(description="Read CloudEvents in every mode as `POST /api/v1/events` does.")
+    ] = False,
 ) -> Reply[ReceivedEvents] | PlainTextResponse:
     """Receive a webhook from GitHub, GitLab, Stripe or another sender for a trigger.
 
@@ -72,11 +77,13 @@ async def take_hook(
         raise suspended(name, suspension)  # so that the sender can redeliver it
     if sender == "slack" and (challenge := challenge_of(hook)):
         return PlainTextResponse(challenge)
-    event_fields = hook_event(sender, hook)
-    if event_fields is None:
-        return answer({"events": []}, 202)
-    event = event_of(event_fields, identity=new_request_id(), now=rfc3339(now))
-    (fates,) = await services.gate.writer(EventWrites).take(
-        [event], actor="", only=key, can_redirect=True
+    written = hook_cloud_events(sender, hook) if cloudevents else None
+    if written is None:
+        event = hook_event(sender, hook, trigger.body.get("event_types", ()))
+        written = [event] if event else []
+    check_event_count(written)
+    events = [event_of(fields, identity=new_request_id(), now=rfc3339(now)) for fields in written]
+    fates = await services.gate.writer(EventWrites).take(
+        events, actor="", only=key, can_redirect=True
     )
-    return answer({"events": [event_results(event, fates)]}, 202)
+    return answer({"events": [*map(event_results, events, fates)]}, 202)

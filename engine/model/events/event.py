@@ -6,14 +6,11 @@ sender adds. The field names are those of the specification.
 
 from __future__ import annotations
 
+import json
 import re
-from base64 import b64encode
 from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, TypeAlias
-from urllib.parse import unquote
-
-import msgspec
 
 from engine.core.errors import InvalidDocument, Problem
 
@@ -33,7 +30,6 @@ EVENTS_PER_REQUEST_MAX: Final = 1_000
 TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
-PREFIX: Final = "ce-"
 _SPEC_VERSION: Final = re.compile(r"0\.[1-3]|1(\.\d+){0,2}")
 DEFAULT_SOURCE: Final = "/api/v1/events"
 DEFAULT_TYPE: Final = "untyped"
@@ -52,8 +48,12 @@ HOPS_MAX: Final = 25
 """Maximum number of times that an event may be forwarded before it is treated as a loop."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
-_QUOTED: Final = re.compile(r'"((?:[^"\\]|\\.)*)"')
-_ESCAPE: Final = re.compile(r"\\(.)")
+_INTEGERS: Final = range(-(2**63), 2**64)
+TOO_LARGE_INTEGER: Final = Problem(
+    "data",
+    "cannot be stored as JSON: an integer exceeds the 64-bit range, and would lose digits",
+    "send that value as a string",
+)
 TOO_DEEP: Final = Problem(
     "data",
     f"is nested too deeply: an event has at most {DEPTH_MAX} levels of arrays and objects",
@@ -122,7 +122,10 @@ def event_of(
         problems.append(Problem("specversion", "is not a known CloudEvents version", 'send "1.0"'))
     if not event["id"]:
         problems.append(Problem("id", "is empty"))
-    if problem := _encoding_problem(event):
+    if (problem := _encoding_problem(event)) is TOO_LARGE_INTEGER:
+        event = json.loads(json.dumps(event, default=str), parse_int=_storable_number)
+        problem = _encoding_problem(event)
+    if problem:
         problems.append(problem)
     if problems:
         raise InvalidDocument(problems)
@@ -139,6 +142,14 @@ def identity_of(event: Event) -> tuple[str, str]:
     return "" if event["source"] == DEFAULT_SOURCE else event["source"], event["id"]
 
 
+def _storable_number(digits: str) -> int | float:
+    """Read a large integer as a float if that loses no digit, since JavaScript writes floats so."""
+    from decimal import Decimal  # few events have such numbers
+
+    integer, rounded = int(digits), float(digits)
+    return rounded if integer not in _INTEGERS and Decimal(repr(rounded)) == integer else integer
+
+
 def _encoding_problem(event: Event) -> Problem | None:
     """Return why an event cannot be stored as JSON, or None if it can."""
     import orjson  # only nodes have it, and a plain chronosctl imports this module too
@@ -148,6 +159,8 @@ def _encoding_problem(event: Event) -> Problem | None:
     except orjson.JSONEncodeError as error:
         if _is_too_deep(event):
             return TOO_DEEP
+        if "64-bit" in str(error):
+            return TOO_LARGE_INTEGER
         return Problem("data", f"cannot be stored as JSON: {error}", "send that value as a string")
     may_be_too_deep = text.count(b"[") + text.count(b"{") > DEPTH_MAX
     return TOO_DEEP if may_be_too_deep and _is_too_deep(event) else None
@@ -163,56 +176,3 @@ def _is_too_deep(event: Event) -> bool:
             if isinstance(child, dict | list)
         ]
     return bool(level)
-
-
-def binary_event(headers: Mapping[str, str], kind: str, body: bytes) -> Event:
-    """Parse a binary-mode CloudEvent, whose attributes are headers and whose data is the body.
-
-    >>> binary_event({"ce-id": "1", "ce-type": "a%20b"}, "application/json", b'{"n": 1}')
-    {'id': '1', 'type': 'a b', 'datacontenttype': 'application/json', 'data': {'n': 1}}
-    >>> binary_event({"ce-id": "1"}, "image/png", b"...")["data_base64"]
-    'Li4u'
-
-    Raises:
-        InvalidDocument: a header or the body is not correctly encoded.
-    """
-    event: Event = {
-        name.removeprefix(PREFIX): _header_attribute(name, value)
-        for name, value in headers.items()
-        if name.startswith(PREFIX)
-    }
-    if not body:
-        return event
-    if kind:
-        event["datacontenttype"] = headers.get("content-type", kind)  # with its parameters
-    return event | data_of(kind, body)
-
-
-def _header_attribute(name: str, value: str) -> str:
-    """Decode a header as the CloudEvents HTTP binding requires: unquote, then percent-decode."""
-    if quoted := _QUOTED.fullmatch(value):
-        value = _ESCAPE.sub(r"\1", quoted[1])
-    try:
-        return unquote(value, errors="strict")
-    except UnicodeDecodeError:
-        problem = Problem(
-            name[:60], "is not percent-encoded UTF-8", "write a literal percent sign as %25"
-        )
-        raise InvalidDocument([problem]) from None
-
-
-def data_of(kind: str, body: bytes) -> dict[str, Any]:
-    """Return an event's data field for a body: JSON, text or base64, by its media type."""
-    is_json = kind in ("", "application/json", "text/json") or kind.endswith("+json")
-    try:
-        text = body.decode()
-        if is_json:
-            return {"data": msgspec.json.decode(text)}
-        if kind.startswith("text/") or kind.endswith(("/xml", "+xml", "/yaml", "urlencoded")):
-            return {"data": text}
-    except RecursionError:
-        raise InvalidDocument([TOO_DEEP]) from None
-    except (ValueError, msgspec.DecodeError):
-        if is_json and kind:
-            raise InvalidDocument([Problem("body", f"is not {kind}")]) from None
-    return {"data_base64": b64encode(body).decode()}

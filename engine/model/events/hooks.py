@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 from urllib.parse import parse_qs
 
-import msgspec
-
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.model.events.event import TOO_DEEP, Event
+from engine.model.events.event import Event, event_of, matches_event_type
+from engine.model.events.incoming import cloud_events, decode_json, only_event
 from engine.model.events.signatures import SCHEMES, Hook, constant_time_equal
 
 
@@ -100,28 +100,46 @@ SENDERS: Final[dict[SenderName, Sender]] = {
 """Webhook senders by the name used in triggers. `token` suits any that can set a header."""
 
 
-def hook_event(name: SenderName, hook: Hook) -> Event | None:
-    """Convert a verified webhook request to an event; return None for a test ping.
+def hook_cloud_events(name: SenderName, hook: Hook) -> list[Event] | None:
+    """Parse the CloudEvents in a verified webhook request, or return None if it has none."""
+    headers = hook.headers if name == "token" else {}  # no signature covers the ce- headers
+    return cloud_events(headers, hook.get_header("content-type"), hook.body)
+
+
+def hook_event(name: SenderName, hook: Hook, event_types: Sequence[str] = ()) -> Event | None:
+    """Convert a verified webhook request to an event whose data is the body; None for a test ping.
+
+    A CloudEvent of a `token` sender keeps its attributes. Stored triggers rely on two exceptions:
+    an `Idempotency-Key` is the ID, and the body's type applies if `event_types` selects it.
 
     Raises:
-        InvalidDocument: the request body is not JSON.
+        InvalidDocument: the request body is neither JSON nor the data of a CloudEvent.
     """
     if hook.get_header("x-github-event") == "ping":
         return None
-    body = hook.body
+    body, cloud_event = hook.body, _valid_cloud_event(hook) if name == "token" else {}
     if hook.get_header("content-type").startswith("application/x-www-form-urlencoded"):
         body = parse_qs(body.decode(errors="replace")).get("payload", [""])[0].encode()
     try:
-        data = msgspec.json.decode(body)
-    except msgspec.DecodeError:
-        raise InvalidDocument(
-            [Problem("body", "is not JSON", "configure the sender to send JSON")]
-        ) from None
-    except RecursionError:
-        raise InvalidDocument([TOO_DEEP]) from None
+        data = decode_json(body)
+    except InvalidDocument:
+        if cloud_event:
+            return cloud_event
+        raise
     identity, kind = SENDERS[name].event(hook, data)
-    event: Event = {"source": name, "type": kind, "data": data}
+    event: Event = {"source": name, "type": kind, **cloud_event, "data": data}
+    event.pop("data_base64", None)
+    if kind and isinstance(kind, str) and matches_event_type(kind, event_types or ["*"]):
+        event["type"] = kind
     return event | {"id": identity} if identity else event
+
+
+def _valid_cloud_event(hook: Hook) -> Event:
+    with suppress(InvalidDocument):
+        if event := only_event(hook_cloud_events("token", hook), hook.get_header("content-type")):
+            event_of(event, identity="", now="")
+            return event
+    return {}
 
 
 def challenge_of(hook: Hook) -> str:
@@ -129,8 +147,8 @@ def challenge_of(hook: Hook) -> str:
     if b"url_verification" not in hook.body:
         return ""
     try:
-        data = msgspec.json.decode(hook.body)
-    except (msgspec.DecodeError, RecursionError):
+        data = decode_json(hook.body)
+    except InvalidDocument:
         return ""
     return (
         str(_get_field(data, "challenge")) if _get_field(data, "type") == "url_verification" else ""
