@@ -55,7 +55,8 @@ def step_output(whole: WholeResponse) -> str:
 def http_response(body: bytes, notes: ResponseMetadata, total_bytes: int) -> WholeResponse:
     """Return a whole HTTP response. `body` is the stored part of `total_bytes` received."""
     if total_bytes > len(body):
-        return WholeResponse(headers=notes.headers, output=_OVER_LIMIT)
+        is_poll = len(body) < RESPONSE_BYTES_MAX  # less of a status response is kept
+        return WholeResponse(headers=notes.headers, output=TOO_LARGE if is_poll else _OVER_LIMIT)
     if notes.coding and body:
         plain = decompress_body(body, notes.coding, RESPONSE_BYTES_MAX + 1)
         if plain is None:

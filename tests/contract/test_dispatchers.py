@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from engine.core.clock import SystemClock
-from engine.dispatch.dispatcher import Request, WorkerLimits
+from engine.dispatch.dispatcher import Request, TargetRejection, WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.secrets.substitution import Secret
 from engine.dispatch.worker import Worker
@@ -157,6 +157,18 @@ def test_a_step_output_is_not_truncated(bench: DispatchHarness, target: Target) 
 def test_a_step_output_is_standard_output_only(bench: DispatchHarness, target: Target) -> None:
     assert bench.output(target.warning()) == "1.10"
     assert sorted(bench.results[0].response.split()) == ["1.10", "deprecated"]
+
+
+@pytest.mark.target_has("talkative")
+def test_a_success_condition_reads_the_whole_response(
+    bench: DispatchHarness, target: Target
+) -> None:
+    condition = f"size(response.body) <= {RESPONSE_LIMIT}"
+    result = bench.one(target.talkative() | {"success_condition": condition})
+    assert result.error == f"the success condition is false: {condition}"
+    assert isinstance(result, TargetRejection)  # which circuit breakers ignore
+    assert not (result.is_in_doubt or result.output or result.whole)
+    assert len(result.response) <= RESPONSE_LIMIT
 
 
 @pytest.mark.target_has("talkative")

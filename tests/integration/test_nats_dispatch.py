@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import nats
 import pytest
 
 from engine.core.clock import SystemClock
@@ -23,6 +25,7 @@ pytestmark = pytest.mark.external
 
 RIGHTS = {
     "ann": {"publish": ["open.*"], "subscribe": ["_INBOX.>"]},
+    "service": {"publish": [">"], "subscribe": [">"]},
     "deaf": {"publish": ["open.*"], "subscribe": ["open.*"]},
 }
 
@@ -98,6 +101,23 @@ def test_the_error_quotes_the_server_or_the_operating_system(
     # to the reply may already have published its request.
     assert not result.is_in_doubt or how.get("user") == "deaf"
     assert not caplog.records
+
+
+@pytest.mark.parametrize(
+    ("delivery", "reason"),
+    [("request", "reported an error: 500 disk full"), ("jetstream", "did not come from a stream")],
+)
+async def test_a_reply_is_not_always_a_success(bench: Bench, delivery: str, reason: str) -> None:
+    async def respond(message):
+        headers = {"Nats-Service-Error": "disk full", "Nats-Service-Error-Code": "500"}
+        await service.publish(message.reply, b'{"ok":false}', headers=headers)
+
+    url = f"nats://service:secret@127.0.0.1:{bench.server.port}"
+    async with await nats.connect(url, connect_timeout=60) as service:
+        await service.subscribe("open.service", cb=respond)
+        await service.request("open.service", timeout=60)  # the subscription is active
+        result = await asyncio.to_thread(bench.sent, subject="open.service", delivery=delivery)
+    assert reason in result.error
 
 
 @pytest.mark.delivery

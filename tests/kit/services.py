@@ -789,7 +789,7 @@ class Peer:
                 peer.calls += 1
                 assert peer.service is not None
                 peer.faults = peer.service.faults(self.command, self.path, self.headers, body)
-                text = json.dumps(peer.faults).encode() if peer.faults else b""
+                text = json.dumps(peer.faults).encode() if peer.faults else peer.reply
                 self.send_response(400 if peer.faults else peer.service.status)
                 self.send_header("Content-Length", str(len(text)))
                 self.end_headers()
@@ -805,7 +805,8 @@ class Peer:
         self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
         threading.Thread(target=self.server.serve_forever, daemon=True).start()
 
-    def expect(self, service: Service) -> None:
+    def expect(self, service: Service, reply: str = "") -> None:
+        self.reply = reply.encode()
         self.service, self.faults, self.calls = service, [], 0
 
     def instead_of(self, url: str) -> tuple[str, str]:

@@ -59,7 +59,13 @@ EXAMPLES: Final[dict[str, Document]] = {
     ANSWER: {
         "job": _JOB,
         "run": _RUN,
-        "answer": {"status": 200, "body": '{"ok":true}', "error": "", "took_ms": 120},
+        "answer": {
+            "status": 200,
+            "body": '{"ok":true}',
+            "error": "",
+            "took_ms": 120,
+            "headers": {},
+        },
     },
     AFTER: {
         "job": _JOB,

@@ -146,11 +146,11 @@ def of_answer(job: Job, result: AttemptResult) -> tuple[Document, str]:
     is_cut = job.spec.protocol in LOG_PROTOCOLS and len(output) > len(whole.body)
     answer = {
         "status": result.status_code,
-        "headers": redacted_headers(whole.headers),
         "body": output if is_cut else whole.body,
-        **({"output": output} if whole.output else {}),
         "error": result.error,
         "took_ms": (result.finished_us - result.started_us) // 1000,
+        "headers": redacted_headers(whole.headers),
+        **({"output": output} if whole.output else {}),
     }
     if len(encode(answer)) > INPUT_BYTES_MAX:
         missing = f"exceeds the limit of {INPUT_BYTES_MAX >> 20} MiB"

@@ -4,8 +4,9 @@ version: "1.0.0"
 title: ClickHouse backup
 description: >-
   Creates a timestamped backup with the clickhouse-backup server, and uploads it to remote storage.
+  The run does not wait for the result.
 icon: storage
-tags: [clickhouse, backup, s3]
+tags: [clickhouse, backup, s3, starts-only]
 documentation: https://github.com/Altinity/clickhouse-backup#api
 variables:
   backup_url: {type: url, title: clickhouse-backup, description: The REST API of clickhouse-backup server., required: true, example: "http://clickhouse.example.org:7171"}

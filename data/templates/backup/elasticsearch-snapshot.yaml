@@ -4,12 +4,12 @@ version: "1.1.0"
 title: Elasticsearch snapshot
 description: >-
   Takes a snapshot, named after the date, into a registered repository. Elasticsearch responds
-  immediately and continues in the background.
+  immediately and continues in the background. The run does not wait for the result.
 changes: >-
   The indices can be named, unavailable ones are skipped, failed attempts wait longer, and the
   metadata says who asked.
 icon: database
-tags: [elasticsearch, snapshot]
+tags: [elasticsearch, snapshot, starts-only]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/create-snapshot-api.html
 variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}

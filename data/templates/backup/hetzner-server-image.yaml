@@ -3,9 +3,9 @@ name: hetzner-server-image
 version: "1.0.0"
 title: Hetzner Cloud server image
 description: >-
-  Creates a labelled image of a running server.
+  Creates a labelled image of a running server. The run does not wait for the result.
 icon: dns
-tags: [hetzner, vm, snapshot]
+tags: [hetzner, vm, snapshot, starts-only]
 documentation: https://docs.hetzner.cloud/reference/cloud#server-actions-create-image-from-a-server
 variables:
   server: {type: integer, title: Server, description: The numeric ID of the server., required: true, example: 42, min: 1}

@@ -3,9 +3,9 @@ name: airflow-3-dag-run
 version: "1.0.0"
 title: Airflow 3 DAG run
 description: >-
-  Starts a DAG run through the public API of Airflow 3.
+  Starts a DAG run through the public API of Airflow 3. The run does not wait for the result.
 icon: schema
-tags: [airflow, dag]
+tags: [airflow, dag, starts-only]
 documentation: https://airflow.apache.org/docs/apache-airflow/stable/security/api.html
 variables:
   airflow_url: {type: url, title: Airflow, required: true, example: "https://airflow.example.org"}

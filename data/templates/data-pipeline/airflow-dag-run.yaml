@@ -3,11 +3,11 @@ name: airflow-dag-run
 version: "1.0.1"
 title: Airflow 2 DAG run
 description: >-
-  Starts a DAG run through the stable REST API of Airflow 2.
+  Starts a DAG run through the stable REST API of Airflow 2. The run does not wait for the result.
 changes: >-
   Airflow 3 has a template of its own.
 icon: schema
-tags: [airflow, dag]
+tags: [airflow, dag, starts-only]
 documentation: https://airflow.apache.org/docs/apache-airflow/2.10.5/stable-rest-api-ref.html#operation/post_dag_run
 variables:
   airflow_url: {type: url, title: Airflow, required: true, example: "https://airflow.example.org"}

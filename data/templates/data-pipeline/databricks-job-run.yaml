@@ -3,11 +3,11 @@ name: databricks-job-run
 version: "1.1.0"
 title: Databricks job run
 description: >-
-  Runs a job of a workspace now, with one job parameter.
+  Runs a job of a workspace now, with one job parameter. The run does not wait for the result.
 changes: >-
   A run is not started twice if the response to the first request was lost.
 icon: hub
-tags: [databricks, spark]
+tags: [databricks, spark, starts-only]
 documentation: https://docs.databricks.com/api/workspace/jobs/runnow
 variables:
   workspace_url: {type: url, title: Workspace, required: true, example: "https://dbc-a1b2345c-d6e7.cloud.databricks.com"}

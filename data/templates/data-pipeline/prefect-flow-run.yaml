@@ -3,9 +3,9 @@ name: prefect-flow-run
 version: "1.0.0"
 title: Prefect flow run
 description: >-
-  Creates a flow run from a deployment.
+  Creates a flow run from a deployment. The run does not wait for the result.
 icon: water
-tags: [prefect, flow]
+tags: [prefect, flow, starts-only]
 documentation: https://docs.prefect.io/v3/api-ref/rest-api/server/deployments/create-flow-run-from-deployment
 variables:
   prefect_url: {type: url, title: Prefect API, description: "For Prefect Cloud, include the account and workspace.", required: true, example: "http://prefect.example.org:4200/api"}

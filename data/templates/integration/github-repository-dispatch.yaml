@@ -3,9 +3,10 @@ name: github-repository-dispatch
 version: "1.0.0"
 title: GitHub repository event
 description: >-
-  Sends a repository_dispatch event to every workflow that listens to its type.
+  Sends a repository_dispatch event to every workflow that listens to its type. The run does not
+  wait for the result.
 icon: hub
-tags: [github, ci, actions]
+tags: [github, ci, actions, starts-only]
 documentation: https://docs.github.com/en/rest/repos/repos#create-a-repository-dispatch-event
 variables:
   api_url: {type: url, title: API, default: "https://api.github.com"}

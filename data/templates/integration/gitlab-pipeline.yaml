@@ -3,11 +3,11 @@ name: gitlab-pipeline
 version: "1.1.0"
 title: GitLab pipeline
 description: >-
-  Starts a pipeline with a trigger token.
+  Starts a pipeline with a trigger token. The run does not wait for the result.
 changes: >-
   No variable is sent, since new projects refuse them.
 icon: play_circle
-tags: [gitlab, ci]
+tags: [gitlab, ci, starts-only]
 documentation: https://docs.gitlab.com/ci/triggers/
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}

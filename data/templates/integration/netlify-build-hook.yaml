@@ -3,9 +3,9 @@ name: netlify-build-hook
 version: "1.0.0"
 title: Netlify build hook
 description: >-
-  Rebuilds a site, such as one that shows the day's data.
+  Rebuilds a site, such as one that shows the day's data. The run does not wait for the result.
 icon: web
-tags: [netlify, site, build]
+tags: [netlify, site, build, starts-only]
 documentation: https://docs.netlify.com/build/configure-builds/build-hooks/
 variables:
   hook: {type: secret, title: Hook, description: The last part of the hook's URL., required: true, example: 5d1b7e5a0c1b2d0008e0e9a1, pattern: "[0-9a-f]{24}"}

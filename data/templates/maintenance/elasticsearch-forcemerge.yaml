@@ -4,9 +4,9 @@ version: "1.0.0"
 title: Elasticsearch force merge
 description: >-
   Merges the segments of indices that are no longer written to. The merge continues if the
-  connection closes.
+  connection closes. The run does not wait for the result.
 icon: compress
-tags: [elasticsearch, index]
+tags: [elasticsearch, index, starts-only]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/indices-forcemerge.html
 variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}

@@ -4,9 +4,9 @@ version: "1.0.0"
 title: GitLab repository housekeeping
 description: >-
   Starts housekeeping, which packs a repository's refs and objects. With prune, it removes
-  unreachable objects.
+  unreachable objects. The run does not wait for the result.
 icon: cleaning_services
-tags: [gitlab, git]
+tags: [gitlab, git, starts-only]
 documentation: https://docs.gitlab.com/api/projects/#start-the-housekeeping-task-for-a-project
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}

@@ -3,9 +3,9 @@ name: harbor-garbage-collection
 version: "1.0.0"
 title: Harbor garbage collection
 description: >-
-  Frees the space used by unreferenced image layers.
+  Frees the space used by unreferenced image layers. The run does not wait for the result.
 icon: delete_sweep
-tags: [harbor, registry, docker]
+tags: [harbor, registry, docker, starts-only]
 documentation: https://goharbor.io/docs/main/administration/garbage-collection/
 variables:
   harbor_url: {type: url, title: Harbor, required: true, example: "https://registry.example.org"}

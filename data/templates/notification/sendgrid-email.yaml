@@ -3,9 +3,9 @@ name: sendgrid-email
 version: "1.0.0"
 title: SendGrid e-mail
 description: >-
-  Sends a plain e-mail to one address.
+  Sends a plain e-mail to one address. The run does not wait for the result.
 icon: mail
-tags: [sendgrid, mail]
+tags: [sendgrid, mail, starts-only]
 documentation: https://www.twilio.com/docs/sendgrid/api-reference/mail-send/mail-send
 variables:
   sendgrid_key: {type: secret, title: API key, required: true}

@@ -3,9 +3,10 @@ name: grafana-report
 version: "1.0.0"
 title: Send a Grafana report
 description: >-
-  Sends a report of Grafana Enterprise or Cloud by e-mail, now.
+  Sends a report of Grafana Enterprise or Cloud by e-mail, now. The run does not wait for the
+  result.
 icon: summarize
-tags: [grafana, report, mail]
+tags: [grafana, report, mail, starts-only]
 documentation: https://grafana.com/docs/grafana/latest/developers/http_api/reporting/#send-a-report
 variables:
   grafana_url: {type: url, title: Grafana, required: true, example: "https://grafana.example.org"}

@@ -3,9 +3,10 @@ name: kibana-report
 version: "1.0.0"
 title: Generate a Kibana report
 description: >-
-  Queues a report, using the POST URL that you copy from Kibana.
+  Queues a report, using the POST URL that you copy from Kibana. The run does not wait for the
+  result.
 icon: picture_as_pdf
-tags: [kibana, elasticsearch, report]
+tags: [kibana, elasticsearch, report, starts-only]
 documentation: https://www.elastic.co/docs/explore-analyze/report-and-share/automating-report-generation
 variables:
   kibana_url: {type: url, title: Kibana, required: true, example: "https://kibana.example.org:5601"}

@@ -4,9 +4,9 @@ version: "1.0.0"
 title: Refresh a Power BI semantic model
 description: >-
   Starts a refresh. Microsoft's access tokens expire after an hour, so set the API to your own
-  gateway, which must supply a fresh token.
+  gateway, which must supply a fresh token. The run does not wait for the result.
 icon: bar_chart
-tags: [power-bi, microsoft, dataset]
+tags: [power-bi, microsoft, dataset, starts-only]
 documentation: https://learn.microsoft.com/en-us/rest/api/power-bi/datasets/refresh-dataset-in-group
 variables:
   api_url: {type: url, title: API, default: "https://api.powerbi.com"}

@@ -3,9 +3,10 @@ name: dependency-track-analysis
 version: "1.0.0"
 title: Dependency-Track analysis
 description: >-
-  Compares the components of a project with the vulnerabilities that are known today.
+  Compares the components of a project with the vulnerabilities that are known today. The run does
+  not wait for the result.
 icon: bug_report
-tags: [dependency-track, sbom, vulnerabilities]
+tags: [dependency-track, sbom, vulnerabilities, starts-only]
 documentation: https://docs.dependencytrack.org/integrations/rest-api/
 variables:
   server_url: {type: url, title: Dependency-Track API, required: true, example: "https://dtrack-api.example.org"}

@@ -3,9 +3,9 @@ name: harbor-scan-all
 version: "1.0.0"
 title: Scan all images in Harbor
 description: >-
-  Starts a scan of all artifacts for known vulnerabilities.
+  Starts a scan of all artifacts for known vulnerabilities. The run does not wait for the result.
 icon: policy
-tags: [harbor, registry, vulnerabilities]
+tags: [harbor, registry, vulnerabilities, starts-only]
 documentation: https://goharbor.io/docs/main/administration/vulnerability-scanning/scan-all-artifacts/
 variables:
   harbor_url: {type: url, title: Harbor, required: true, example: "https://registry.example.org"}

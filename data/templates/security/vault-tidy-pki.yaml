@@ -3,9 +3,10 @@ name: vault-tidy-pki
 version: "1.0.0"
 title: Tidy a Vault PKI
 description: >-
-  Removes expired certificates from the store and the revocation list, after a safety period.
+  Removes expired certificates from the store and the revocation list, after a safety period. The
+  run does not wait for the result.
 icon: inventory
-tags: [vault, pki, certificate]
+tags: [vault, pki, certificate, starts-only]
 documentation: https://developer.hashicorp.com/vault/api-docs/secret/pki#tidy
 variables:
   vault_url: {type: url, title: Vault, required: true, example: "https://vault.example.org:8200"}

@@ -9,6 +9,7 @@ from typing import Any, Final
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
+from engine.model.expressions.expression import CelUnavailable
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document
 from engine.model.templates.template import (
@@ -306,6 +307,8 @@ def _check_job(template: Template, errors: _ProblemCollector) -> None:
     """Parse a template's job with sample values, so that mistakes in it are found early."""
     try:
         parse_job(render_template(template, sample_values(template)))
+    except CelUnavailable:
+        pass  # reported when the template is installed, so that the catalog still loads
     except InvalidDocument as error:
         for problem in error.problems:
             errors.add(f"job.{problem.field}", problem.reason, problem.hint)

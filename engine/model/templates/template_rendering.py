@@ -212,6 +212,8 @@ def _match_placeholders(
     if not names:
         return
     pattern = "(.*?)".join(re.escape(text) for text in pieces[::2])
+    if pattern.startswith("(.*?)/(") and "://" in live:  # a base URL has slashes of its own
+        pattern = pattern.replace("(.*?)", "(.*)", 1)
     match = re.fullmatch(pattern, live, re.DOTALL)
     if match:
         for position, (name, value) in enumerate(zip(names, match.groups(), strict=True)):

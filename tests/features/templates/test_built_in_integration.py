@@ -28,6 +28,16 @@ NUMBERS = count()
 TEMPLATES = {shelf.newest.ref: shelf.newest for shelf in built_in()}
 AWKWARD = 'say "hi" & \\bye/ 100% <ünïcode> {"a": 1}'
 """Text that breaks a request body or query string unless it is escaped."""
+REPLIES = {
+    "backup/s3-copy-by-webhook-runner": ("copied", "Hook rules were not satisfied.", ""),
+    "data-pipeline/clickhouse-insert-select": ("", "Code: 241. DB::Exception: out of memory"),
+    "integration/rabbitmq-publish": ('{"routed":true}', '{"routed":false}'),
+    "maintenance/clickhouse-optimize": ("", "Code: 159. DB::Exception: timeout"),
+    "maintenance/cloudflare-purge-cache": ('{"success":true}', '{"success":false}'),
+    "monitoring/healthchecks-ping": ("OK", "OK (not found)", "OK (rate limited)"),
+    "security/tls-probe": ("up 1\nprobe_success 1\n", "up 1\nprobe_success 0\n"),
+}
+"""A successful reply, followed by failures that the service also sends with status 200."""
 
 
 @pytest.fixture(scope="module")
@@ -96,7 +106,7 @@ def test_a_service_accepts_what_its_template_sends(
     job = build_job(TEMPLATES[ref], samples(TEMPLATES[ref], text))
     url, host = service.instead_of(job.spec.webhook.url)
     assert re.fullmatch(SERVICES[ref].host, host)
-    service.expect(SERVICES[ref])
+    service.expect(SERVICES[ref], REPLIES.get(ref, ("",))[0])
     spec = structs.replace(job.spec, webhook=structs.replace(job.spec.webhook, url=url))
     result = send_attempt(structs.replace(job, spec=spec), *results)
     assert service.faults == []
@@ -105,6 +115,18 @@ def test_a_service_accepts_what_its_template_sends(
         SERVICES[ref].status,
     ), result.error
     assert service.calls == 1
+
+
+@pytest.mark.parametrize("ref", REPLIES)
+def test_a_failure_inside_a_successful_reply_fails_the_run(ref, service, results):
+    job = build_job(TEMPLATES[ref], samples(TEMPLATES[ref]))
+    webhook = structs.replace(job.spec.webhook, url=service.instead_of(job.spec.webhook.url)[0])
+    job = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook))
+    for index, reply in enumerate(REPLIES[ref]):
+        service.expect(SERVICES[ref], reply)
+        results[1].clear()
+        error = send_attempt(job, *results).error
+        assert error.partition(":")[0] == ("the success condition is false" if index else "")
 
 
 def test_the_mock_rejects_what_the_real_service_would(

@@ -17,14 +17,14 @@ ACCEPTED = {"timeout": "2h", "silence": "10m"}
 
 
 async def accepted_run(
-    door: Door, client: httpx.AsyncClient, body: str = ""
+    door: Door, client: httpx.AsyncClient, body: str = "", **fields: Any
 ) -> tuple[str, dict[str, str]]:
     """Start a run whose target works asynchronously; return its ID and callback headers."""
     await door.keyring.ready()
     webhook = {"url": "http://127.0.0.1:9/", "accepted": ACCEPTED, "body": body}
     retry = {"max_attempts": 2, "initial_interval": "1ms"}
     job = {"name": "a", "schedule": "@daily", "webhook": webhook, "retry_policy": retry}
-    created = await client.post("/api/v1/jobs", json=job)
+    created = await client.post("/api/v1/jobs", json=job | fields)
     assert created.json()["data"]["webhook"]["accepted"] == ACCEPTED
     run = (await client.post("/api/v1/jobs/default/a/trigger")).json()["data"]["id"]
     door.begin(run)
@@ -51,6 +51,16 @@ async def test_a_target_reports_progress_and_completion(
     assert ended.json()["data"]["status"] == "success"
     execution = (await client.get(path)).json()["data"]
     assert (execution["status"], execution["response"]) == ("success", "half\nmore\nall")
+
+
+@pytest.mark.parametrize(("is_ok", "status"), [("true", "success"), ("false", "pending")])
+async def test_the_success_condition_applies_to_a_callback(door, client, is_ok, status):
+    run, headers = await accepted_run(
+        door, client, success_condition="response.json.ok", guarantee="at_most_once"
+    )
+    path, output = f"/api/v1/executions/{run}", f'{{"ok": {is_ok}, "log": "{"x" * 99_000}"}}'
+    await client.post(f"{path}/complete", json={"output": output}, headers=headers)
+    assert (await client.get(path)).json()["data"]["status"] == status
 
 
 async def test_secrets_are_redacted_from_callbacks(door, client):
