@@ -2924,6 +2924,8 @@ class EditedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4186,6 +4188,8 @@ class Job(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4313,6 +4317,8 @@ class JobDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4361,6 +4367,7 @@ class JobDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    success_condition: NotRequired[str | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
@@ -4440,6 +4447,8 @@ class JobOptions(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -4941,6 +4950,8 @@ class ListedJob(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -10384,6 +10395,8 @@ class Workflow(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -10505,6 +10518,8 @@ class WorkflowDocument(TypedDict):
     """Whether a run waits or is skipped if a semaphore or quota has no free slot."""
     after_last_run: NotRequired[Literal["keep", "delete"]]
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
+    success_condition: NotRequired[str]
+    """A CEL expression that the response must meet, such as `response.json.ok`."""
     pause_after_failures: NotRequired[int]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"]]
@@ -10567,6 +10582,7 @@ class WorkflowDocumentPatch(TypedDict):
     semaphores: NotRequired[list[str] | None]
     on_full: NotRequired[Literal["wait", "skip"] | None]
     after_last_run: NotRequired[Literal["keep", "delete"] | None]
+    success_condition: NotRequired[str | None]
     pause_after_failures: NotRequired[int | None]
     anomaly_sensitivity: NotRequired[Literal["off", "low", "normal", "high"] | None]
     dependencies: NotRequired[DependenciesPatch | None]
