@@ -1907,6 +1907,10 @@ class Command(TypedDict):
     """Exit statuses that count as success."""
     output: NotRequired[int]
     """How many bytes of the command's output are stored, taken from its beginning and end."""
+    grace_period: NotRequired[str]
+    """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
+    cancelled. At most 1h.
+    """
     labels: NotRequired[dict[str, str]]
     """The labels of the worker that runs the command, such as host: db1. If empty, the
     cluster's leader runs it.
@@ -1941,6 +1945,7 @@ class CommandPatch(TypedDict):
     shell: NotRequired[str | None]
     success_codes: NotRequired[list[int] | None]
     output: NotRequired[int | None]
+    grace_period: NotRequired[str | None]
     labels: NotRequired[dict[str, str | None] | None]
     user: NotRequired[str | None]
     mode: NotRequired[Literal["host", "sandbox"] | None]
@@ -3730,7 +3735,7 @@ class Frameworks(TypedDict):
 
 
 class AbandonedEvent(TypedDict):
-    """An event whose delivery was abandoned because the subscriber rejected it too often."""
+    """An event that was abandoned because the subscriber rejected it or an expression failed."""
 
     at: str
     id: str
@@ -8581,6 +8586,10 @@ class Ssh(TypedDict):
     """Exit statuses that count as success."""
     output: NotRequired[int]
     """How many bytes of the command's output are stored, taken from its beginning and end."""
+    grace_period: NotRequired[str]
+    """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
+    cancelled. At most 1h.
+    """
 
 
 class SshPatch(TypedDict):
@@ -8595,6 +8604,7 @@ class SshPatch(TypedDict):
     shell: NotRequired[str | None]
     success_codes: NotRequired[list[int] | None]
     output: NotRequired[int | None]
+    grace_period: NotRequired[str | None]
 
 
 class SsoBinding(TypedDict):
@@ -8808,7 +8818,7 @@ class SubscriptionState(TypedDict):
     fault: str
     """Former name of `error`."""
     redelivering: bool
-    """Whether events whose delivery was abandoned are being redelivered."""
+    """Whether a resend is in progress."""
     again: bool
     """Former name of `redelivering`."""
 
@@ -8836,7 +8846,7 @@ class SubscriptionStatus(TypedDict):
     fault: str
     """Former name of `error`."""
     redelivering: bool
-    """Whether events whose delivery was abandoned are being redelivered."""
+    """Whether a resend is in progress."""
     again: bool
     """Former name of `redelivering`."""
     undelivered: list[AbandonedEvent]
