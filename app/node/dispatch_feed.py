@@ -16,6 +16,7 @@ from engine.model.runs.execution import Execution, Status
 from engine.state.messages import Committed
 from engine.state.messages.cluster import LeadershipClaimed
 from engine.state.messages.executions import AttemptBegun, ExecutionEnded
+from engine.state.messages.workers import AttemptLeased
 from engine.state.view import View
 
 _CANCELLED = Status.CANCELLED
@@ -57,7 +58,8 @@ class DispatchFeed:
             return
         requests: dict[ExecutionId, Request] = {}
         for event in committed.events:
-            if type(event) is AttemptBegun:
+            # Only remote work is leased in a leader's epoch.
+            if type(event) is AttemptBegun or type(event) is AttemptLeased:
                 execution = event.execution
                 if epoch and execution.epoch == epoch and (job := sent_by(execution)) is not None:
                     try:

@@ -9,7 +9,7 @@ from typing import Final, TypeVar
 import httpx
 
 from engine.core.clock import Clock
-from engine.dispatch.carrier import Carrier
+from engine.dispatch.carrier import Carrier, Client, K, PooledDispatcher
 from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
 from engine.dispatch.http.curl_network import CurlNetwork
@@ -64,8 +64,8 @@ class Api:
         await self._client.aclose()
 
 
-class ApiCarrier(Carrier[Wanted]):
-    """A `Carrier` for protocols that call an HTTP API.
+class ApiDispatcher(PooledDispatcher[K]):
+    """A dispatcher for protocols that call an HTTP API.
 
     Args:
         settings: the node's settings for HTTP targets, such as proxies.
@@ -117,3 +117,7 @@ class ApiCarrier(Carrier[Wanted]):
         """Close all clients and the shared HTTP connection settings."""
         await super().leave()
         self.network.close()
+
+
+class ApiCarrier(ApiDispatcher[Client[Wanted]], Carrier[Wanted]):
+    """An `ApiDispatcher` for protocols in which each attempt is one request and reply."""

@@ -73,6 +73,11 @@ class Request(Record, frozen=True, kw_only=True):
         """Whether a later workflow step reads the output, which therefore enters the Raft log."""
         return self.execution.captures_output and not self.discards_output
 
+    @property
+    def is_tracking(self) -> bool:
+        """Whether the attempt only tracks or stops remote work that may already exist."""
+        return self.execution.lease is not None and self.job.spec.has_remote_work
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class WorkerLimits:

@@ -11,6 +11,7 @@ before it is sent, and is sent later than the check of the leader's lease.
 from __future__ import annotations
 
 import sys
+from collections import deque
 from collections.abc import Callable
 from heapq import heappop, heappush
 from typing import Final, Protocol
@@ -57,10 +58,11 @@ class TargetGate(Protocol):
 class TargetQueue:
     """The running count, concurrency limit and queued attempts of one target."""
 
-    __slots__ = ("bound", "guard", "lag", "name", "running", "waiting")
+    __slots__ = ("bound", "guard", "lag", "limit", "name", "running", "waiting")
 
     def __init__(self, name: str, bound: int, guard: TargetGate | None = None):
         self.name = name
+        self.limit = bound
         self.bound = bound if guard is None else min(bound, guard.bound)
         self.guard = guard
         self.running = 0
@@ -188,6 +190,11 @@ class FairQueue:
         """Targets that must wait until more slots are free."""
         self._per_job_max = per_job_max
         self._per_target_max = per_target_max if per_target_max > 0 else sys.maxsize
+        self._per_cluster_max = max(
+            self._per_target_max, places * FREE_SLOT_FACTOR // (FREE_SLOT_FACTOR + 1)
+        )
+        """The limit for a Kubernetes cluster, whose attempts need no connection of their own."""
+        self._urgent: deque[QueuedAttempt] = deque()
         self._order = 0
         self._turns = TurnScheduler(weight_of)
         self._live: dict[ExecutionId, QueuedAttempt] = {}
@@ -206,7 +213,7 @@ class FairQueue:
     @property
     def ready(self) -> bool:
         """Whether a queued attempt might be ready for `take` to dequeue."""
-        return bool(self._heads)
+        return bool(self._heads or self._urgent)
 
     def __contains__(self, execution_id: ExecutionId) -> bool:
         return execution_id in self._live
@@ -216,18 +223,24 @@ class FairQueue:
         first = next(iter(self._live.values()), None)
         return first.request.execution.attempt_started_us if first else None
 
-    def add(self, request: Request, target: str) -> None:
-        """Queue a request for `target`, replacing any queued attempt of the same run."""
+    def add(self, request: Request, target: str, *, is_urgent: bool = False) -> None:
+        """Queue a request for `target`, replacing any queued attempt of the same run.
+
+        An urgent attempt counts towards its target's and its job's limits, but does not wait.
+        """
         execution = request.execution
         if execution.id in self._live:
             self.drop(execution.id)
         self._order += 1
         flow = self._turns.enter(request.job)
         turn, scheduled_us = int(flow.end) // ATTEMPTS_PER_TURN, execution.scheduled_us
-        queue = self._targets.get(target) or self._target(target)
+        queue = self._targets.get(target) or self._target(target, request)
         attempt = QueuedAttempt(turn, scheduled_us, self._order, request, queue, flow)
         self._live[execution.id] = attempt
-        self._queue(attempt)
+        if is_urgent:
+            self._urgent.append(attempt)
+        else:
+            self._queue(attempt)
 
     def drop(self, execution_id: ExecutionId) -> None:
         """Remove a run from the queue. Its heap entry is skipped when it reaches the top."""
@@ -250,6 +263,8 @@ class FairQueue:
 
     def take(self) -> QueuedAttempt | None:
         """Dequeue the next attempt that the limits allow. It holds its slot until `done`."""
+        if self._urgent and (urgent := self._take_urgent()):
+            return urgent
         while self._heads:
             turn, attempt = heappop(self._heads)
             target = attempt.target
@@ -284,6 +299,20 @@ class FairQueue:
                 return attempt
         return None
 
+    def _take_urgent(self) -> QueuedAttempt | None:
+        while self._urgent:
+            attempt = self._urgent.popleft()
+            execution = attempt.request.execution
+            if self._live.get(execution.id) is attempt:
+                self.drop(execution.id)
+                attempt.target = self._target(attempt.target.name, attempt.request)
+                attempt.target.running += 1
+                self._free -= 1
+                if self._per_job_max > 0:
+                    self._jobs.setdefault(execution.job_id, _JobSlots()).running += 1
+                return attempt
+        return None
+
     def done(self, taken: QueuedAttempt) -> None:
         """Release the slots of an attempt that has finished."""
         target = taken.target
@@ -302,11 +331,12 @@ class FairQueue:
             self._jobs[job_id].running -= 1
             self._requeue_for_job(job_id)
 
-    def _target(self, name: str) -> TargetQueue:
+    def _target(self, name: str, request: Request) -> TargetQueue:
         target = self._targets.get(name)
         if target is None:
-            guard = self.guard_of(name)
-            target = self._targets[name] = TargetQueue(name, self._per_target_max, guard)
+            is_cluster = request.job.spec.protocol == "kubernetes"
+            limit = self._per_cluster_max if is_cluster else self._per_target_max
+            target = self._targets[name] = TargetQueue(name, limit, self.guard_of(name))
         return target
 
     # ---- for target guards -----------------------------------------------------------------------
@@ -329,7 +359,7 @@ class FairQueue:
         target = self._targets.get(name)
         if target is not None:
             target.guard = guard
-            most = self._per_target_max
+            most = target.limit
             target.bound = most if guard is None else min(most, guard.bound)
             self.offer(name)
 
@@ -403,7 +433,8 @@ class FairQueue:
             while waiting:
                 attempt = heappop(waiting)
                 if self._live.get(attempt.request.execution.id) is attempt:
-                    attempt.target = self._target(name)  # its old entry may have been deleted
+                    # Its old entry may have been deleted.
+                    attempt.target = self._target(name, attempt.request)
                     self._queue(attempt)
                     break
             if not waiting:

@@ -114,6 +114,8 @@ class ResultBuffer:
         """Return the result of an attempt whose request could not be sent."""
         reason, secrets = f"the request cannot be sent: {error}", (*secrets, *request.sensitive)
         ended = redact_result(self._error_result(request, AttemptOutcome.FAILED, reason), secrets)
+        if request.is_tracking:  # this says nothing about the work
+            return structs.replace(ended, outcome=AttemptOutcome.LOST)
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)
 

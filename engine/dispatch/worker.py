@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from operator import attrgetter
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any, cast
 
 import structlog
 from msgspec import structs
@@ -48,6 +48,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 if TYPE_CHECKING:
+    from engine.dispatch.remote.dispatcher import RemoteDispatcher
     from engine.dispatch.response_check import ResponseChecker
 
 log = structlog.get_logger(__name__)
@@ -245,11 +246,12 @@ class Worker:
         return self._fault_injector.affected.get(experiment) == begun_us
 
     def forget(self) -> None:
-        """Drop queued attempts after losing leadership. Sent attempts are still reported."""
+        """Leave queued attempts and remote work to the next leader. Others are still reported."""
         self._reactor.order(self._expected.clear)
         self._reactor.order(self._waiting.clear)
         self._reactor.order(self._awaiting.clear)
         self._reactor.order(self.guards.forget)
+        self._reactor.order(self._hand_over_remote_work)
         self.inject_faults(())
 
     # ---- the worker's thread --------------------------------------------------------------------
@@ -340,12 +342,41 @@ class Worker:
                     self._resume_attempt(request, request)
                     continue
                 target = self._dispatchers[protocol].target(request)
-                if not request.execution.failures or not self.guards.defers_retry(target, request):
+                if request.execution.lease is not None and request.is_tracking:
+                    self._track(request, target)
+                elif not request.execution.failures or not self.guards.defers_retry(
+                    target, request
+                ):
                     self._waiting.add(request, target)
             except UnknownName as error:
                 self._on_results([self._reports.unsendable(request, error)])
             except Exception as error:
                 self._fail(request, error)
+
+    def _track(self, request: Request, target: str) -> None:
+        """Take over an attempt's remote work, or stop it if it is already being tracked."""
+        execution = request.execution
+        attempt = execution.id, execution.attempt
+        self._awaiting.pop(execution.id, None)
+        if attempt in self._running and self._fault_injector.abort(request):
+            self._waiting.done(self._running.pop(attempt))
+        if attempt not in self._running:
+            self._waiting.add(request, target, is_urgent=True)
+        elif execution.stop_reason:
+            self._remote_dispatcher(request).stop(request)
+
+    def _hand_over_remote_work(self) -> None:
+        for attempt, taken in tuple(self._running.items()):
+            request = taken.request
+            if request.job.spec.has_remote_work and self._remote_dispatcher(request).hand_over(
+                request
+            ):
+                self._fault_injector.abort(request)
+                self._being_checked.discard(attempt)
+                self._waiting.done(self._running.pop(attempt))
+
+    def _remote_dispatcher(self, request: Request) -> RemoteDispatcher[Any]:
+        return cast("RemoteDispatcher[Any]", self._dispatchers[request.job.spec.protocol])
 
     def _prepare_expected_jobs(self) -> None:
         for _ in range(min(PREPARED_JOBS_PER_TURN, len(self._expected))):
@@ -379,7 +410,11 @@ class Worker:
                 break
             request, spec = taken.request, taken.request.job.spec
             try:
-                is_sent = not (has_faults and self._fault_injector.intercept(request))
+                is_sent = not (
+                    has_faults
+                    and not request.is_tracking
+                    and self._fault_injector.intercept(request)
+                )
                 if is_sent:
                     self._resolver.resolve(taken)
                     self._dispatchers[spec.protocol].begin(taken.request)
@@ -424,7 +459,7 @@ class Worker:
         else:
             self._loader.call_when_loaded(protocol, partial(self._resume_attempt, request, ready))
             return
-        del self._awaiting[request.execution.id]
+        self._awaiting.pop(request.execution.id, None)
 
     def _collect(self) -> None:
         """Collect finished attempts from all protocols and release their slots."""
@@ -503,7 +538,7 @@ class Worker:
         self._next_check_us = now + OVERDUE_CHECK_INTERVAL_US
         self.guards.update()
         self._since_us = self._waiting.since_us()
-        overdue = [key for key, taken in self._running.items() if taken.until_us <= now]
+        overdue = [key for key, taken in self._running.items() if self._is_overdue(taken, now)]
         results = []
         for taken in [self._running.pop(key) for key in overdue]:
             self._abort(taken)
@@ -511,6 +546,13 @@ class Worker:
             ended = self._reports.failure_result(taken, reason, AttemptOutcome.TIMEOUT)
             results.append(structs.replace(ended, started_us=taken.started_us))
         return results
+
+    def _is_overdue(self, taken: QueuedAttempt, now_us: int) -> bool:
+        """Return whether an attempt has also used up the extra time that its protocol asks for."""
+        if taken.until_us > now_us:
+            return False
+        overrun_us = getattr(self._dispatchers[taken.request.job.spec.protocol], "overrun_us", None)
+        return overrun_us is None or bool(taken.until_us + overrun_us(taken.request) <= now_us)
 
     def _cancel(self, execution_id: ExecutionId) -> None:
         self._waiting.drop(execution_id)

@@ -177,7 +177,7 @@ def test_an_execution_is_cancelled_when_its_run_ends(
     wait_for(lambda: cloud.seen)
     if is_cancelled:
         bench.worker.cancel("exe_1")
-    wait_for(lambda: cloud.server.asked[-1].endswith(":cancel"))
+    wait_for(lambda: "CANCELLED" in str([*cloud.server.executions.values()]))
 
 
 @only_run
@@ -198,7 +198,7 @@ def test_nothing_starts_if_leadership_is_lost_during_the_lookup(
 def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1s"})
     wait_for(lambda: bench.results)
-    wait_for(lambda: cloud.server.asked[-1].endswith(":cancel"))
+    wait_for(lambda: "CANCELLED" in str([*cloud.server.executions.values()]))
     bench.send("exe_1", cloud.job("endless"), attempt=2)
     wait_for(lambda: cloud.seen == ["exe_1"] * 2)
 
@@ -210,7 +210,7 @@ def test_an_execution_with_unreadable_status_is_in_doubt(bench: DispatchHarness,
     cloud.server.executions.clear()  # simulates a deletion by a user
     wait_for(lambda: bench.results)
     result = bench.results[0]
-    assert "endless-0 started, but checking its status failed: HTTP 404" in result.error
+    assert "deleted before its result could be read" in result.error
     assert (result.is_in_doubt, result.retry_after_us) == (True, None)
 
 

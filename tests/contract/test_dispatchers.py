@@ -236,10 +236,14 @@ def test_a_killed_server_receives_every_run_after_its_restart(
         bench.send(run, target.good())
     target.kill()
     bench.send("exe_down", target.good())
+    # Remote work that may have started is tracked until its server is back.
+    is_remote = spec("a", **target.good()).has_remote_work
+    wait_for(lambda: "exe_down" in {result.execution_id for result in bench.results})
+    wait_for(lambda: is_remote or len(bench.results) == count)
+    target.revive()
     wait_for(lambda: len(bench.results) == count)
     failed = [result for result in bench.results if result.outcome is AttemptOutcome.FAILED]
     assert "exe_down" in {result.execution_id for result in failed}
-    target.revive()
     assert "exe_down" not in target.seen
     for failure in failed:
         bench.send(failure.execution_id, target.good(), attempt=2)

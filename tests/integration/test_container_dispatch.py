@@ -163,7 +163,10 @@ def test_a_timed_out_container_is_stopped_and_its_output_is_kept(
     ends = "trap 'exit 0' TERM; echo one; while :; do sleep 0.1; done"
     result = node.run(ends, timeout="2s")
     assert result.outcome is AttemptOutcome.TIMEOUT
-    assert (result.error, result.response) == ("did not finish within 2.0 s, and ended", "one\n")
+    assert (result.error, result.response) == (
+        "did not finish within 2.0 s; it was terminated",
+        "one\n",
+    )
     assert not podman.containers(), "another attempt would take it for well done"
 
 

@@ -11,20 +11,27 @@ from contextlib import suppress
 from typing import Any, Final, TypeAlias
 from urllib.parse import quote
 
+import httpx
 import msgspec
 
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
-from engine.dispatch.api import NOT_CONNECTED, Api, ApiCarrier
-from engine.dispatch.commands.order import order_of
-from engine.dispatch.credentials.grants import NoToken
+from engine.dispatch.api import Api, ApiDispatcher
+from engine.dispatch.commands.order import OnOutput, order_of
 from engine.dispatch.credentials.tokens import TokenCache
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.recording import PERMANENT_STATUS_CODES
 from engine.dispatch.http.response_headers import parse_response_metadata, retry_after_wait_us
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.remote_work import RemoteWork, run_remote_work
+from engine.dispatch.remote.dispatcher import RemoteDispatcher
+from engine.dispatch.remote.work import (
+    RemoteWork,
+    Throttled,
+    Unreachable,
+    Vanished,
+    connection_error,
+)
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.secrets.substitution import renewed
 from engine.model.connection import Connection
@@ -33,11 +40,8 @@ from engine.model.jobs.job import Guarantee
 from engine.model.targets.cloudrun import CloudRun as Options
 
 RESPONSE_TIMEOUT_S: Final = 30.0
-POLL_INTERVAL_S, POLL_INTERVAL_S_MAX = 1.0, 15.0
-POLL_INTERVAL_RATIO: Final = 0.1
-"""The polling interval as a fraction of the time that an execution has been running."""
 PAGE: Final = 50
-REFUSED, BUSY = 401, 429
+REFUSED, NOT_FOUND, BUSY = 401, 404, 429
 GOOGLE: Final = "google"
 STATIC_TOKEN_AUTH: Final = ("bearer", "password")
 """Authentication types in which the connection's password is itself the token."""
@@ -51,36 +55,18 @@ Json: TypeAlias = Mapping[str, Any]
 _encode = msgspec.json.Encoder().encode
 
 
-class LeadershipInDoubt(ChronosError):
-    """A request was not sent because another node may have become the leader."""
-
-
 class CloudRunClient:
     """Client for the Cloud Run jobs API, using one connection's credentials."""
 
-    def __init__(
-        self,
-        api: Api,
-        tokens: TokenCache,
-        clock: Clock,
-        may_send: MaySend,
-        is_leaving: Callable[[], bool],
-    ):
+    def __init__(self, api: Api, tokens: TokenCache, clock: Clock):
         self._api = api
         self._clock = clock
         self._tokens = tokens
-        self._may_send = may_send
-        self._is_leaving = is_leaving
 
     @property
     def is_open(self) -> bool:
         """Whether the client is still usable."""
         return self._api.is_open
-
-    async def send(self, options: Options, _headers: dict[str, str], request: Request) -> Reply:
-        """Run a Cloud Run job and wait for its execution to end."""
-        work = Execution(self, options, request)
-        return await run_remote_work(work, request.execution, self._is_leaving)
 
     async def call_api(
         self, reach: EgressPolicy | None, method: str, path: str, body: Json | None
@@ -89,46 +75,40 @@ class CloudRunClient:
 
         Raises:
             Refusal: the API rejected the request.
-            LeadershipInDoubt: the request would change something, and this node may no longer be
-                the leader.
-            Exception: any other error means that the API did not respond or is unavailable.
+            NotSent: there is no access token.
+            ConnectionError: the API did not respond, is unavailable or throttles.
         """
         url, content = self._api.server.at(f"/v2/{path}"), b"" if body is None else _encode(body)
-        token = await self._token(reach)
-        if body is not None and not self._may_send():
-            raise LeadershipInDoubt(
-                "the request was not sent: this node is no longer sure that it is the leader"
-            )
+        token = await self.token(reach)
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-        response = await self._api.call(method, url, headers, content)
-        if response.status == REFUSED and self._api.server.auth == GOOGLE:
-            self._tokens.refuse((self._api.server, reach), token)
-            headers["Authorization"] = f"Bearer {await self._token(reach)}"
+        try:
             response = await self._api.call(method, url, headers, content)
+            if response.status == REFUSED and self._api.server.auth == GOOGLE:
+                self._tokens.refuse((self._api.server, reach), token)
+                headers["Authorization"] = f"Bearer {await self.token(reach)}"
+                response = await self._api.call(method, url, headers, content)
+        except httpx.HTTPError as error:
+            raise connection_error(error) from None
         if response.is_good:
             return response.body
         status = response.status
         reason = f"HTTP {status}: {response.reason}" if response.reason else f"HTTP {status}"
         if status >= 500:
             raise ConnectionError(reason)
-        raise Refusal(
-            reason,
-            Reply(response.content, status),
-            is_final=status in PERMANENT_STATUS_CODES,
-            wait_us=retry_after_wait_us(
-                parse_response_metadata(response.headers), self._clock.now_us()
-            ),
-        )
+        if status == BUSY:
+            metadata = parse_response_metadata(response.headers)
+            raise Throttled(reason, retry_after_wait_us(metadata, self._clock.now_us()) / SECOND_US)
+        is_final = status in PERMANENT_STATUS_CODES
+        raise Refusal(reason, Reply(response.content, status), is_final=is_final)
 
-    async def _token(self, reach: EgressPolicy | None) -> str:
-        """Return the bearer token for the connection, fetching one if necessary.
-
-        Raises:
-            NoToken: no token could be obtained.
-        """
+    async def token(self, reach: EgressPolicy | None) -> str:
+        """Return the bearer token for the connection, or raise `NotSent` if there is none."""
         server = self._api.server
         if server.auth != GOOGLE:
-            return (await renewed(server)).password
+            try:
+                return (await renewed(server)).password
+            except ChronosError as failure:
+                raise NotSent(str(failure)) from None
         if token := self._tokens.cached_token((server, reach)):
             return token
         future: asyncio.Future[tuple[str, str]] = asyncio.get_running_loop().create_future()
@@ -140,58 +120,55 @@ class CloudRunClient:
         self._tokens.find((server, reach), hear)
         token, error = await future
         if not token:
-            raise NoToken(f"could not get a Google access token: {error}")
+            raise NotSent(f"could not get a Google access token: {error}")
         return token
 
     async def close(self) -> None:
         await self._api.close()
 
 
-class Execution(RemoteWork[str]):
-    """The Cloud Run execution of one attempt. Its handle is its full resource name."""
+class Execution(RemoteWork):
+    """The Cloud Run execution of one attempt. Its name is its full resource name."""
 
-    def __init__(self, client: CloudRunClient, options: Options, request: Request):
+    def __init__(self, client: CloudRunClient, request: Request, may_send: MaySend):
+        super().__init__(request, may_send)
+        assert isinstance(request.options, Options)
+        self._options = request.options
         self._client = client
-        self._options = options
-        self._request = request
-        self._start_requested = False
+        self._execution: Json = {}
+        self._task_error = ""
 
     async def _call_api(self, method: str, path: str, body: Json | None = None) -> Json:
-        return await self._client.call_api(self._request.reach, method, path, body)
+        return await self._client.call_api(self.request.reach, method, path, body)
 
-    async def find(self) -> str | None:
-        """Return the name of this run's running or successful execution, or None."""
-        marker = {"name": RUN, "value": self._request.execution.id}
+    async def find(self) -> bool:
+        run = {"name": RUN, "value": self.request.execution.id}
+        attempt = {"name": "CHRONOS_ATTEMPT", "value": str(self.request.execution.attempt)}
         async for execution in self._paginate(f"{self._options.job}/executions", "executions"):
             containers = execution.get("template", {}).get("containers", ())
-            is_ours = any(marker in container.get("env", ()) for container in containers)
+            env = [variable for container in containers for variable in container.get("env", ())]
             end = _completion_condition(execution)
             is_lost = end.get("state") == FAILED or end.get("executionReason") in CANCELLED_REASONS
-            if is_ours and not is_lost:
-                return str(execution["name"])
-        return None
+            if run in env and (attempt in env or not is_lost):
+                self.name, self.created = execution["name"], execution.get("createTime", "")
+                return True
+        return False
 
-    async def start(self) -> str:
-        """Start the execution. If an earlier request got no response, look for it first."""
-        if self._start_requested:
-            if (existing := await self.find()) is not None:
-                return existing
-            if self._request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
-                raise Refusal(
-                    "Cloud Run did not confirm whether the execution started", is_doubtful=True
-                )
-        self._start_requested = True
+    async def start(self) -> None:
+        # Cloud Run chooses the name, so it cannot recognize a repeated request.
+        if self.may_exist and self.request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
+            raise Vanished("Cloud Run did not confirm whether the execution started")
+        await self._client.token(self.request.reach)  # before leadership is checked
+        path = f"{self._options.job}:run"
         try:
-            operation = await self._call_api("POST", f"{self._options.job}:run", self._overrides())
-        except NOT_CONNECTED as error:
+            operation = await self.send_start(self._call_api("POST", path, self._overrides()))
+        except Unreachable as error:
             raise NotSent(f"could not connect to the Cloud Run API: {error}") from None
-        except (LeadershipInDoubt, NoToken) as error:
-            raise NotSent(str(error)) from None
-        return str(operation["metadata"]["name"])
+        self.name = operation["metadata"]["name"]
 
     def _overrides(self) -> Json:
         options = self._options
-        variables = options.env | order_of(self._request).variables()
+        variables = options.env | order_of(self.request).variables()
         container = {
             "name": options.container,
             "args": options.args,
@@ -203,43 +180,31 @@ class Execution(RemoteWork[str]):
         }
         return {"overrides": {name: value for name, value in overrides.items() if value}}
 
-    async def outcome(self, handle: str) -> Reply:
-        """Poll the execution until it ends, and return its result or raise `Refusal`."""
-        loop = asyncio.get_running_loop()
-        began = loop.time()
-        while True:
-            retry_after_s = 0.0
-            try:
-                execution = await self._call_api("GET", handle)
-            except Refusal as refusal:
-                if refusal.reply.status_code != BUSY:
-                    reason = (
-                        f"{handle.rpartition('/')[2]} started, but checking its status "
-                        f"failed: {refusal}"
-                    )
-                    raise Refusal(reason, is_final=refusal.is_final, is_doubtful=True) from None
-                retry_after_s = refusal.wait_us / SECOND_US
-            else:
-                end = _completion_condition(execution)
-                message = str(end.get("message", ""))
-                detail = {
-                    "execution": handle.rpartition("/")[2],
-                    "log": execution.get("logUri", ""),
-                }
-                if end.get("state") == SUCCEEDED:
-                    return Reply(message, detail=detail)
-                if end.get("state") == FAILED:
-                    reason = (
-                        await self._first_task_error(handle) or message or "the execution failed"
-                    )
-                    raise Refusal(reason, Reply(message, detail=detail))
-            interval_s = max(POLL_INTERVAL_S, POLL_INTERVAL_RATIO * (loop.time() - began))
-            await asyncio.sleep(max(min(interval_s, POLL_INTERVAL_S_MAX), retry_after_s))
+    async def has_ended(self, *, is_cached: bool) -> bool:
+        try:
+            self._execution = await self._call_api("GET", self.name)
+        except Refusal as refusal:
+            if refusal.reply.status_code != NOT_FOUND:
+                raise
+            raise Vanished("the execution was deleted before its result could be read") from None
+        return _completion_condition(self._execution).get("state") in (SUCCEEDED, FAILED)
 
-    async def _first_task_error(self, handle: str) -> str:
+    async def read_output(self) -> None:
+        if _completion_condition(self._execution)["state"] == FAILED:
+            self._task_error = await self._first_task_error()
+
+    async def result(self) -> Reply:
+        end = _completion_condition(self._execution)
+        message, log = str(end.get("message", "")), self._execution.get("logUri", "")
+        reply = Reply(message, detail={"execution": self.name.rpartition("/")[2], "log": log})
+        if end["state"] == FAILED:
+            raise Refusal(self._task_error or message or "the execution failed", reply)
+        return reply
+
+    async def _first_task_error(self) -> str:
         """Describe the first failed task of an execution, or return "" if none gives a reason."""
         with suppress(Refusal):  # permission to run a job does not include listing its tasks
-            async for task in self._paginate(f"{handle}/tasks", "tasks"):
+            async for task in self._paginate(f"{self.name}/tasks", "tasks"):
                 result = task.get("lastAttemptResult", {})
                 status, code = result.get("status", {}), result.get("exitCode")
                 if code or status.get("code"):
@@ -248,9 +213,11 @@ class Execution(RemoteWork[str]):
                     return f"task {task.get('index', 0)} failed: {description}"
         return ""
 
-    async def stop(self, handle: str) -> None:
-        """Cancel the Cloud Run execution."""
-        await self._call_api("POST", f"{handle}:cancel", {})
+    async def stop(self) -> bool:
+        if _completion_condition(self._execution).get("executionReason") not in CANCELLED_REASONS:
+            with suppress(Refusal):  # it may have just ended
+                await self._call_api("POST", f"{self.name}:cancel", {})
+        return await self.has_ended(is_cached=False)
 
     async def _paginate(self, path: str, field: str) -> AsyncIterator[Json]:
         """Yield the items from all pages of a Cloud Run list request."""
@@ -265,7 +232,7 @@ class Execution(RemoteWork[str]):
 
 
 @dispatchers.register("cloudrun")
-class CloudRunDispatcher(ApiCarrier[Options]):
+class CloudRunDispatcher(ApiDispatcher[CloudRunClient], RemoteDispatcher[CloudRunClient]):
     """Dispatcher that runs Google Cloud Run jobs."""
 
     def __init__(
@@ -288,9 +255,10 @@ class CloudRunDispatcher(ApiCarrier[Options]):
         if server.auth != GOOGLE and not (server.auth in STATIC_TOKEN_AUTH and server.password):
             raise ValueError("the connection has no Google credentials; set auth: google")
         api = self.api(server, RESPONSE_TIMEOUT_S)
-        return CloudRunClient(
-            api, self._tokens, self.clock, self._may_send, lambda: self.is_leaving
-        )
+        return CloudRunClient(api, self._tokens, self.clock)
+
+    def work(self, client: CloudRunClient, request: Request, show: OnOutput) -> Execution:
+        return Execution(client, request, self._may_send)
 
     async def leave(self) -> None:
         """Stop fetching tokens and close all clients."""

@@ -170,6 +170,14 @@ def _has_path(document: Any, parts: tuple[str, ...]) -> bool:
     return document is not None
 
 
+def is_explicit(spec: JobSpec, name: str) -> bool:
+    """Return whether the user set a top-level field of a job, or any part of it."""
+    fields = zip(FIELDS, _values(spec), strict=True)
+    return any(
+        field.parts[0] == name and _was_explicit(spec, field, value) for field, value in fields
+    )
+
+
 def _was_explicit(spec: JobSpec, field: _Field, value: Any) -> bool:
     """Return whether the user explicitly set a stored job's field, given its value."""
     if value is field.default or value == field.default:

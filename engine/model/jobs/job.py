@@ -349,6 +349,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.target is not None and self.target.protocol == WORKFLOW
 
     @property
+    def has_remote_work(self) -> bool:
+        """Whether an attempt starts work that a server runs on its own, such as a container."""
+        return self.protocol in ("cloudrun", "container", "kubernetes")
+
+    @property
     def has_target(self) -> bool:
         """Whether the job calls a target itself, unlike heartbeat jobs and workflows."""
         return not (self.runs_elsewhere or self.is_workflow)

@@ -122,8 +122,8 @@ class Lease(Record, frozen=True, kw_only=True):
     its progress, and `ask_us` is the time of the next poll. `expects_state` is set if that URL is
     known to report a state in its response body.
 
-    `steps` is the attempt's trace so far. A command on a node can also have a lease. `stop_reason`
-    is set while a command is being terminated; its run then ends as cancelled.
+    `steps` is the attempt's trace so far. A command on a node can also have a lease, as can remote
+    work. `stop_reason` is set while either is being terminated; its run then ends as cancelled.
     """
 
     until_us: Instant = 0
@@ -236,6 +236,11 @@ class Execution(Record, frozen=True, kw_only=True):
     def is_repeat(self) -> bool:
         """Whether the run does earlier work: it is a rerun, redrive, resume or backfill."""
         return self.trigger in (Trigger.REPLAY, Trigger.BACKFILL)
+
+    @property
+    def was_lost(self) -> bool:
+        """Whether an earlier attempt was lost, so that its work may be going on."""
+        return self.attempt - 1 > self.failures
 
     @property
     def wait_reason(self) -> Reason | None:

@@ -170,7 +170,7 @@ class AttemptLeased(Event, frozen=True, kw_only=True):
 
     def to_document(self, reading: EventContext) -> Document:
         text = (
-            "its command is being stopped"
+            "its work is being stopped"
             if self.execution.stop_reason
             else "its target is still working"
         )

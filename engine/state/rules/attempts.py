@@ -30,6 +30,7 @@ from engine.state.messages.executions import (
     RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
+from engine.state.remote_attempts import is_overdue, is_tracked, lease_to_leader
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import (
     attribute_to_experiment,
@@ -78,11 +79,26 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         if execution.lease is not None:
             trace = merged_lease_trace(execution, result.trace, result.started_us)
             result = structs.replace(result, started_us=execution.attempt_started_us, trace=trace)
-        if result.outcome is _LOST and context.level >= 4:
+        if result.outcome is _LOST and result.reached and is_tracked(state, execution):
+            yield from _lose_sight(state, execution, result, context)
+        elif result.outcome is _LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
+
+
+def _lose_sight(
+    state: State, execution: Execution, result: AttemptResult, context: Context
+) -> Generator[Event, None, None]:
+    """End a run whose remote work cannot be observed, unless there is time to try again.
+
+    The watchdog then finds the attempt untracked, and has it leased to the leader once more.
+    """
+    if result.retry_after_us is None or is_overdue(state, execution):
+        sender = state.dispatched_version(execution)
+        yield AttemptEnded(execution=execution, job=sender, result=result)
+        yield end_execution(sender, execution, Status.UNKNOWN, result.error, context.at, result)
 
 
 def _label(
@@ -129,7 +145,9 @@ def finish_attempt(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, None]:
     """End a running attempt, and then either end its run or schedule a retry."""
-    if execution.lease is not None and execution.stop_reason:
+    # Remote work reports a success only if it had finished before it could be stopped.
+    is_stopped = execution.lease is not None and execution.stop_reason
+    if is_stopped and not (result.outcome is _SUCCEEDED and is_tracked(state, execution)):
         yield from end_stopped(state, execution, result, context)
         return
     yield from stop_steps(state, execution, result.error, context)
@@ -244,7 +262,7 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
     It is unknown whether the targets received these attempts. Depending on the job's delivery
     guarantee, an attempt is resent at once with the same run id, so that the target can deduplicate
     it; or the target is queried first; or it is not resent. A command may still be running, so it
-    stays with its node.
+    stays with its node. Remote work is tracked by the new leader.
     """
     if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
@@ -254,8 +272,7 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
             if context.level >= 4 and is_command(job := state.dispatched_version(execution)):
                 yield AttemptLeased(execution=lease_to_former_leader(execution, job, context.at))
                 continue
-            event = yield from lose_attempt(state, execution, context)
-            recovered += isinstance(event, RetryScheduled)
+            recovered += yield from _recover(state, execution, context)
     return Accepted(value=recovered)
 
 
@@ -273,9 +290,16 @@ def lose(state: State, command: LoseAttempts, context: Context) -> Decision:
             and execution.attempt == lost.attempt
             and execution.epoch == command.epoch
         ):
-            event = yield from lose_attempt(state, execution, context)
-            recovered += isinstance(event, RetryScheduled)
+            recovered += yield from _recover(state, execution, context)
     return Accepted(value=recovered)
+
+
+def _recover(state: State, execution: Execution, context: Context) -> Generator[Event, None, bool]:
+    """Take over an attempt that no dispatcher holds, and return whether it is repeated."""
+    if is_tracked(state, execution):
+        yield AttemptLeased(execution=lease_to_leader(state, execution))
+        return False
+    return isinstance((yield from lose_attempt(state, execution, context)), RetryScheduled)
 
 
 def lose_attempt(

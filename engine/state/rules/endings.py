@@ -19,6 +19,7 @@ from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
 from engine.state.outcomes import record_end
+from engine.state.remote_attempts import is_tracked, lease_to_leader
 from engine.state.repairs import record_mark
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
@@ -129,11 +130,14 @@ def attribute_to_experiment(state: State, run: Execution, result: AttemptResult)
 def stop(
     state: State, execution: Execution, reason: str, context: Context
 ) -> Generator[Event, None, None]:
-    """Cancel an open run. A run with a running command only ends once the command has ended."""
+    """Cancel an open run. With a running command or remote work, it ends once that has ended."""
     if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
     is_running = context.level >= 4 and execution.status is Status.RUNNING
-    if not (is_running and is_command(state.dispatched_version(execution))):
+    if is_running and is_tracked(state, execution):
+        if not execution.stop_reason:
+            yield AttemptLeased(execution=lease_to_leader(state, execution, reason or "cancelled"))
+    elif not (is_running and is_command(state.dispatched_version(execution))):
         yield from stop_now(state, execution, reason, context)
     elif not execution.stop_reason:
         job = state.dispatched_version(execution)

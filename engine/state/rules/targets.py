@@ -20,6 +20,7 @@ from engine.state.messages.targets import (
     SwitchTarget,
     TargetsChanged,
 )
+from engine.state.remote_attempts import is_tracked
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import end_execution
 from engine.state.rules.registry import Context, Decision, decides, evolves
@@ -89,6 +90,7 @@ def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision
             and execution.status is Status.RUNNING
             and (execution.attempt, execution.attempt_started_us)
             == (deferred.attempt, deferred.begun_us)
+            and not (execution.lease and is_tracked(state, execution))
         ):
             count += 1
             yield AttemptPutOff(execution=_waiting(execution, deferred, context.level))
@@ -110,8 +112,7 @@ def _waiting(execution: Execution, deferred: PutOff, level: int) -> Execution:
         waited=deferred.waited,
         awaits=deferred.target,
     )
-    was_lost = execution.attempt - 1 > execution.failures
-    if level >= 4 and (was_lost or execution.lease is not None):
+    if level >= 4 and (execution.was_lost or execution.lease is not None):
         return waiting
     if execution.attempt == 1:
         return structs.replace(waiting, started_us=0, permits=())

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
-from engine.dispatch import remote_work
 from engine.dispatch.credentials.grants import GOOGLE_SCOPE
+from engine.dispatch.remote import reconciler
 from engine.model.connection import Connection
 from tests.contract.targets import SECRET, ReceivedIds
 from tests.kit.certificates import Authority
@@ -100,7 +100,7 @@ class CloudRunTarget:
 def target(folder: Path) -> Iterator[CloudRunTarget]:
     instance = CloudRunTarget(folder)
     try:
-        with patch.object(remote_work, "UNREACHABLE_TIMEOUT_S", 1.0):  # tests wait for this timeout
+        with patch.object(reconciler, "UNREACHABLE_S", 1.0):  # tests wait for this timeout
             yield instance
     finally:
         instance.close()

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from engine.dispatch import remote_work
+from engine.dispatch.remote import reconciler
 from engine.model.connection import Connection
 from tests.contract.targets import SECRET, ReceivedIds
 from tests.contract.targets.command import CommandTarget
@@ -96,9 +96,7 @@ def target(folder: Path) -> Iterator[ContainerTarget]:
     instance = ContainerTarget(folder)
     try:
         with pytest.MonkeyPatch.context() as patch:
-            patch.setattr(
-                remote_work, "UNREACHABLE_TIMEOUT_S", 1.0
-            )  # some tests' servers never come back
+            patch.setattr(reconciler, "UNREACHABLE_S", 1.0)  # some tests' servers never come back
             yield instance
     finally:
         instance.close()

@@ -12,9 +12,9 @@ from unittest.mock import patch
 
 import yaml
 
-from engine.dispatch import remote_work
 from engine.dispatch.dispatcher import Dispatcher, WorkerLimits
 from engine.dispatch.protocols.kubernetes import KubernetesDispatcher
+from engine.dispatch.remote import reconciler
 from engine.model.connection import Connection
 from tests.contract.targets import LARGE, RESPONSE_LIMIT, SECRET, ReceivedIds
 from tests.kit.cluster import ROOT, free_ports, wait_for
@@ -127,9 +127,7 @@ class KubernetesTarget:
 def target(folder: Path) -> Iterator[KubernetesTarget]:
     instance = KubernetesTarget(folder)
     try:
-        with patch.object(
-            remote_work, "UNREACHABLE_TIMEOUT_S", 2.0
-        ):  # limits the wait for a killed server
+        with patch.object(reconciler, "UNREACHABLE_S", 2.0):  # limits the wait for a killed server
             yield instance
     finally:
         instance.cluster.stop()

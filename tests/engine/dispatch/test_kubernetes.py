@@ -11,7 +11,7 @@ import pytest
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.protocols.kubernetes.api import lines_of
 from engine.dispatch.protocols.kubernetes.job import EMPTY, job_manifest
-from engine.dispatch.protocols.kubernetes.pods import Pod, pod_of
+from engine.dispatch.protocols.kubernetes.pods import pod_of
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.targets import options_of
 from engine.model.targets.kubernetes import Kubernetes, template_in
@@ -107,7 +107,7 @@ def test_watch_events_are_split_only_at_line_feeds() -> None:
 def pod(phase: str, state: dict[str, Any] | None = None, **status: Any) -> dict[str, Any]:
     containers = [{"name": "it", "restartCount": 0, "state": state}] if state else []
     return {
-        "metadata": {"name": "p"},
+        "metadata": {"name": "p", "creationTimestamp": "t"},
         "spec": {"containers": [{"name": "it"}]},
         "status": {"phase": phase, "containerStatuses": containers, **status},
     }
@@ -123,38 +123,31 @@ UNSCHEDULABLE = {
 
 
 @pytest.mark.parametrize(
-    ("found", "told"),
+    ("resource", "logs", "error", "waits_for"),
     [
-        (pod("Running", {"running": {}}), Pod("p", "it", 1)),
-        (pod("Pending", {"waiting": {"reason": "ContainerCreating"}}), Pod("p", "it")),
-        (
-            pod("Pending", {"waiting": {"reason": "ErrImagePull", "message": "no\nsuch"}}),
-            Pod("p", "it", waits_for="ErrImagePull: no such"),
-        ),
-        (
-            pod("Pending", conditions=[UNSCHEDULABLE]),
-            Pod("p", "it", waits_for="Unschedulable: 0/3"),
-        ),
+        (pod("Running", {"running": {}}), ["it"], "", ""),
+        (pod("Pending", {"waiting": {"reason": "ContainerCreating"}}), [], "", ""),
+        (pod("Pending", {"waiting": {"reason": "E", "message": "a\nb"}}), [], "", "E: a b"),
+        (pod("Pending", conditions=[UNSCHEDULABLE]), [], "", "Unschedulable: 0/3"),
         (
             pod("Failed", {"terminated": {"exitCode": 137, "reason": "OOMKilled"}}),
-            Pod("p", "it", 1, 137, "exit status 137, OOMKilled"),
-        ),
-        (
-            pod("Failed", {"terminated": {"exitCode": 3, "reason": "Error"}}),
-            Pod("p", "it", 1, 3, "exit status 3"),
+            ["it"],
+            "exit status 137, OOMKilled",
+            "",
         ),
         (
             pod("Pending", {"waiting": {}}, initContainerStatuses=[ENDED]),
-            Pod("p", "init", 1, 1, "exit status 1"),
+            ["init"],
+            "init: exit status 1",
+            "",
         ),
-        (
-            pod("Failed", reason="Evicted", message="low on memory"),
-            Pod("p", "it", error="Evicted: low on memory"),
-        ),
+        (pod("Failed", reason="Evicted", message="no memory"), [], "Evicted: no memory", ""),
     ],
 )
-def test_pod_status_is_summarized(found: dict[str, Any], told: Pod) -> None:
-    assert pod_of(found) == told
+def test_pod_status_is_summarized(resource, logs, error, waits_for) -> None:
+    summary = pod_of(resource, "it")
+    assert [log.container for log in summary.logs] == logs
+    assert (summary.error, summary.waits_for) == (error, waits_for)
 
 
 def test_a_job_that_retries_each_index_gets_no_limit_for_the_whole_job() -> None:

@@ -148,7 +148,9 @@ class CloudRun:
                 )
             if self.rate_limits and not suffix:
                 return _error_response(429, "RESOURCE_EXHAUSTED", "Quota exceeded.")
-            if suffix == ":cancel":
+            if record["conditions"][0].get("executionReason") == "CANCELLING":
+                self.end(record, "CONDITION_FAILED", "Cancelled.", executionReason="CANCELLED")
+            elif suffix == ":cancel":
                 self.end(
                     record, "CONDITION_RECONCILING", "Cancelling.", executionReason="CANCELLING"
                 )

@@ -3,23 +3,20 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
-from dataclasses import replace
+from collections.abc import Callable
 from datetime import timedelta
-from functools import partial
 from pathlib import Path
-from typing import Any, Final
+from typing import Final
 
 import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.supervisor import spawn
-from engine.dispatch.carrier import Carrier
+from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import (
     MaySend,
     Request,
-    TargetRejection,
     Unsendable,
     WorkerLimits,
     dispatchers,
@@ -28,13 +25,10 @@ from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.container.engine import SOCKET, Engine
 from engine.dispatch.protocols.container.run import ContainerRun, remove_finished_containers
 from engine.dispatch.reactor import Reactor
-from engine.dispatch.remote_work import run_remote_work
-from engine.dispatch.replies import AttemptProgress, Refusal, Reply
-from engine.dispatch.result_buffer import AttemptKey
+from engine.dispatch.remote.dispatcher import RemoteDispatcher
+from engine.dispatch.replies import Refusal
 from engine.model.connection import Connection
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.container import Container as Options
-from engine.model.targets.shell_command import OUTPUT_MAX
 
 log = structlog.get_logger(__name__)
 
@@ -48,7 +42,7 @@ _NO_LOCAL_ENGINE: Final = (
 
 
 @dispatchers.register("container")
-class ContainerDispatcher(Carrier[Options]):
+class ContainerDispatcher(RemoteDispatcher["_Client"]):
     """Dispatcher that runs containers on a Docker or Podman engine.
 
     Args:
@@ -70,10 +64,7 @@ class ContainerDispatcher(Carrier[Options]):
     ):
         self._socket = socket
         self._is_alone = is_alone
-        self._on_live = on_live
-        self._runs: dict[AttemptKey, ContainerRun] = {}
-        # Each job sets its own limit for stored output.
-        super().__init__(reactor, replace(limits, response_bytes_max=OUTPUT_MAX), clock, may_send)
+        super().__init__(reactor, limits, clock, may_send, on_live)
 
     def begin(self, request: Request) -> None:
         """Start an attempt, using this node's engine if the job specifies no connection."""
@@ -92,74 +83,39 @@ class ContainerDispatcher(Carrier[Options]):
         except BaseException:
             await engine.close()
             raise
-        return _Client(engine, partial(self._follow, engine))
+        return _Client(engine, self._is_tracked)
 
-    async def _follow(self, engine: Engine, options: Options, request: Request) -> Reply:
-        """Start a run's container unless it already exists, and wait for it to end."""
-        execution = request.execution
+    def work(self, client: _Client, request: Request, show: OnOutput) -> ContainerRun:
+        return ContainerRun(client.engine, request, self._may_send, show)
 
-        def show(text: str) -> None:
-            self._on_live(execution.id, execution.attempt, text)
+    def is_shared(self, request: Request) -> bool:
+        assert isinstance(request.options, Options)
+        return self._is_alone or request.options.has_server
 
-        run = self._runs[execution.id, execution.attempt] = ContainerRun(
-            engine, options, request, show
-        )
-        is_found = self._is_alone or options.has_server
-        try:
-            return await run_remote_work(run, execution, lambda: self.is_leaving and is_found)
-        finally:
-            await run.close()
-
-    async def carry(self, request: Request) -> AttemptResult:
-        """Run an attempt's container and return its result."""
-        try:
-            return await super().carry(request)
-        finally:
-            self._runs.pop((request.execution.id, request.execution.attempt), None)
-
-    def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
-        """Return the result of a timeout, without counting it as a container engine failure."""
-        run = self._runs.get((request.execution.id, request.execution.attempt))
-        if run is None:
-            return super().overdue(request, attempt)
-        attempt.reached = run.has_begun
-        reason = run.overdue(request.job.spec.timeout_us)
-        result = attempt.finish(run.current_reply(), reason, AttemptOutcome.TIMEOUT)
-        return TargetRejection(**structs.asdict(result))
+    def _is_tracked(self, name: str) -> bool:
+        return any(entry.work and entry.work.name == name for entry in self._tracked.values())
 
 
 class _Client:
     """A pooled client for one container engine, which also removes old containers."""
 
-    def __init__(self, engine: Engine, run: Callable[[Options, Request], Awaitable[Reply]]):
-        self._engine = engine
-        self._run = run
-        self._sending: set[asyncio.Task[Any]] = set()
+    def __init__(self, engine: Engine, is_tracked: Callable[[str], bool]):
+        self.engine = engine
+        self._is_tracked = is_tracked
         self._cleanup_task = spawn("container-cleanup", self._remove_old_containers)
 
     @property
     def is_open(self) -> bool:
-        return self._engine.is_reachable
-
-    async def send(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        task = asyncio.current_task()
-        assert task is not None
-        self._sending.add(task)
-        try:
-            return await self._run(options, request)
-        finally:
-            self._sending.discard(task)
+        return self.engine.is_reachable
 
     async def close(self) -> None:
         self._cleanup_task.cancel()
-        if self._sending:  # they may still need to stop their containers
-            await asyncio.wait(self._sending)
-        await self._engine.close()
+        await self.engine.close()
 
     async def _remove_old_containers(self) -> None:
         while True:
             await asyncio.sleep(CLEANUP_INTERVAL_S)
             try:
-                await remove_finished_containers(self._engine, CONTAINER_RETENTION)
+                await remove_finished_containers(self.engine, CONTAINER_RETENTION, self._is_tracked)
             except (OSError, Refusal) as error:
                 log.debug("failed to remove finished containers", error=str(error))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import math
 import socket
-import ssl
 from base64 import urlsafe_b64encode
 from collections.abc import AsyncGenerator, AsyncIterator, Iterator
 from contextlib import asynccontextmanager
@@ -16,9 +15,11 @@ from typing import Any, Final
 import httpx
 import msgspec
 
-from engine.core.system.sockets import keepalive_options
 from engine.dispatch.credentials.tls import context_by_scheme
-from engine.dispatch.replies import Refusal, describe_error
+from engine.dispatch.pooling import KEEPALIVE_OPTIONS
+from engine.dispatch.remote.log import SILENCE_S, Entries, split_timestamp
+from engine.dispatch.remote.work import connection_error
+from engine.dispatch.replies import Refusal
 from engine.model.connection import Connection
 from engine.model.targets.server import hosts_of
 
@@ -27,6 +28,9 @@ SOCKET: Final = "unix"
 API_VERSION_MAX: Final = (1, 51)
 """The newest API version that is requested. An older engine is called with its own."""
 CONNECT_S: Final = 10.0
+CALL_S: Final = 15.0
+START_S: Final = 120.0
+"""How long creating or starting a container may take, which can involve copying a volume."""
 NOT_FOUND: Final = 404
 GATEWAY_ERRORS: Final = (502, 503, 504)
 """Statuses that a proxy in front of the engine returns while the engine is down."""
@@ -34,8 +38,6 @@ RUNNING: Final = ("running", "paused", "restarting", "stopping")
 _ZERO_TIME_PREFIX: Final = "0001-"
 _FRAME_HEADER_BYTES: Final = 8
 """Size of the header of each log frame: the stream, three zero bytes and the length."""
-_KEEPALIVE_OPTIONS: Final = keepalive_options(idle_s=30, interval_s=10, probes=3)
-"""TCP keepalive options, to detect a dead peer while waiting hours for a container."""
 
 
 class Refused(Refusal):
@@ -90,7 +92,7 @@ class Engine:
     def __init__(self, server: Connection, ca_file: Path | None):
         self._is_lost = False
         client_options = dict[str, Any](base_url="http://localhost")
-        transport_options = dict[str, Any](socket_options=_KEEPALIVE_OPTIONS)
+        transport_options = dict[str, Any](socket_options=KEEPALIVE_OPTIONS)
         if server.scheme == SOCKET:
             transport_options = {"uds": server.path, "verify": False}
         else:
@@ -110,7 +112,7 @@ class Engine:
             transport=httpx.AsyncHTTPTransport(
                 limits=httpx.Limits(max_connections=None), **transport_options
             ),
-            timeout=httpx.Timeout(None, connect=CONNECT_S),
+            timeout=_timeout(CALL_S),
             trust_env=False,
             **client_options,
         )
@@ -135,7 +137,9 @@ class Engine:
 
     async def create(self, name: str, config: dict[str, Any]) -> None:
         """Create a container without starting it."""
-        await self._call("POST", "/containers/create", {"name": name}, json=config)
+        await self._call(
+            "POST", "/containers/create", {"name": name}, json=config, timeout=_timeout(START_S)
+        )
 
     @asynccontextmanager
     async def attach_stdin(self, container: str, text: str) -> AsyncIterator[None]:
@@ -155,15 +159,20 @@ class Engine:
 
     async def start(self, container: str) -> None:
         """Start a container. This does nothing if it is already running."""
-        await self._call("POST", f"/containers/{container}/start")
+        await self._call("POST", f"/containers/{container}/start", timeout=_timeout(START_S))
 
     async def wait(self, container: str) -> None:
         """Wait until a container is no longer running."""
-        await self._call("POST", f"/containers/{container}/wait")
+        await self._call("POST", f"/containers/{container}/wait", timeout=_timeout(None))
 
     async def stop(self, container: str, within_s: int) -> None:
         """Ask a container to stop, and kill it after `within_s` seconds."""
-        await self._call("POST", f"/containers/{container}/stop", {"t": within_s})
+        await self._call(
+            "POST",
+            f"/containers/{container}/stop",
+            {"t": within_s},
+            timeout=_timeout(within_s + CALL_S),
+        )
 
     async def remove(self, container: str) -> None:
         """Remove a finished container and its anonymous volumes."""
@@ -225,7 +234,9 @@ class Engine:
         login = msgspec.json.encode({"username": user, "password": password})
         headers = {"X-Registry-Auth": urlsafe_b64encode(login).decode()} if user else {}
         path, params = f"{self._version}/images/create", {"fromImage": image}
-        async with self._request("POST", path, params=params, headers=headers) as response:
+        async with self._request(
+            "POST", path, params=params, headers=headers, timeout=_timeout(None)
+        ) as response:
             async for line in response.aiter_lines():
                 event = msgspec.json.decode(line) if line.strip() else {}
                 # API 1.48 deprecated `error` in favor of `errorDetail`.
@@ -234,15 +245,17 @@ class Engine:
                 if (status := event.get("status")) and not event.get("progressDetail"):
                     yield " ".join(filter(None, (event.get("id"), status)))
 
-    async def log(self, container: str, *, stderr: bool = True) -> AsyncGenerator[bytes, None]:
-        """Stream a container's standard output, and by default standard error, until it ends."""
+    async def log(
+        self, container: str, since: int = 0, *, follows: bool = False, stderr: bool = True
+    ) -> AsyncGenerator[Entries, None]:
+        """Stream a container's output from a Unix time on. With `follows`, until it exits."""
         path = f"{self._version}/containers/{container}/logs"
-        params = {"follow": "true", "stdout": "true", "stderr": str(stderr).lower()}
-        pieces = LogDemultiplexer()
-        async with self._request("GET", path, params=params) as response:
+        params = {"follow": follows, "stdout": True, "stderr": stderr, "timestamps": True}
+        query = params | ({"since": since} if since else {})
+        frames, timeout = LogDemultiplexer(), _timeout(SILENCE_S if follows else CALL_S)
+        async with self._request("GET", path, params=query, timeout=timeout) as response:
             async for data in response.aiter_raw():
-                if output := pieces.take(data):
-                    yield output
+                yield [*map(split_timestamp, frames.take(data))]
 
     async def close(self) -> None:
         """Close the connections to the engine."""
@@ -268,38 +281,32 @@ class Engine:
                     raise Refused(response.status_code, reason)
                 yield response
         except httpx.TransportError as error:
-            self._is_lost = True
-            raise ConnectionError(_root_cause(error)) from None
+            self._is_lost |= not isinstance(error, httpx.ReadTimeout)  # a log may just be silent
+            raise connection_error(error) from None
 
 
 class LogDemultiplexer:
-    """Strips the frame headers from a container's multiplexed log stream."""
+    """Splits a container's multiplexed log stream into its frames."""
 
     def __init__(self) -> None:
-        self._buffer = b""
-        self._remaining = 0
+        self._buffer = bytearray()
 
-    def take(self, data: bytes) -> bytes:
-        r"""Return the container output that the next bytes of the log stream contain.
+    def take(self, data: bytes) -> Iterator[bytes]:
+        r"""Yield the contents of the frames that the next bytes complete.
 
-        >>> pieces = LogDemultiplexer()
-        >>> pieces.take(b"\x01\0\0\0\0\0\0\x03on"), pieces.take(b"e\x02\0\0\0\0\0\0\x01!")
-        (b'on', b'e!')
+        >>> frames = LogDemultiplexer()
+        >>> [*frames.take(b"\x01\0\0\0\0\0\0\x03on")], [*frames.take(b"e\x02\0\0\0\0\0\0\x01!")]
+        ([], [b'one', b'!'])
         """
-        return b"".join(self._pieces(self._buffer + data))
+        buffer, header = self._buffer, _FRAME_HEADER_BYTES
+        buffer += data
+        while len(buffer) >= (end := header + int.from_bytes(buffer[4:header])):
+            yield bytes(buffer[header:end])
+            del buffer[:end]
 
-    def _pieces(self, data: bytes) -> Iterator[bytes]:
-        offset = 0
-        while True:
-            piece = data[offset : offset + self._remaining]
-            offset += len(piece)
-            self._remaining -= len(piece)
-            yield piece
-            if self._remaining or len(data) - offset < _FRAME_HEADER_BYTES:
-                break
-            self._remaining = int.from_bytes(data[offset + 4 : offset + _FRAME_HEADER_BYTES])
-            offset += _FRAME_HEADER_BYTES
-        self._buffer = data[offset:]
+
+def _timeout(read_s: float | None) -> httpx.Timeout:
+    return httpx.Timeout(read_s, connect=CONNECT_S)
 
 
 def _error_message(body: bytes) -> str:
@@ -311,13 +318,3 @@ def _error_message(body: bytes) -> str:
     return " ".join(
         str(document.get("message") if isinstance(document, dict) else document).split()
     )[:500]
-
-
-def _root_cause(error: BaseException) -> str:
-    """Return the underlying OS or TLS error that an httpx exception wraps, as text."""
-    cause: BaseException | None = error
-    while cause is not None:
-        if isinstance(cause, ssl.SSLError) or (isinstance(cause, OSError) and cause.errno):
-            return describe_error(cause)
-        cause = cause.__cause__ or cause.__context__
-    return describe_error(error)

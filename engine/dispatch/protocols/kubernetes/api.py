@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Coroutine
+from contextlib import asynccontextmanager, nullcontext, suppress
 from typing import Any, Final, TypeVar
 
 import httpx
@@ -13,7 +13,10 @@ import msgspec
 from engine.dispatch.egress import Route
 from engine.dispatch.http.headers import USER_AGENT
 from engine.dispatch.http.http_client import http_client
+from engine.dispatch.pooling import KEEPALIVE_OPTIONS
 from engine.dispatch.protocols.kubernetes.login import ClusterLogin
+from engine.dispatch.remote.log import SILENCE_S
+from engine.dispatch.remote.work import Throttled, connection_error
 from engine.dispatch.replies import Refusal, Reply
 from engine.dispatch.secrets.redactor import redact
 from engine.model.connection import Connection
@@ -21,11 +24,11 @@ from engine.model.targets.kubernetes import Json
 
 CALL_S: Final = 10.0
 CLOSE_S: Final = 1.8
-WATCH_S: Final = 300
-"""Maximum duration of a watch. The object is then re-read, in case the connection died."""
+CALLS_MAX: Final = 8
+"""Concurrent reads and deletions, however many Jobs are running."""
+WATCH_S: Final = 10
+"""Duration of a watch. It is short, so that a dead connection is soon noticed."""
 ERROR_CHARS_MAX: Final = 1_000
-RETRYABLE_STATUSES: Final = frozenset({408, 409, 410, 429})
-"""Statuses below 500 that may succeed on retry, such as a conflict or an expired watch."""
 QUOTA_EXCEEDED: Final = "exceeded quota"
 """Text of a Forbidden error that is temporary, because other Jobs will free the quota."""
 
@@ -40,6 +43,10 @@ class AlreadyExists(Refusal):
     """A Kubernetes object with that name already exists."""
 
 
+class Expired(ConnectionError):
+    """A resource version is too old to continue from."""
+
+
 class Api:
     """Client for one Kubernetes cluster. Use it on a single event loop.
 
@@ -49,75 +56,69 @@ class Api:
 
     def __init__(self, server: Connection, route: Route):
         self._login = ClusterLogin(server)
-        self._client = http_client(
-            route,
-            server,
-            base_url=server.url,
-            headers={"User-Agent": USER_AGENT},
-            limits=httpx.Limits(max_connections=None),  # each running Job holds two
-            timeout=CALL_S,
+        # Streams have their own pool, because httpx scans a pool's connections for each request.
+        self._client, self._streams = (
+            http_client(
+                route,
+                server,
+                base_url=server.url,
+                headers={"User-Agent": USER_AGENT},
+                limits=httpx.Limits(max_connections=None),
+                socket_options=KEEPALIVE_OPTIONS,
+                timeout=CALL_S,
+            )
+            for _ in range(2)
         )
+        self._calls = asyncio.Semaphore(CALLS_MAX)
+        self._log_reads = asyncio.Semaphore(CALLS_MAX)
         self._tasks: set[asyncio.Task[Any]] = set()
         """Strong references to background tasks that outlive a cancelled caller."""
 
-    async def get(self, path: str, **asked: str) -> Json:
+    async def get(self, path: str, **query: str) -> Json:
         """Return a Kubernetes object, or a list of objects."""
-        return await self._call("GET", path, params=asked)
+        async with self._calls:
+            return await self._call("GET", path, params=query)
 
-    async def create(self, path: str, thing: Json) -> Json:
+    async def create(self, path: str, resource: Json) -> Json:
         """Create an object in a collection, or raise `AlreadyExists` if its name is taken."""
-        return await self._call("POST", path, json=thing)
+        return await self._call("POST", path, json=resource)
 
     async def delete(self, path: str) -> None:
-        """Delete an object and, in the background, its dependents. A missing one is ignored."""
+        """Begin to delete an object, which stays until its dependents are gone."""
         with suppress(NotFound):
-            await self._call("DELETE", path, params={"propagationPolicy": "Background"})
+            async with self._calls:
+                await self._call("DELETE", path, params={"propagationPolicy": "Foreground"})
 
-    async def watch_until(
-        self,
-        path: str,
-        since: Json,
-        holds: Callable[[Json], bool],
-        within_s: int = WATCH_S,
-        **selectors: str,
-    ) -> Json | None:
-        """Watch a collection until an object satisfies a condition or is deleted.
-
-        Args:
-            path: the collection's path.
-            since: an object or list. Only changes after its resource version count.
-            holds: the condition to wait for.
-            within_s: the maximum time to wait, in seconds.
-            selectors: the field or label selectors for the objects to watch.
-
-        Returns:
-            The object, or None if the time ran out, in which case the caller should re-read it.
-        """
-        version = since["metadata"]["resourceVersion"]
-        watch_params = {
+    async def watch(
+        self, path: str, version: str, selector: str
+    ) -> AsyncGenerator[tuple[str, Json], None]:
+        """Yield the type and object of a collection's changes after a version, for a while."""
+        query = {
             "watch": "true",
-            "timeoutSeconds": str(within_s),
+            "allowWatchBookmarks": "true",
+            "labelSelector": selector,
             "resourceVersion": version,
+            "timeoutSeconds": str(WATCH_S),
         }
-        timeout = httpx.Timeout(CALL_S, read=within_s + CALL_S)
-        async with self._request(
-            "GET", path, params=selectors | watch_params, timeout=timeout
-        ) as response:
-            async for line in lines_of(response):
-                event = msgspec.json.decode(line)
-                resource: Json = event["object"]
-                if event["type"] == "ERROR":  # usually the resource version is too old
-                    raise ConnectionError(
-                        f"the Kubernetes watch ended with an error: {resource.get('message')}"
-                    )
-                if event["type"] == "DELETED" or holds(resource):
-                    return resource
-        return None
+        timeout = httpx.Timeout(CALL_S, read=1.5 * WATCH_S)
+        async with self._request(self._streams, "GET", path, params=query, timeout=timeout) as body:
+            async for line in lines_of(body):
+                event = _decode(line)
+                if event["type"] == "ERROR":
+                    raise Expired(event["object"].get("message"))
+                yield event["type"], event["object"]
 
-    async def text(self, path: str, **asked: str) -> AsyncIterator[bytes]:
-        """Stream a text response, such as a log, which may continue for hours."""
-        timeout = httpx.Timeout(CALL_S, read=None)
-        async with self._request("GET", path, params=asked, timeout=timeout) as response:
+    async def log(
+        self, path: str, query: dict[str, str], *, follows: bool
+    ) -> AsyncGenerator[bytes, None]:
+        """Stream a log. With `follows`, that continues while its container writes."""
+        query = query | {"follow": str(follows).lower()}
+        timeout = httpx.Timeout(CALL_S, read=SILENCE_S if follows else CALL_S)
+        client = self._streams if follows else self._client
+        async with (
+            nullcontext() if follows else self._log_reads,
+            self._request(client, "GET", path, params=query, timeout=timeout) as response,
+        ):
             async for part in response.aiter_bytes():
                 yield part
 
@@ -126,22 +127,20 @@ class Api:
         if self._tasks:
             await asyncio.wait(self._tasks, timeout=CLOSE_S)
         await self._client.aclose()
+        await self._streams.aclose()
 
     async def _call(self, method: str, path: str, **options: Any) -> Json:
-        async with self._request(method, path, **options) as response:
-            try:
-                return msgspec.json.decode(await response.aread(), type=Json)
-            except msgspec.DecodeError:
-                raise ConnectionError(
-                    "the server's response is not from a Kubernetes API server"
-                ) from None
+        async with self._request(self._client, method, path, **options) as response:
+            return _decode(await response.aread())
 
     @asynccontextmanager
-    async def _request(self, method: str, path: str, **how: Any) -> AsyncIterator[httpx.Response]:
+    async def _request(
+        self, client: httpx.AsyncClient, method: str, path: str, **options: Any
+    ) -> AsyncIterator[httpx.Response]:
         headers = await self._login.headers()
         try:
-            request = self._client.build_request(method, path, headers=headers, **how)
-            response = await self._send_shielded(request)
+            request = client.build_request(method, path, headers=headers, **options)
+            response = await self._send_shielded(client, request)
             try:
                 if not response.is_success:
                     await response.aread()
@@ -150,11 +149,13 @@ class Api:
             finally:
                 await response.aclose()
         except httpx.HTTPError as error:
-            raise ConnectionError(str(error) or type(error).__name__) from None
+            raise connection_error(error) from None
 
-    async def _send_shielded(self, request: httpx.Request) -> httpx.Response:
+    async def _send_shielded(
+        self, client: httpx.AsyncClient, request: httpx.Request
+    ) -> httpx.Response:
         """Send a request, shielded because cancelling during connect would leak a socket."""
-        sending = self._start_task(self._client.send(request, stream=True))
+        sending = self._start_task(client.send(request, stream=True))
         try:
             return await asyncio.shield(sending)
         except asyncio.CancelledError:
@@ -171,6 +172,13 @@ class Api:
         self._tasks.add(task)
         task.add_done_callback(self._tasks.discard)
         return task
+
+
+def _decode(data: bytes) -> Json:
+    try:
+        return msgspec.json.decode(data, type=Json)
+    except msgspec.DecodeError:
+        raise ConnectionError("the server's response is not from a Kubernetes API server") from None
 
 
 async def lines_of(response: httpx.Response) -> AsyncIterator[bytes]:
@@ -194,7 +202,11 @@ def _error_for_response(response: httpx.Response, login: dict[str, str]) -> Exce
     status, reason = response.status_code, message[:ERROR_CHARS_MAX]
     if body.get("reason") == "AlreadyExists":
         return AlreadyExists(reason)
-    if status in RETRYABLE_STATUSES or status >= 500:
-        return ConnectionError(f"the API server returned {status}: {reason}")
+    description = f"the API server returned {status}: {reason}"
+    if status in (409, 429) or (status == 403 and QUOTA_EXCEEDED in reason):
+        wait = response.headers.get("retry-after", "")
+        return Throttled(description, int(wait) if wait.isdecimal() else 0)
+    if status in (408, 410) or status >= 500:
+        return (Expired if status == 410 else ConnectionError)(description)
     kind = NotFound if status == 404 else Refusal
-    return kind(reason, Reply(status_code=status), is_final=QUOTA_EXCEEDED not in reason)
+    return kind(reason, Reply(status_code=status), is_final=True)

@@ -9,10 +9,14 @@ from engine.core.clock import SECOND_US
 from engine.core.durations import parse_duration
 from engine.dispatch.commands import order_of
 from engine.dispatch.dispatcher import Request
+from engine.model.jobs.explicit_fields import is_explicit
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
 RUN: Final = "chronos/execution-id"
 """The label that identifies all Kubernetes Jobs of a run."""
+INHERITED: Final = "chronos/inherited"
+"""The annotation that lists the fields of a CronJob that take the place of Chronos's defaults."""
+_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
 DEADLINE_MARGIN_S: Final = 10
@@ -35,6 +39,12 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
     order = order_of(request)
     labels = {RUN: execution.id, "chronos/job-id": execution.job_id}
     notes = {"chronos/job": f"{order.namespace}/{order.name}"}
+    inherited = [
+        field
+        for field, setting in _INHERITABLE.items()
+        if options.cronjob and field in spec and not is_explicit(request.job.spec, setting)
+    ]
+    notes |= {INHERITED: ",".join(inherited)} if inherited else {}
     pod = spec["template"]["spec"]
     _apply_options(next(containers_of(job)), options)
     for container in containers_of(job):
@@ -50,11 +60,17 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
     if options.keep:
         spec["ttlSecondsAfterFinished"] = _seconds(parse_duration(options.keep))
     spec.setdefault("ttlSecondsAfterFinished", DEFAULT_TTL_S)
-    latest = _seconds(order.timeout_us) + DEADLINE_MARGIN_S
-    spec["activeDeadlineSeconds"] = min(spec.get("activeDeadlineSeconds") or latest, latest)
+    if "activeDeadlineSeconds" not in inherited:
+        latest = _seconds(order.timeout_us) + DEADLINE_MARGIN_S
+        spec["activeDeadlineSeconds"] = min(spec.get("activeDeadlineSeconds") or latest, latest)
     spec["template"]["metadata"] = _merged_metadata(spec["template"], labels, notes)
     about = _merged_metadata(job, labels, notes) | {"name": name}
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": about, "spec": spec}
+
+
+def inherited_fields(job: Json) -> list[str]:
+    """Return the fields of a Job that decide its run's timeout or retries."""
+    return str(job["metadata"].get("annotations", {}).get(INHERITED, "")).split(",")
 
 
 def _apply_options(container: Json, options: Kubernetes) -> None:

@@ -9,6 +9,7 @@ from engine.core.errors import ChronosError
 from engine.core.extras import install_advice
 from engine.dispatch.http.headers import auth_header
 from engine.dispatch.http.webhook_connection import static_auth_of
+from engine.dispatch.remote.work import Unreachable
 from engine.dispatch.secrets.substitution import renewed
 from engine.model.connection import Connection
 
@@ -46,7 +47,7 @@ class ClusterLogin:
             if server.auth == "aws":
                 return {"Authorization": f"Bearer {await self._token_for_eks(server)}"}
         except ChronosError as error:
-            raise ConnectionError(str(error)) from None
+            raise Unreachable(str(error)) from None
         auth = static_auth_of(server) if server.password else None
         return dict([auth_header(auth).split(": ", 1)]) if auth else {}
 

@@ -15,52 +15,88 @@ UNINFORMATIVE_REASONS: Final = (
     "PodInitializing",
 )
 """Status reasons that are too generic to include in an error message."""
+PERMANENT_REASONS: Final = ("InvalidImageName", "ErrImageNeverPull")
 DEFAULT: Final = "kubectl.kubernetes.io/default-container"
 MESSAGE_CHARS_MAX: Final = 500
 
 
-class Pod(NamedTuple):
-    """A pod and its relevant container: the one that failed, or else the default one.
+class Log(NamedTuple):
+    """Identifies a log. A container has a new one each time it starts."""
 
-    `starts` is how many times that container has started. `error` is why the pod failed, and
-    `waits_for` is what keeps it from running. Each is empty if it does not apply.
+    pod: str
+    container: str
+    start: int
+
+
+class Pod(NamedTuple):
+    """The summary of a pod. Each text is empty if it does not apply.
+
+    Attributes:
+        logs: the log of the main container once it has started, and of any other that failed.
+        error: why the pod failed.
+        waits_for: what keeps the pod from running or ending.
+        fatal_error: why the pod can never run.
     """
 
     name: str
-    container: str
-    starts: int = 0
+    created: str
+    is_active: bool
+    logs: tuple[Log, ...] = ()
     exit_status: int = 0
     error: str = ""
     waits_for: str = ""
+    fatal_error: str = ""
+    is_deleted: bool = False
+
+    def deleted(self) -> Pod:
+        """Return the summary of this pod after its deletion."""
+        error = self.error or ("the pod was deleted" if self.is_active else "")
+        return self._replace(is_active=False, is_deleted=True, error=error)
 
 
-def pod_of(resource: Json) -> Pod:
-    """Summarize a pod object from the Kubernetes API."""
+def pod_of(resource: Json, first: str) -> Pod:
+    """Summarize a pod. `first` names the first container of its template, before any injection."""
     metadata, status = resource["metadata"], resource.get("status", {})
-    first = (metadata.get("annotations") or {}).get(DEFAULT) or resource["spec"]["containers"][0][
-        "name"
-    ]
-    pod = Pod(metadata["name"], first)
+    main, phase = (metadata.get("annotations") or {}).get(DEFAULT) or first, status.get("phase")
+    pod = Pod(metadata["name"], metadata["creationTimestamp"], phase not in ("Succeeded", "Failed"))
+    # Kubernetes terminates sidecars at the end, and ignores their exit status.
+    initial = resource["spec"].get("initContainers") or ()
+    sidecars = {entry["name"] for entry in initial if entry.get("restartPolicy") == "Always"}
+    containers = [*status.get("containerStatuses", ()), *status.get("initContainerStatuses", ())]
+    for entry in sorted(containers, key=lambda entry: entry["name"] != main):
+        may_fail = phase != "Succeeded" and entry["name"] not in sidecars
+        pod = _with_container(pod, entry, is_main=entry["name"] == main, may_fail=may_fail)
+    states = {entry["name"]: entry.get("state", {}) for entry in containers}
+    running = [name for name in states.keys() - sidecars if "running" in states[name]]
+    if running and "terminated" in states.get(main, ()):
+        pod = pod._replace(waits_for=f"{main} has exited, but {min(running)} is still running")
+    return pod if phase == "Succeeded" else _with_conditions(pod, status)
+
+
+def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> Pod:
+    state, name = entry.get("state", {}), entry["name"]
+    ended = state.get("terminated") or entry.get("lastState", {}).get("terminated", {})
+    code = ended.get("exitCode", 0) if may_fail else 0
+    if (is_main or code) and (ended or "running" in state):
+        pod = pod._replace(logs=(*pod.logs, Log(pod.name, name, entry["restartCount"])))
+    if code and not pod.error:
+        error = describe_condition(ended, f"exit status {code}")
+        pod = pod._replace(exit_status=code, error=error if is_main else f"{name}: {error}")
+    if reason := describe_condition(waiting := state.get("waiting", {})):
+        fatal = reason if waiting.get("reason") in PERMANENT_REASONS else pod.fatal_error
+        pod = pod._replace(waits_for=reason, fatal_error=fatal)
+    return pod
+
+
+def _with_conditions(pod: Pod, status: Json) -> Pod:
+    """Add why a pod is unschedulable or was evicted, which explains its containers' states."""
+    cause = "" if pod.is_active else describe_condition(status)
     for entry in status.get("conditions") or ():
-        if entry["type"] == "PodScheduled" and entry["status"] == "False":
-            return pod._replace(waits_for=describe_condition(entry))
-    containers = status.get("containerStatuses") or []
-    for entry in (*containers, *(status.get("initContainerStatuses") or ())):
-        state = entry.get("state") or {}
-        starts = entry["restartCount"] + ("waiting" not in state)
-        ended = state.get("terminated") or (entry.get("lastState") or {}).get("terminated") or {}
-        if code := ended.get("exitCode"):
-            error = describe_condition(ended, f"exit status {code}")
-            return pod._replace(
-                container=entry["name"], starts=starts, exit_status=code, error=error
-            )
-        if reason := describe_condition(state.get("waiting") or {}):
-            pod = pod._replace(waits_for=reason)
-        if entry["name"] == first:
-            pod = pod._replace(starts=starts)
-    return (
-        pod._replace(error=describe_condition(status)) if status.get("phase") == "Failed" else pod
-    )
+        if (entry["type"], entry["status"]) == ("PodScheduled", "False"):
+            pod = pod._replace(waits_for=describe_condition(entry))
+        elif (entry["type"], entry["status"]) == ("DisruptionTarget", "True"):
+            cause = cause or describe_condition(entry, "the pod was evicted")
+    return pod._replace(error="; ".join(filter(None, (cause, pod.error))))
 
 
 def describe_condition(status: Json, first: str = "") -> str:

@@ -1,96 +1,87 @@
-"""Runs the Kubernetes Job of one attempt: creates it, watches it and reads its logs."""
+"""The Kubernetes Job of one attempt."""
 
 from __future__ import annotations
 
 import asyncio
 import re
-from contextlib import suppress
-from dataclasses import dataclass
-from typing import Any, Final
+from contextlib import ExitStack, suppress
+from typing import Final
 
-from engine.dispatch.commands import OnOutput
+from engine.core.clock import SECOND_US
+from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.commands.output import Output
-from engine.dispatch.commands.stdout import StdoutBuffer
-from engine.dispatch.dispatcher import Request
-from engine.dispatch.protocols.kubernetes.api import WATCH_S, AlreadyExists, Api, NotFound
-from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, job_manifest
+from engine.dispatch.dispatcher import MaySend, Request
+from engine.dispatch.protocols.kubernetes.api import AlreadyExists, NotFound
+from engine.dispatch.protocols.kubernetes.informer import Cluster
+from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, inherited_fields, job_manifest
+from engine.dispatch.protocols.kubernetes.logs import PodLogs
 from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
-from engine.dispatch.remote_work import RETRY_DELAY_S, RemoteWork, remote_work_name
+from engine.dispatch.remote.log import CUT_MARKER
+from engine.dispatch.remote.work import RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import Refusal, Reply
-from engine.model.targets.kubernetes import Json, template_in
-from engine.model.targets.kubernetes import Kubernetes as Options
-from engine.model.workflows.step_output import unavailable
+from engine.model.targets.kubernetes import Json, Kubernetes, containers_of, template_in
 
-_NO_LOG: Final = unavailable("could not be read from the log of its pod")
-OUTPUT_DRAIN_S: Final = 3.0
-"""How long the pods' status and logs are read after a Job has finished."""
-DIAGNOSIS_TIMEOUT_S: Final = 2.0
-"""How long the pods' status is read for diagnosis before a Job is stopped."""
-POD_POLL_INTERVAL_S: Final = 2
-"""How often to check for a Job's pods while it has none."""
+DIAGNOSIS_S: Final = 5.0
+"""How long reading a log may delay the deletion of its Job."""
+EVENTS_INTERVAL_S, EVENTS_INTERVAL_S_MAX = 2.0, 60.0
 DEADLINE_EXCEEDED: Final = "DeadlineExceeded"
 """The Job failure reason that means Kubernetes killed the pods, whatever they report."""
 
 
-@dataclass
-class JobHandle:
-    """A Kubernetes Job's name and UID. `is_left` is set if an earlier attempt created it."""
-
-    name: str
-    uid: str
-    is_left: bool = False
-
-
-class KubernetesRun(RemoteWork[JobHandle]):
-    """The Kubernetes Job of one attempt.
+class KubernetesRun(RemoteWork):
+    """The Kubernetes Job of one attempt. It remembers the last state of deleted objects.
 
     Args:
-        api: the client for the cluster.
-        options: the Chronos job's options, with secrets resolved.
-        request: the attempt.
         show: receives the pods' output as it arrives, and the reasons why they are pending.
     """
 
-    def __init__(self, api: Api, options: Options, request: Request, show: OnOutput):
-        self._api = api
-        self._options = options
-        self._request = request
-        self._show = show
+    def __init__(self, cluster: Cluster, request: Request, may_send: MaySend, show: OnOutput):
+        super().__init__(request, may_send)
+        assert isinstance(request.options, Kubernetes)
+        self._options = options = request.options
+        self._namespace = namespace = options.effective_namespace
+        if not options.has_valid_namespace:  # it becomes part of the API's paths
+            reason = f"the manifest's namespace {namespace[:60]!r} is not a valid name"
+            raise Refusal(reason, is_final=True)
+        self._cluster, self._api, self._show = cluster, cluster.api, show
+        self._core = f"api/v1/namespaces/{namespace}"
+        self._batch = f"apis/batch/v1/namespaces/{namespace}"
+        self._job_informer = cluster.informer(f"{self._batch}/jobs")
+        self._pod_informer = cluster.informer(f"{self._core}/pods")
         self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
-        self._logs: dict[tuple[str, str, int], StdoutBuffer] = {}
-        """The log of each container, if a workflow step refers to the output."""
-        self._core = f"api/v1/namespaces/{options.effective_namespace}"
-        self._batch = f"apis/batch/v1/namespaces/{options.effective_namespace}"
-        self._pods: list[Pod] = []
-        self._log_offsets: dict[tuple[str, str, int], int] = {}
-        """The bytes read so far from each log, by pod, container and start count."""
-        self._finished_logs: set[tuple[str, str, int]] = set()
-        """The logs that appear to have been read to the end."""
-        self._detail: dict[str, Any] = {}
-        self.is_there = False
-        """Whether the Job exists in the cluster."""
-        self.is_over = False
-        """Whether the Job's result is known, so that a failure is not the cluster's."""
-        self.waits_for = ""
-        """The reason why the Job's pods are not running, if any."""
+        self._logs = PodLogs(cluster, f"{self._core}/pods", request, self._output)
+        self._listeners = ExitStack()
+        self._job: Json = {}
+        self._pods: dict[str, Pod] = {}
+        self._is_gone = self._saw_deletion = self._is_read = False
+        self._pods_error = ""
 
-    async def find(self) -> JobHandle | None:
-        """Return this run's Job if one exists that has not failed and is not being deleted."""
-        run = f"{RUN}={self._request.execution.id}"
-        for job in (await self._api.get(f"{self._batch}/jobs", labelSelector=run))["items"]:
-            if "deletionTimestamp" not in job["metadata"] and _completion(job)[0] != "Failed":
-                return JobHandle(job["metadata"]["name"], job["metadata"]["uid"], is_left=True)
-        return None
+    # ---- finding and starting --------------------------------------------------------------------
 
-    async def start(self) -> JobHandle:
-        """Create the attempt's Job, or adopt an existing Job with the same name."""
-        name = remote_work_name(self._request.execution)
-        job = job_manifest(await self._template(), self._options, self._request, name)
+    async def find(self) -> bool:
+        with suppress(NotFound):
+            job = await self._api.get(f"{self._batch}/jobs/{self.name}")
+            if _is_deleting(job) and not (self.request.execution.lease or self.may_exist):
+                raise Throttled("the Job of an earlier attempt is still being deleted")
+            self._track(job)
+            return True
+        if self.request.execution.failures:
+            selector = f"{RUN}={self.request.execution.id}"
+            listed = await self._api.get(f"{self._batch}/jobs", labelSelector=selector)
+            for job in listed["items"]:
+                if not _is_deleting(job) and _completion(job)[0] != "Failed":
+                    self._track(job)
+                    return True
+        return False
+
+    async def start(self) -> None:
+        job = job_manifest(await self._template(), self._options, self.request, self.name)
         try:
-            created = await self._api.create(f"{self._batch}/jobs", job)
+            async with self._cluster.creations:
+                self._track(await self.send_start(self._api.create(f"{self._batch}/jobs", job)))
         except AlreadyExists:
-            created = await self._api.get(f"{self._batch}/jobs/{name}")
-        return JobHandle(name, created["metadata"]["uid"])
+            self.may_exist = True
+            raise Throttled("the Job already exists") from None  # the next round finds it
 
     async def _template(self) -> Json:
         if self._options.manifest:
@@ -101,157 +92,165 @@ class KubernetesRun(RemoteWork[JobHandle]):
         template: Json = cronjob["spec"]["jobTemplate"]
         return template
 
-    async def outcome(self, handle: JobHandle) -> Reply:
-        """Wait for the Job to finish, and return its output or raise `Refusal`."""
-        self.is_there = True
-        self._detail["job"] = f"{self._options.effective_namespace}/{handle.name}"
-        reading = asyncio.create_task(self._stream_pods(handle))
-        try:
-            end, end_reason = await self._wait_for_end(handle.name)
-        except Refusal as refusal:  # such as an expired token; the next attempt finds the Job again
-            # the API's status code is not the Job's exit status
-            reply = refusal.reply._replace(status_code=0)
-            raise Refusal(
-                f"the Kubernetes Job may still be running, but cannot be watched: {refusal}",
-                reply,
-                is_doubtful=True,
-            ) from None
-        finally:
-            reading.cancel()
-        if not end and handle.is_left:  # the earlier attempt that created it has just deleted it
-            replacement = await self.start()
-            handle.name, handle.uid, handle.is_left = replacement.name, replacement.uid, False
-            return await self.outcome(handle)
-        waited_for, has_logs = self.waits_for, False
-        with suppress(ConnectionError, Refusal, TimeoutError):
-            async with asyncio.timeout(OUTPUT_DRAIN_S):
-                await self._fetch_pod_status(handle)
-                await self._read_logs(is_over=True)
-                has_logs = bool(self._pods) and "log" not in self._detail
-        if end == "Complete":
-            return self.current_reply()._replace(
-                output=self._step_output() if has_logs else _NO_LOG
-            )
-        failed = next((pod for pod in self._pods if pod.error), None)
-        if failed is None or end_reason.startswith(DEADLINE_EXCEEDED):
-            reason = "; ".join(filter(None, (end_reason, waited_for)))
-            raise Refusal(reason, self.current_reply(), is_doubtful=True)
-        raise Refusal(failed.error, self.current_reply(failed.exit_status), is_doubtful=True)
+    def _track(self, job: Json) -> None:
+        self._job, spec, run = job, job["spec"], self.request.execution.id
+        self.name, self.created = job["metadata"]["name"], job["metadata"]["creationTimestamp"]
+        self.grace_s = spec["template"]["spec"].get("terminationGracePeriodSeconds", 0)
+        if "activeDeadlineSeconds" in inherited_fields(job):
+            self.timeout_us = spec["activeDeadlineSeconds"] * SECOND_US
+        self.allows_retry = "backoffLimit" not in inherited_fields(job)
+        self._listeners.enter_context(self._job_informer.listen(run, self._on_job))
+        self._listeners.enter_context(self._pod_informer.listen(run, self._on_pod))
 
-    async def stop(self, handle: JobHandle) -> None:
-        """Record the pods' status for diagnosis, then delete the Job."""
-        with suppress(ConnectionError, Refusal, TimeoutError):
-            async with asyncio.timeout(DIAGNOSIS_TIMEOUT_S):
-                await self._fetch_pod_status(handle)
-        await self._api.delete(f"{self._batch}/jobs/{handle.name}")
+    async def close(self) -> None:
+        self._listeners.close()
 
-    def current_reply(self, exit_status: int = 0) -> Reply:
-        """Mark the Job as finished, and return its pods' output."""
-        self.is_over = True
-        return Reply(self._output.final_text(), exit_status, self._detail)
+    # ---- observing -------------------------------------------------------------------------------
 
-    def _step_output(self) -> str:
-        """Return the newest pod's log, into which Kubernetes merges standard error."""
-        pod = self._pods[0]
-        return self._logs.get((pod.name, pod.container, pod.starts), StdoutBuffer(())).step_output()
+    @property
+    def _uid(self) -> str:
+        return str(self._job["metadata"]["uid"])
 
-    async def _wait_for_end(self, name: str) -> tuple[str, str]:
-        """Wait until a Job has finished, and return its final condition and the reason."""
-        jobs_path = f"{self._batch}/jobs"
-        while True:
-            try:
-                job = await self._api.get(f"{jobs_path}/{name}")
-            except NotFound:
-                return "", "the Kubernetes Job was deleted before its result could be read"
-            if not _completion(job)[0]:
-                changed = await self._api.watch_until(
-                    jobs_path,
-                    job,
-                    lambda updated: bool(_completion(updated)[0]),
-                    fieldSelector=_name_selector(name),
-                )
-                job = changed or job
-            if (end := _completion(job))[0]:
-                return end
+    def _on_job(self, job: Json, is_deleted: bool) -> None:
+        if job["metadata"]["uid"] == self._uid:
+            if not _completion(self._job)[0]:  # a watch can be behind a direct read
+                self._job = job
+            self._is_gone |= is_deleted
+            self._saw_deletion |= is_deleted or _is_deleting(job)
+            self.changed.set()
 
-    async def _stream_pods(self, job: JobHandle) -> None:
-        """Stream the output and pending reasons of a Job's pods, until cancelled."""
-        while True:
-            try:
-                pods = await self._fetch_pod_status(job)
-                await self._read_logs()
-                within_s = WATCH_S if pods["items"] else POD_POLL_INTERVAL_S
-                await self._api.watch_until(
-                    f"{self._core}/pods",
-                    pods,
-                    lambda _: True,
-                    within_s,
-                    labelSelector=_pod_selector(job),
-                )
-            except ConnectionError:
-                await asyncio.sleep(RETRY_DELAY_S)
-            except Refusal as refusal:  # RBAC forbids reading pods, so only the Job is visible
-                self._detail["pods"] = str(refusal)
-                return
-
-    async def _fetch_pod_status(self, job: JobHandle) -> Json:
-        """Fetch the current status of a Job's pods, and report why they are pending."""
-        listed = await self._api.get(f"{self._core}/pods", labelSelector=_pod_selector(job))
-        newest = sorted(listed["items"], key=_created, reverse=True)
-        self._pods = [pod_of(item) for item in newest]
-        waits_for = next((pod.waits_for for pod in self._pods if pod.waits_for), "")
-        if not self._pods:
-            waits_for = await self._warning(job)
-        if waits_for and waits_for != self.waits_for:
-            self._show(f"{waits_for}\n")
-        self.waits_for = waits_for
-        return listed
-
-    async def _read_logs(self, *, is_over: bool = False) -> None:
-        """Read the logs of the Job's started pods until they end."""
-        for pod in reversed(self._pods):
-            if pod.starts:
-                self._detail["pod"] = pod.name
-                try:
-                    await self._read_log(pod, is_over=is_over)
-                except Refusal as refusal:  # RBAC forbids it, or the log was lost with its node
-                    self._detail["log"] = str(refusal)
-
-    async def _read_log(self, pod: Pod, *, is_over: bool) -> None:
-        """Read a container's log, skipping the part that has already been read.
-
-        A broken stream is not always reported, so each log is read once more after the Job has
-        finished.
-        """
-        key = pod.name, pod.container, pod.starts
-        if key in self._finished_logs and not is_over:
+    def _on_pod(self, resource: Json, is_deleted: bool) -> None:
+        metadata = resource["metadata"]
+        if metadata["labels"].get("controller-uid") != self._uid:
             return
-        skip = self._log_offsets.get(key, 0)
-        params = {"container": pod.container} | ({} if is_over else {"follow": "true"})
-        async for data in self._api.text(f"{self._core}/pods/{pod.name}/log", **params):
-            new = data[skip:]
-            skip -= len(data) - len(new)
-            if new:
-                self._log_offsets[key] = self._log_offsets.get(key, 0) + len(new)
-                self._output.data_received(new)
-                if self._request.execution.captures_output:
-                    secrets = self._request.secrets.values()
-                    self._logs.setdefault(key, StdoutBuffer(secrets)).add(new)
-        self._finished_logs.add(key)
+        pod = pod_of(resource, next(containers_of(self._job))["name"])
+        known = self._pods.get(metadata["uid"])
+        if known and not known.is_active:
+            pod = known
+        self._pods[metadata["uid"]] = pod.deleted() if is_deleted else pod
+        self.fatal_error = self.fatal_error or pod.fatal_error
+        if pod.is_active and not _is_deleting(resource):
+            self._note_wait(pod.waits_for)
+        self.changed.set()
+        self._logs.changed.set()
 
-    async def _warning(self, job: JobHandle) -> str:
-        """Return why a Job has no pods, such as an exceeded quota or missing service account."""
-        about = f"involvedObject.uid={job.uid},type=Warning"
+    def _note_wait(self, reason: str) -> None:
+        if reason and reason != self.waits_for:
+            self._show(f"{reason}\n")
+        self.waits_for = reason
+
+    def _sorted_pods(self) -> list[Pod]:
+        return sorted(self._pods.values(), key=lambda pod: pod.created)
+
+    @property
+    def _has_active_pods(self) -> bool:
+        return any(pod.is_active for pod in self._pods.values())
+
+    @property
+    def _is_watched(self) -> bool:
+        return self._job_informer.is_watching(self.request.execution.id, self._uid)
+
+    async def has_ended(self, *, is_cached: bool) -> bool:
+        if not (self._is_gone or _completion(self._job)[0]):
+            if not (is_cached and self._is_watched):
+                await self._read_job()
+            if not (self._is_gone or _completion(self._job)[0]):
+                return False
+        if self._has_active_pods:  # a Job can fail or be deleted before its pods have ended
+            await self._read_pods()
+        return not self._has_active_pods
+
+    async def _read_job(self) -> None:
         try:
-            events = (await self._api.get(f"{self._core}/events", fieldSelector=about))["items"]
-        except Refusal:  # RBAC forbids reading events
-            return ""
-        # Remove the pod name, which differs on every try.
-        return (
-            re.sub(f' "{re.escape(job.name)}-[a-z0-9]+"', "", describe_condition(events[-1]))
-            if events
-            else ""
-        )
+            job = await self._api.get(f"{self._batch}/jobs/{self.name}")
+        except NotFound:
+            self._is_gone = True
+            return
+        self._is_gone |= job["metadata"]["uid"] != self._uid
+        if not self._is_gone:
+            self._job = job
+            self._saw_deletion |= _is_deleting(job)
+
+    async def _read_pods(self) -> None:
+        query, was_changed = {"labelSelector": f"controller-uid={self._uid}"}, self.changed.is_set()
+        try:
+            pods = (await self._api.get(f"{self._core}/pods", **query))["items"]
+        except Refusal as refusal:  # RBAC forbids reading pods, so only the Job is visible
+            pods, self._pods_error = [], str(refusal)
+        for pod in pods:
+            self._on_pod(pod, False)
+        for uid in self._pods.keys() - {pod["metadata"]["uid"] for pod in pods}:
+            self._pods[uid] = self._pods[uid].deleted()
+        if not was_changed:  # a check must not cause the next one
+            self.changed.clear()
+
+    async def follow(self) -> None:
+        await asyncio.gather(self._logs.follow(self._sorted_pods), self._explain_missing_pods())
+
+    async def _explain_missing_pods(self) -> None:
+        """Show why the Job has no pod, such as an exceeded quota or a missing service account."""
+        interval_s, selector = EVENTS_INTERVAL_S, f"involvedObject.uid={self._uid},type=Warning"
+        while not self._pods:
+            await asyncio.sleep(interval_s)
+            interval_s = min(2 * interval_s, EVENTS_INTERVAL_S_MAX)
+            with suppress(ConnectionError, Refusal):
+                async with self._cluster.background:
+                    if self._pods:
+                        return
+                    events = await self._api.get(f"{self._core}/events", fieldSelector=selector)
+                if events["items"] and not self._pods:
+                    # The pod's name differs on every try.
+                    warning = describe_condition(events["items"][-1])
+                    self._note_wait(re.sub(f' "{re.escape(self.name)}-[a-z0-9]+"', "", warning))
+
+    # ---- ending ----------------------------------------------------------------------------------
+
+    async def stop(self) -> bool:
+        if not (self._saw_deletion or self._is_gone):
+            if not self._logs.is_streaming:
+                with suppress(ConnectionError, TimeoutError):
+                    await asyncio.wait_for(self._logs.read(self._sorted_pods()), DIAGNOSIS_S)
+            await self._api.delete(f"{self._batch}/jobs/{self.name}")
+            self._saw_deletion = True
+        if not (self._is_gone or self._is_watched):
+            await self._read_job()
+        return self._is_gone and await self.has_ended(is_cached=True)
+
+    async def read_output(self) -> None:
+        status = self._job.get("status", {})
+        if len(self._pods) < status.get("succeeded", 0) + status.get("failed", 0):
+            await self._read_pods()
+        await self._logs.read(self._sorted_pods())
+        self._is_read = True
+
+    async def result(self) -> Reply:
+        (end, reason), pods = _completion(self._job), self._sorted_pods()[::-1]
+        if not (end or self._saw_deletion):
+            raise Vanished("the Kubernetes Job was deleted before its result could be read")
+        if not self._is_read:
+            self._output.data_received(CUT_MARKER)
+        reply = self.current_reply()
+        if end == "Complete":
+            succeeded = next((pod for pod in pods if not pod.error), None)
+            return reply._replace(output=self._logs.step_output(succeeded))
+        failed = next((pod for pod in pods if pod.error), None)
+        if not end:
+            reason = "the Kubernetes Job was deleted before it finished"
+        elif failed is None or reason.startswith(DEADLINE_EXCEEDED):
+            reason = "; ".join(filter(None, (reason, self.waits_for)))
+        else:
+            reason, reply = failed.error, reply._replace(status_code=failed.exit_status)
+        raise Refusal(reason, reply, is_doubtful=True)
+
+    def current_reply(self) -> Reply:
+        detail = {
+            "job": self._job and f"{self._namespace}/{self.name}",
+            "pod": self._pods and self._sorted_pods()[-1].name,
+            "pods": self._pods_error,
+            "log": self._logs.error,
+        }
+        present = {name: value for name, value in detail.items() if value}
+        return Reply(self._output.final_text(), detail=present)
 
 
 def _completion(job: Json) -> tuple[str, str]:
@@ -262,14 +261,5 @@ def _completion(job: Json) -> tuple[str, str]:
     return "", ""
 
 
-def _created(pod: Json) -> str:
-    return str(pod["metadata"]["creationTimestamp"])
-
-
-def _name_selector(name: str) -> str:
-    return f"metadata.name={name}"
-
-
-def _pod_selector(job: JobHandle) -> str:
-    """Return the label selector for a Job's pods, by UID because names can be reused."""
-    return f"controller-uid={job.uid}"
+def _is_deleting(resource: Json) -> bool:
+    return "deletionTimestamp" in resource["metadata"]

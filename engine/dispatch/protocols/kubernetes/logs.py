@@ -1,0 +1,127 @@
+"""Collects the logs of a Job's pods, as a run's output and as a step's value."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import AsyncGenerator, Callable, Iterable
+from contextlib import aclosing, suppress
+from datetime import UTC, datetime
+from functools import partial
+from typing import Final
+
+from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutBuffer
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.protocols.kubernetes.informer import Cluster
+from engine.dispatch.protocols.kubernetes.pods import Log, Pod
+from engine.dispatch.remote.log import Entries, RemoteLog, split_timestamp
+from engine.dispatch.remote.work import RETRY_DELAY_S
+from engine.dispatch.replies import Refusal
+from engine.model.workflows.step_output import unavailable
+
+POLL_INTERVAL_S: Final = 30.0
+"""How often a log is read while all of its cluster's streams are in use."""
+_TIMESTAMP_BYTES_MAX: Final = 36
+
+
+class PodLogs:
+    """The logs of one Job.
+
+    Attributes:
+        changed: set it when the Job's pods have changed.
+        error: why the server refused a log, which RBAC may forbid or a lost node may have had.
+    """
+
+    def __init__(self, cluster: Cluster, pods_path: str, request: Request, output: Output):
+        self._cluster = cluster
+        self._path = pods_path
+        self._request = request
+        self._output = output
+        self._logs: dict[Log, RemoteLog] = {}
+        self._values: dict[Log, StdoutBuffer] = {}
+        self._complete: set[Log] = set()
+        self.changed = asyncio.Event()
+        self.is_streaming = False
+        self.error = ""
+
+    async def follow(self, current_pods: Callable[[], list[Pod]]) -> None:
+        """Read the logs as they grow, until cancelled."""
+        while True:
+            self.changed.clear()
+            if not self._unread(current_pods()):
+                await self.changed.wait()
+                continue
+            with suppress(ConnectionError):
+                if self._cluster.log_streams.locked() or self.error:
+                    await asyncio.sleep(POLL_INTERVAL_S)
+                    async with self._cluster.background:
+                        await self.read(current_pods())
+                else:
+                    async with self._cluster.log_streams:
+                        await self.read(current_pods(), is_live=True)
+            await asyncio.sleep(RETRY_DELAY_S)
+
+    def _unread(self, pods: Iterable[Pod]) -> list[tuple[Pod, Log]]:
+        existing = (pod for pod in pods if not pod.is_deleted)
+        return [(pod, log) for pod in existing for log in pod.logs if log not in self._complete]
+
+    async def read(self, pods: Iterable[Pod], *, is_live: bool = False) -> None:
+        """Read the pods' logs. A broken stream can look finished, so only a plain read is final."""
+        self.error = ""
+        for pod, log in self._unread(pods):
+            reader = self._logs.setdefault(log, RemoteLog(partial(self._write, log)))
+            self.is_streaming = follows = is_live and pod.is_active
+            try:
+                await reader.read(partial(self._open, log, follows=follows), is_live=follows)
+                if not pod.is_active:
+                    self._complete.add(log)
+            except Refusal as refusal:
+                self.error = str(refusal)
+            finally:
+                self.is_streaming = False
+
+    def step_output(self, pod: Pod | None) -> str:
+        """Return the whole log of a pod's main container, which includes standard error."""
+        if pod is None or not pod.logs or (log := pod.logs[0]) not in self._complete:
+            return unavailable("could not be read from the log of its pod")
+        if self._logs[log].has_gap:
+            return unavailable("is incomplete, because the log of its pod was rotated")
+        return self._values.get(log, StdoutBuffer(())).step_output()
+
+    def _write(self, log: Log, data: bytes) -> None:
+        self._output.data_received(data)
+        if self._request.execution.captures_output:
+            self._values.setdefault(log, StdoutBuffer(self._request.secrets.values())).add(data)
+
+    async def _open(self, log: Log, since: int, *, follows: bool) -> AsyncGenerator[Entries, None]:
+        query = {"container": log.container, "timestamps": "true"}
+        if since:
+            query["sinceTime"] = f"{datetime.fromtimestamp(since, UTC):%Y-%m-%dT%H:%M:%SZ}"
+        lines = LineSplitter()
+        stream = self._cluster.api.log(f"{self._path}/{log.pod}/log", query, follows=follows)
+        async with aclosing(stream):
+            async for data in stream:
+                yield lines.take(data)
+
+
+class LineSplitter:
+    """Splits a pod's log stream into pieces of lines. Each line begins with a timestamp."""
+
+    def __init__(self) -> None:
+        self._pending = b""
+        self._is_within_line = False
+
+    def take(self, data: bytes) -> Entries:
+        """Return the entries in the next bytes, without waiting for the end of a long line."""
+        *lines, last = (self._pending + data).split(b"\n")
+        pieces, self._pending = [line + b"\n" for line in lines], b""
+        begins_line = bool(lines) or not self._is_within_line
+        if begins_line and b" " not in last and len(last) < _TIMESTAMP_BYTES_MAX:
+            self._pending = last
+        else:
+            pieces.append(last)
+        entries: Entries = []
+        for piece in pieces:
+            entries.append((None, piece) if self._is_within_line else split_timestamp(piece))
+            self._is_within_line = not piece.endswith(b"\n")
+        return entries

@@ -1,0 +1,271 @@
+"""The reconciliation loop, which takes one attempt's remote work to a confirmed end.
+
+find or start ──► wait for the end ─────────────────────────► read the result
+      │                  │ timeout or cancellation                   ▲
+      └──────────────────┴──► has it ended after all? ───────────────┘
+                                   └──► stop it, until the server confirms that
+
+Each step is repeated while the server does not respond. Losing sight of work never ends it.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
+from datetime import datetime
+from functools import partial
+from typing import Final, TypeVar
+
+from msgspec import structs
+
+from engine.core.clock import SECOND_US, Clock, from_datetime
+from engine.dispatch.carrier import failure_result
+from engine.dispatch.commands.order import OnOutput
+from engine.dispatch.dispatcher import Request, TargetRejection
+from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
+from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.targets.shell_command import OUTPUT_MAX
+
+CONFIRMATION_S: Final = 90.0
+"""How long a server may take to confirm the end of overdue work before its result is unknown."""
+UNREACHABLE_S: Final = 10.0
+"""How long a server may be unreachable before an attempt that has started nothing fails."""
+OUTPUT_S: Final = 30.0
+"""How long reading the output of finished work may take, before it is reported as incomplete."""
+RETRY_DELAY_S_MAX: Final = 5.0
+CHECK_INTERVAL_S, CHECK_INTERVAL_S_MAX = 1.0, 15.0
+CHECK_INTERVAL_RATIO: Final = 0.1
+"""The interval between checks, as a fraction of the time already spent waiting."""
+
+T = TypeVar("T")
+
+
+class Reconciler:
+    """Tracks one attempt's remote work.
+
+    Args:
+        request: the attempt. If it has a lease, its work is only looked for and never started.
+        connect: connects to the server, and returns the work.
+        show: receives notices for the run's live output.
+
+    Attributes:
+        result: the attempt's result. If that is unknown, `run` goes on trying to stop the work.
+    """
+
+    def __init__(
+        self,
+        request: Request,
+        clock: Clock,
+        connect: Callable[[], Awaitable[RemoteWork]],
+        show: OnOutput,
+    ):
+        self.request = request
+        self._clock = clock
+        self._connect = connect
+        self._show = show
+        self._loop = asyncio.get_running_loop()
+        self.result: asyncio.Future[AttemptResult] = self._loop.create_future()
+        self.work: RemoteWork | None = None
+        self.is_cancelled = bool(request.execution.stop_reason)
+        self._progress = AttemptProgress(request, clock, OUTPUT_MAX)
+        self._is_adopted = request.execution.lease is not None
+        self._began_s = self._loop.time()
+        self._exists = False
+        self._may_predate = self._is_adopted or request.execution.was_lost
+        """Whether an earlier leader may have started the work, until `find` has answered that."""
+        self._error = ""
+        """The error of the latest request, if it failed."""
+        self._timeout: asyncio.Timeout | None = None
+        self._give_up: asyncio.TimerHandle | None = None
+        self._follower: asyncio.Task[None] | None = None
+
+    def cancel(self) -> None:
+        """Stop the work now instead of at its timeout."""
+        self.is_cancelled = True
+        self._update_timeout()
+
+    async def run(self) -> None:
+        """Set `result`, and return once the work has ended. Cancelling this leaves the work."""
+        try:
+            self._report(await self._reconcile())
+        except Vanished as error:
+            self._report(self._lost(str(error), is_final=True))
+        except (Refusal, NotSent) as error:
+            if self._may_exist:  # the cluster has it tracked again, with current credentials
+                self._report(self._lost(f"its status cannot be read: {error}"))
+            else:
+                self._report(failure_result(self._progress, error))
+        except Exception as error:
+            self._report(self._lost(f"it could not be tracked: {describe_error(error)}"))
+            raise
+        finally:
+            for pending in (self._follower, self._give_up):
+                if pending is not None:
+                    pending.cancel()
+
+    @property
+    def _may_exist(self) -> bool:
+        return self._exists or self._may_predate or bool(self.work and self.work.may_exist)
+
+    @property
+    def _timeout_s(self) -> float:
+        return (self.work or self.request.job.spec).timeout_us / SECOND_US
+
+    async def _reconcile(self) -> AttemptResult:
+        with suppress(TimeoutError):
+            try:
+                async with asyncio.timeout(None) as self._timeout:
+                    self._update_timeout()
+                    if not await self._retry(partial(self._locate, starts=not self._is_adopted)):
+                        return self._not_started()
+                    await self._wait_until(self._is_over)
+            finally:
+                self._timeout = None
+        self._limit_wait(0)
+        if not (self._may_exist and await self._retry(partial(self._locate, starts=False))):
+            return self._not_started()
+        work = self.work
+        assert work is not None
+        if await self._retry(partial(work.has_ended, is_cached=False)):
+            return await self._read_result(work)
+        return await self._stop(work)
+
+    async def _locate(self, *, starts: bool) -> bool:
+        """Find the work, or else start it if `starts` is set. Return whether it exists."""
+        if self._exists:
+            return True
+        if (work := self.work) is None:
+            work = self.work = await self._connect()
+            self._progress.mark_connected()
+        await work.wait_for_start()
+        is_found = (self._may_exist or self.request.execution.attempt > 1) and await work.find()
+        self._may_predate = False
+        if not is_found:
+            if not starts:
+                return False
+            await work.start()
+        elif self._is_adopted and work.created:
+            created_us = from_datetime(datetime.fromisoformat(work.created))
+            began_us = max(created_us, self.request.execution.attempt_started_us)
+            self._began_s = self._loop.time() - max(0, self._clock.now_us() - began_us) / SECOND_US
+        self._exists = self._progress.reached = True
+        self._follower = asyncio.create_task(work.follow())
+        self._update_timeout()
+        return True
+
+    async def _is_over(self) -> bool:
+        assert self.work is not None
+        return await self.work.has_ended(is_cached=True) or bool(self.work.fatal_error)
+
+    async def _read_result(self, work: RemoteWork) -> AttemptResult:
+        self._progress.mark_ended()
+        self._limit_wait(OUTPUT_S)
+        if self._follower is not None:
+            self._follower.cancel()
+        with suppress(TimeoutError, Refusal):
+            async with asyncio.timeout(OUTPUT_S):
+                await self._retry(work.read_output)
+        try:
+            return self._progress.finish(await work.result())
+        except Refusal as failure:
+            return _as_own_failure(work, failure_result(self._progress, failure))
+
+    async def _stop(self, work: RemoteWork) -> AttemptResult:
+        waited_for, error = work.waits_for, work.fatal_error
+        self._limit_wait(work.grace_s)
+        await self._wait_until(work.stop)
+        if error:
+            return failure_result(
+                self._progress, Refusal(error, work.current_reply(), is_final=True)
+            )
+        error = f"did not finish within {self._timeout_s:.1f} s; it was terminated"
+        return _as_own_failure(work, self._interrupted(error, waited_for))
+
+    # ---- waiting ---------------------------------------------------------------------------------
+
+    def _update_timeout(self) -> None:
+        if self._timeout is not None and not self._timeout.expired():
+            self._timeout.reschedule(0 if self.is_cancelled else self._began_s + self._timeout_s)
+
+    def _limit_wait(self, expected_s: float) -> None:
+        """Report the result as unknown if the next step takes much longer than expected."""
+
+        def give_up() -> None:
+            cause = "it was cancelled" if self.is_cancelled else "it timed out"
+            error = f"{cause}, but the server did not confirm its end"
+            self._report(self._lost(": ".join(filter(None, (error, self._error))), is_final=True))
+
+        if self._give_up is not None:
+            self._give_up.cancel()
+        self._give_up = self._loop.call_later(expected_s + CONFIRMATION_S, give_up)
+
+    async def _wait_until(self, check: Callable[[], Awaitable[bool]]) -> None:
+        assert self.work is not None
+        changed, since_s = self.work.changed, self._loop.time()
+        while not await self._retry(check):
+            interval_s = max(CHECK_INTERVAL_S, CHECK_INTERVAL_RATIO * (self._loop.time() - since_s))
+            with suppress(TimeoutError):
+                async with asyncio.timeout(min(interval_s, CHECK_INTERVAL_S_MAX)):
+                    await changed.wait()
+            changed.clear()
+
+    async def _retry(self, call: Callable[[], Awaitable[T]]) -> T:
+        """Return a call's result, repeating it while the server is unreachable or throttles."""
+        delay_s, responded_s = RETRY_DELAY_S, self._loop.time()
+        while True:
+            try:
+                result = await call()
+            except Throttled as error:
+                delay_s, responded_s = max(delay_s, error.wait_s), self._loop.time()
+                self._note(str(error))
+            except (OSError, NotSent) as error:
+                is_overdue = self._loop.time() - responded_s >= UNREACHABLE_S
+                reason = str(error) or describe_error(error)
+                if not self._may_exist and (is_overdue or isinstance(error, NotSent)):
+                    raise NotSent(reason) from None
+                self._note(reason)
+            else:
+                self._error = ""
+                return result
+            await asyncio.sleep(delay_s)
+            delay_s = min(2 * delay_s, RETRY_DELAY_S_MAX)
+
+    def _note(self, error: str) -> None:
+        if not self._error:
+            self._show(f"waiting for the server: {error}\n")
+        self._error = error
+
+    # ---- results ---------------------------------------------------------------------------------
+
+    def _report(self, result: AttemptResult) -> None:
+        if not self.result.done():
+            self.result.set_result(result)
+
+    def _not_started(self) -> AttemptResult:
+        if self._is_adopted and not self.is_cancelled:
+            error = "the leader changed, and the server has no record of this attempt"
+            return self._progress.finish(EMPTY_REPLY, error, AttemptOutcome.LOST)
+        cause = self._error or (self.work.waits_for if self.work else "")
+        result = self._interrupted(f"did not start within {self._timeout_s:.1f} s", cause)
+        return _as_own_failure(self.work, result) if self.work else result
+
+    def _interrupted(self, error: str, cause: str) -> AttemptResult:
+        reply = self.work.current_reply() if self.work else EMPTY_REPLY
+        if self.is_cancelled:
+            return self._progress.finish(reply, "it was cancelled", AttemptOutcome.CANCELLED)
+        error = "; ".join(filter(None, (error, cause)))
+        return self._progress.finish(reply, error, AttemptOutcome.TIMEOUT)
+
+    def _lost(self, error: str, *, is_final: bool = False) -> AttemptResult:
+        reply = self.work.current_reply() if self.work else EMPTY_REPLY
+        self._progress.reached = True
+        return self._progress.finish(reply, error, AttemptOutcome.LOST, is_final=is_final)
+
+
+def _as_own_failure(work: RemoteWork, result: AttemptResult) -> AttemptResult:
+    """Mark a failure as the work's own, so that the server's circuit breaker ignores it."""
+    if not work.allows_retry:
+        result = structs.replace(result, retry_after_us=None)
+    return TargetRejection(**structs.asdict(result))

@@ -1,0 +1,33 @@
+"""Attempts whose work runs on a server of its own, such as a Kubernetes Job.
+
+Such an attempt stays open until the server confirms the end of its work. A lease in the leader's
+epoch makes that leader track work that may already exist, or stop it if there is a `stop_reason`.
+"""
+
+from __future__ import annotations
+
+from msgspec import structs
+
+from engine.model.runs.execution import Execution, Lease
+from engine.state.state import State
+
+
+def is_tracked(state: State, run: Execution) -> bool:
+    """Return whether a running attempt has remote work that the current leader can reach."""
+    spec = state.dispatched_version(run).spec
+    if state.level < 5 or spec.target is None or not spec.has_remote_work:
+        return False
+    has_server = spec.connection or spec.target.options.get("url")
+    return bool(has_server) or run.node == state.leader  # otherwise it is on that node's engine
+
+
+def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Execution:
+    """Return the attempt with a lease under which the current leader tracks or stops its work."""
+    lease = Lease(heard_us=state.now, stop_reason=run.stop_reason or stop_reason)
+    return structs.replace(run, epoch=state.epoch, node=state.leader, lease=lease)
+
+
+def is_overdue(state: State, run: Execution) -> bool:
+    """Return whether it is too late to try again to track an attempt's work."""
+    timeout_us = state.dispatched_version(run).spec.timeout_us
+    return bool(run.stop_reason) or state.now > run.attempt_started_us + timeout_us
