@@ -35,6 +35,7 @@ from tests.bench.growth import growth
 from tests.bench.guards import guards
 from tests.bench.history import history
 from tests.bench.history_import import history_import
+from tests.bench.kubernetes import kubernetes_jobs
 from tests.bench.labelled_series import series_folder
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
@@ -92,6 +93,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "start": lambda _quick: start(),
     "events": lambda quick: events(1_000, 5, 500) if quick else events(10_000, 60, 10_000),
     "sources": lambda quick: sources(2_000 if quick else 30_000),
+    "kubernetes": lambda quick: kubernetes_jobs(100, 15) if quick else kubernetes_jobs(1_000, 60),
     "failover": lambda _quick: failover(),
     "gitops": lambda quick: gitops_sync(1_000 if quick else 10_000),
     "add": lambda quick: batch_creation(1) if quick else batch_creation(1, 3),
@@ -134,6 +136,7 @@ SLOW = {
     "growth",
     "guards",
     "import",
+    "kubernetes",
     "memory",
     "million",
     "notebooks",

@@ -54,6 +54,10 @@ class Relay:
         self.accepted = self.held = 0
         self.open()
 
+    @property
+    def open_connections(self) -> int:
+        return sum(not link.writers[-1].is_closing() for link in tuple(self._links))
+
     def open(self) -> None:
         listening = asyncio.start_server(self._carry, "127.0.0.1", self.port, ssl=self._context)
         self._server = self._loop.run(listening)

@@ -186,6 +186,7 @@ class Execution(RemoteWork):
         except Refusal as refusal:
             if refusal.reply.status_code != NOT_FOUND:
                 raise
+            self.allows_retry = False
             raise Vanished("the execution was deleted before its result could be read") from None
         return _completion_condition(self._execution).get("state") in (SUCCEEDED, FAILED)
 

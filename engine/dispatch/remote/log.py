@@ -55,6 +55,8 @@ class RemoteLog:
         self._offset = 0
         """The bytes read since the first line that has the newest timestamp."""
         self._to_skip = 0
+        self._is_seeking = False
+        """Whether the open stream has yet to reach the newest timestamp."""
         self.has_gap = False
 
     async def read(
@@ -64,7 +66,7 @@ class RemoteLog:
         async with self._lock:
             # Standard output and standard error are stamped separately, so order is not strict.
             since = self._newest[0] - 1 if self._newest else 0
-            self._to_skip = self._offset
+            self._to_skip, self._is_seeking = self._offset, self._newest is not None
             async with aclosing(open_log(since)) as stream:
                 async for entries in stream:
                     data = b"".join([self._unread(*entry) for entry in entries])
@@ -82,12 +84,13 @@ class RemoteLog:
     def _unread(self, timestamp: Timestamp | None, data: bytes) -> bytes:
         if timestamp and (self._newest is None or timestamp > self._newest):
             self._first = self._first or timestamp
-            is_gap = self._to_skip > 0 and self._newest is not None
+            is_gap, self._is_seeking = self._is_seeking or self._to_skip > 0, False
             self.has_gap |= is_gap
             self._newest, self._offset, self._to_skip = timestamp, len(data), 0
             return GAP_MARKER + data if is_gap else data
-        if self._to_skip == self._offset > 0 and timestamp != self._newest:
-            return b""  # the stream has not reached the newest timestamp yet
+        self._is_seeking &= timestamp != self._newest
+        if self._is_seeking:
+            return b""
         unread = data[self._to_skip :]
         self._to_skip -= len(data) - len(unread)
         self._offset += len(unread)

@@ -91,7 +91,7 @@ class Reconciler:
         try:
             self._report(await self._reconcile())
         except Vanished as error:
-            self._report(self._lost(str(error), is_final=True))
+            self._report(self._vanished(str(error)))
         except (Refusal, NotSent) as error:
             if self._may_exist:  # the cluster has it tracked again, with current credentials
                 self._report(self._lost(f"its status cannot be read: {error}"))
@@ -257,6 +257,15 @@ class Reconciler:
             return self._progress.finish(reply, "it was cancelled", AttemptOutcome.CANCELLED)
         error = "; ".join(filter(None, (error, cause)))
         return self._progress.finish(reply, error, AttemptOutcome.TIMEOUT)
+
+    def _vanished(self, error: str) -> AttemptResult:
+        """Return the result of work that is gone. It is retried if it can be, and else unknown."""
+        result, work = self._lost(error, is_final=True), self.work
+        attempts_max = self.request.job.spec.retry_policy.max_attempts
+        if work and work.allows_retry and self.request.execution.failures + 1 < attempts_max:
+            failed = structs.replace(result, outcome=AttemptOutcome.FAILED, retry_after_us=0)
+            return _as_own_failure(work, failed)
+        return result
 
     def _lost(self, error: str, *, is_final: bool = False) -> AttemptResult:
         reply = self.work.current_reply() if self.work else EMPTY_REPLY

@@ -26,6 +26,7 @@ ROLES = "apis/rbac.authorization.k8s.io/v1/namespaces/default"
 
 class KubernetesTarget:
     runs = 10
+    goes_on = True
 
     def __init__(self, folder: Path):
         self.cluster = Cluster(folder, SECRET).start()

@@ -1,0 +1,132 @@
+"""Tests of the reconciler in virtual time, and of resuming logs."""
+
+import asyncio
+import random
+from datetime import UTC, datetime
+
+import pytest
+
+from engine.core.clock import SystemClock
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.protocols.kubernetes.logs import LineSplitter
+from engine.dispatch.remote.log import RemoteLog
+from engine.dispatch.remote.reconciler import Reconciler
+from engine.dispatch.remote.work import RemoteWork, Throttled, Unreachable
+from engine.dispatch.replies import Reply
+from engine.model.runs.execution import Execution, Lease, Status, Trigger
+from tests.kit.jobs import known, spec
+from tests.simulation.loop import VirtualLoop
+
+
+class TimedWork(RemoteWork):
+    """Work that lasts for a while, on a server that fails during `outage`. Its watch is dead."""
+
+    def __init__(self, request, lasts, outage, error):
+        super().__init__(request, lambda: True)
+        self._lasts, self._outage, self._error = lasts, outage, error
+        self._zero = asyncio.get_running_loop().time()
+        self.grace_s, self.starts, self.ends_at = 30, 0, 0
+
+    @property
+    def now(self):
+        return asyncio.get_running_loop().time() - self._zero
+
+    def _call(self):
+        if int(self.now) in self._outage:
+            raise self._error
+
+    async def find(self):
+        self._call()
+        return self.starts > 0
+
+    async def start(self):
+        self._call()
+        self.starts, self.ends_at = self.starts + 1, self.now + self._lasts
+
+    async def has_ended(self, *, is_cached):
+        self._call()
+        return not is_cached and self.now >= self.ends_at
+
+    async def result(self):
+        return Reply("done")
+
+    async def stop(self):
+        self._call()
+        self.ends_at = min(self.ends_at, self.now + self.grace_s)
+        return self.now >= self.ends_at
+
+
+def reconcile(lasts, outage=(), error=None, **fields):
+    """Return an attempt's result and its number of starts. Its timeout is 300 seconds."""
+
+    async def main():
+        job = known("job_a", spec("a"))
+        run = {"job_id": job.id, "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
+        execution = Execution(id="exe_1", status=Status.RUNNING, **run, **fields)
+        work = TimedWork(
+            Request(execution=execution, job=job), lasts, outage, error or Unreachable("down")
+        )
+        reconciler = Reconciler(work.request, SystemClock(), lambda: asyncio.sleep(0, work), print)
+        task = asyncio.create_task(reconciler.run())
+        result = await reconciler.result
+        assert work.now >= work.ends_at or result.outcome == "lost", "it was reported too early"
+        await task
+        assert work.ends_at <= work.now < 2_000, "it was left behind"
+        return result, work.starts
+
+    with asyncio.Runner(loop_factory=VirtualLoop) as runner:
+        return runner.run(main())
+
+
+@pytest.mark.parametrize(
+    ("lasts", "outage", "outcome", "starts"),
+    [
+        (10, (), "success", 1),
+        (10, range(5, 360), "success", 1),
+        (9_000, (), "timeout", 1),
+        (9_000, range(290, 360), "timeout", 1),
+        (9_000, range(5, 1_000), "lost", 1),
+        (10, range(5), "success", 1),
+        (10, range(100), "failed", 0),
+    ],
+)
+def test_the_result_is_what_the_server_confirms(lasts, outage, outcome, starts):
+    result, started = reconcile(lasts, outage)
+    assert (result.outcome, started, result.reached) == (outcome, starts, bool(starts))
+
+
+@pytest.mark.parametrize(
+    ("until", "error"), [(200, ""), (400, "did not start within 300.0 s; 429")]
+)
+def test_a_throttled_start_waits_until_the_timeout(until, error):
+    assert reconcile(10, range(until), Throttled("429", 7))[0].error == error
+
+
+def test_an_adopted_attempt_starts_nothing():
+    result, starts = reconcile(10, range(100), lease=Lease())
+    assert (result.outcome, result.reached, starts) == ("lost", False, 0)
+
+
+@pytest.mark.parametrize("seed", range(50))
+async def test_a_log_is_whole_however_its_streams_break(seed):
+    rng, lines, time = random.Random(seed), [], 1e9
+    for _ in range(30):
+        time += rng.choice((0, 0, 0.25, 3))
+        text = rng.choice((b"", b"same", b"2020-01-01T00:00:00Z own", b"x" * 90)) + b"\n"
+        lines.append((time - rng.choice((0, 0, 0.125)), text))
+    received = bytearray()
+    log = RemoteLog(received.extend)
+    for length in (*(rng.randrange(600) for _ in range(8)), None):
+
+        async def open_log(since, length=length):
+            stamped = (
+                datetime.fromtimestamp(at, UTC).isoformat().encode() + b" " + text
+                for at, text in lines
+                if at >= since
+            )
+            data, splitter, size = b"".join(stamped)[:length], LineSplitter(), rng.randint(1, 80)
+            for start in range(0, len(data), size):
+                yield splitter.take(data[start : start + size])
+
+        await log.read(open_log)
+    assert (received, log.has_gap) == (b"".join(text for _, text in lines), False)

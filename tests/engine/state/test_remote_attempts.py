@@ -1,0 +1,63 @@
+"""Tests that an attempt with remote work stays open until the server confirms its end."""
+
+import pytest
+
+from engine.state.messages.cluster import ClaimLeadership
+from engine.state.messages.executions import (
+    CancelExecution,
+    LoseAttempts,
+    LostAttempt,
+    RecoverExecutions,
+)
+from tests.engine.state.machine import HOUR
+
+
+def start(machine, url="docker+tcp://engine", **fields):
+    dispatch = {"type": "container", "container": {"image": "etl", "url": url}}
+    machine.add(webhook=None, dispatch=dispatch, **fields)
+    return machine.fire()
+
+
+def fail_over(machine, node="n2"):
+    machine.ok(ClaimLeadership(node=node, nonce="x"))
+    machine.lead(RecoverExecutions)
+
+
+@pytest.mark.parametrize(
+    ("level", "url", "leader", "attempt"),
+    [(5, "docker://e", "n2", 1), (4, "docker://e", "n2", 2), (5, "", "n1", 1), (5, "", "n2", 2)],
+)
+def test_a_new_leader_continues_the_attempt_if_it_can(machine, level, url, leader, attempt):
+    machine.level = level
+    run = start(machine, url)
+    fail_over(machine, leader)
+    assert machine.runs[run].attempt == attempt
+    assert (machine.runs[run].epoch == machine.state.epoch) == (attempt == 1)
+
+
+@pytest.mark.parametrize(
+    ("outcome", "status"), [("cancelled", "cancelled"), ("success", "success"), ("lost", "unknown")]
+)
+def test_a_cancellation_survives_a_failover_and_waits_for_the_server(machine, outcome, status):
+    machine.ok(CancelExecution(id=(run := start(machine))))
+    fail_over(machine)
+    assert machine.runs[run].stop_reason
+    machine.report(run, outcome)
+    assert machine.end(run).status == status
+
+
+def test_unreadable_work_is_tracked_again_until_its_timeout(machine):
+    machine.report(run := start(machine), "lost")
+    machine.lead(LoseAttempts, attempts=(LostAttempt(run, 1),))
+    assert machine.runs[run].lease
+    machine.now += HOUR
+    machine.report(run, "lost")
+    assert machine.end(run).status == "unknown"
+
+
+@pytest.mark.parametrize("guarantee", ["at_least_once", "at_most_once"])
+def test_work_that_the_server_does_not_have_follows_the_guarantee(machine, guarantee):
+    run = start(machine, guarantee=guarantee)
+    fail_over(machine)
+    machine.report(run, "lost", reached=False)
+    assert (run in machine.runs) == (guarantee == "at_least_once")
