@@ -11,6 +11,7 @@ Each step is repeated while the server does not respond. Losing sight of work ne
 from __future__ import annotations
 
 import asyncio
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import datetime
@@ -32,6 +33,8 @@ CONFIRMATION_S: Final = 90.0
 """How long a server may take to confirm the end of overdue work before its result is unknown."""
 UNREACHABLE_S: Final = 10.0
 """How long a server may be unreachable before an attempt that has started nothing fails."""
+REFUSED_S: Final = 15.0
+"""How long refusals are retried, since a server that is starting may not know its users yet."""
 OUTPUT_S: Final = 30.0
 """How long reading the output of finished work may take, before it is reported as incomplete."""
 RETRY_DELAY_S_MAX: Final = 5.0
@@ -214,9 +217,16 @@ class Reconciler:
     async def _retry(self, call: Callable[[], Awaitable[T]]) -> T:
         """Return a call's result, repeating it while the server is unreachable or throttles."""
         delay_s, responded_s = RETRY_DELAY_S, self._loop.time()
+        refused_s = math.inf
         while True:
             try:
                 result = await call()
+            except Refusal as error:
+                refused_s = min(refused_s, self._loop.time())
+                is_lasting = self._loop.time() - refused_s >= REFUSED_S
+                if is_lasting or not (self._may_exist or self._error):
+                    raise
+                self._note(str(error))
             except Throttled as error:
                 delay_s, responded_s = max(delay_s, error.wait_s), self._loop.time()
                 self._note(str(error))

@@ -12,7 +12,7 @@ from engine.dispatch.protocols.kubernetes.logs import LineSplitter
 from engine.dispatch.remote.log import RemoteLog
 from engine.dispatch.remote.reconciler import Reconciler
 from engine.dispatch.remote.work import RemoteWork, Throttled, Unreachable
-from engine.dispatch.replies import Reply
+from engine.dispatch.replies import Refusal, Reply
 from engine.model.runs.execution import Execution, Lease, Status, Trigger
 from tests.kit.jobs import known, spec
 from tests.simulation.loop import VirtualLoop
@@ -100,6 +100,11 @@ def test_the_result_is_what_the_server_confirms(lasts, outage, outcome, starts):
 )
 def test_a_throttled_start_waits_until_the_timeout(until, error):
     assert reconcile(10, range(until), Throttled("429", 7))[0].error == error
+
+
+@pytest.mark.parametrize(("until", "outcome"), [(10, "success"), (100, "lost")])
+def test_a_refusal_to_show_the_work_is_not_its_failure(until, outcome):
+    assert reconcile(10, range(1, until), Refusal("403"))[0].outcome == outcome
 
 
 def test_an_adopted_attempt_starts_nothing():

@@ -15,7 +15,7 @@ from engine.dispatch.replies import Refusal
 from engine.model.targets.kubernetes import Json
 
 RETRY_DELAY_S: Final = 1.0
-FORBIDDEN_DELAY_S: Final = 30.0
+FORBIDDEN_DELAY_S: Final = 5.0
 PAGE: Final = 250
 FOLLOWED_LOGS_MAX: Final = 100
 """How many logs of a cluster are streamed at once. The others are read at intervals."""
