@@ -124,7 +124,7 @@ def _has_computed_credential(spec: JobSpec) -> bool:
 
 
 def _has_grace_period(spec: JobSpec) -> bool:
-    is_command = spec.protocol in ("command", "ssh", "container")
+    is_command = spec.protocol in ("command", "container", "ssh")
     return is_command and spec.target is not None and "grace_period" in spec.target.options
 
 

@@ -53,4 +53,5 @@ def run_query(rows: dict[str, list[Any]], query: str, parameters: Any) -> Any:
     for table in STORED:
         if table.name in names:
             database.load(table, rows[table.name])
-    return database.connection.execute(query, parameters)
+    # A partly fetched result would block the connection.
+    return database.connection.execute(query, parameters).fetchall()

@@ -16,6 +16,7 @@ from engine.model.targets.server import Server
 from engine.model.targets.shell_command import (
     NAMES_MAX,
     TEXT_MAX,
+    GracePeriod,
     OutputLimit,
     SuccessCodes,
     check_absolute_path,
@@ -179,6 +180,7 @@ class Container(Server):
             description="The registry password or token, written as ${secret:NAME}.",
         ),
     ] = ""
+    grace_period: GracePeriod = "2s"
     success_codes: SuccessCodes = (0,)
     output: OutputLimit = 16 * 1024
 

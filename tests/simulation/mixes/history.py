@@ -68,8 +68,8 @@ class MemoryHistory:
     def execute(self, query: str, parameters: dict[str, str]) -> Any:
         rows = None if self._is_all_sql else self._look_up(query, parameters)
         if rows is None:
-            return run_query(self._current_rows(), query, parameters)
-        return SimpleNamespace(fetchall=lambda: rows, fetchone=lambda: rows[0])
+            rows = run_query(self._current_rows(), query, parameters)
+        return SimpleNamespace(fetchall=lambda: rows, fetchone=lambda: next(iter(rows), None))
 
     def _look_up(self, query: str, parameters: dict[str, str]) -> list[Any] | None:
         rows = None

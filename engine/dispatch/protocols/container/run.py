@@ -10,6 +10,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Final
 
+from engine.core.durations import parse_duration
 from engine.dispatch.commands import OnOutput, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
@@ -24,8 +25,6 @@ from engine.model.targets.container import arguments_of
 from engine.model.workflows.step_output import unavailable
 
 LABEL: Final = "chronos.execution"
-GRACE_S: Final = 2
-"""Seconds between SIGTERM and SIGKILL when a container is stopped."""
 LAST_OUTPUT_S: Final = 5.0
 """How long reading a stopped container's log may delay its removal."""
 MEMORY_POLL_S: Final = (0.5, 30.0)
@@ -43,7 +42,7 @@ class ContainerRun(RemoteWork):
         super().__init__(request, may_send)
         assert isinstance(request.options, Options)
         self._options = options = request.options
-        self.grace_s = GRACE_S
+        self.grace_s = parse_duration(options.grace_period) / 1e6
         self._engine = engine
         self._show = show
         self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
