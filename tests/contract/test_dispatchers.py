@@ -167,7 +167,7 @@ def test_a_success_condition_reads_the_whole_response(
     result = bench.one(target.talkative() | {"success_condition": condition})
     assert result.error == f"the success condition is false: {condition}"
     assert isinstance(result, TargetRejection)  # which circuit breakers ignore
-    assert not (result.is_in_doubt or result.output or result.whole)
+    assert not any((result.is_in_doubt, result.output, result.whole))
     assert len(result.response) <= RESPONSE_LIMIT
 
 
