@@ -26,7 +26,8 @@ class EventReceiver:
 
             def do_POST(self) -> None:
                 event = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-                program.keys[event["id"]].add(self.headers["Idempotency-Key"])
+                if "id" in event:
+                    program.keys[event["id"]].add(self.headers["Idempotency-Key"])
                 status = program.answer(self.path, event)
                 if status < 300:
                     program.came[self.path].append(event)

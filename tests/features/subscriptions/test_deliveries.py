@@ -19,6 +19,7 @@ from app.features.subscriptions.deliveries import SubscriptionManager
 from engine.core.clock import rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
+from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door, scratch_door
 from tests.kit.event_receiver import EventReceiver
@@ -120,11 +121,16 @@ async def test_events_arrive_in_order_per_key_despite_errors(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("level", [4, 5])
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
-    program: EventReceiver, tmp_path: Path
+    program: EventReceiver, tmp_path: Path, level: int
 ) -> None:
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        door.store.apply(
+            RegisterNode(node="n", raft_address="n:1", http_address="", version="", level=level)
+        )
+        assert door.store.view.level() == level
         await subscribe(client, "crm", program.url, retries=2, secret=KEY)
         await send(client, (1, "good"), (2, "bad"), (3, "fine"))
         await wait_for_events(program, "/crm", 2)
@@ -263,6 +269,7 @@ def accepted(program: EventReceiver) -> list[int]:
     return [int(event["id"]) for event in program.came["/crm"] if event["id"].isdecimal()]
 
 
+@pytest.mark.slow
 async def test_a_resend_since_a_time_skips_no_waiting_event(program, tmp_path):
     program.answer = lambda *_: 503
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
@@ -300,6 +307,7 @@ async def test_nothing_is_repeated_or_blocked_behind_a_waiting_event(
     assert accepted(program) == [1, 2, 3, 0]
 
 
+@pytest.mark.slow
 async def test_an_expression_error_abandons_the_event_until_it_is_corrected(program, tmp_path):
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(
@@ -317,6 +325,7 @@ async def test_an_expression_error_abandons_the_event_until_it_is_corrected(prog
     assert {event["chronoshops"] for event in program.came["/crm"]} == {1}
 
 
+@pytest.mark.slow
 async def test_an_event_that_crashes_the_subscriber_blocks_no_other_key(program, tmp_path):
     program.answer = lambda _, event: 502 if event["id"] == "0" else 200
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
