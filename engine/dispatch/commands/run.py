@@ -86,6 +86,7 @@ async def _wait_for_result(
             try:
                 process.terminate()
                 await (box or process).wait()
+                output.final_text()  # publishes the last output of its cleanup
             finally:
                 for transport in transports:
                     transport.close()

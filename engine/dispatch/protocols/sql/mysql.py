@@ -10,9 +10,9 @@ import asyncio
 import json
 import ssl
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from contextlib import closing, suppress
 from functools import partial
-from typing import Any
+from typing import Any, Final
 
 from asyncmy.connection import Connection as DriverConnection
 from asyncmy.constants import CLIENT, FIELD_TYPE
@@ -33,6 +33,9 @@ from engine.model.expressions.placeholders import for_mysql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 from engine.model.targets.sql import driver_options
+
+LATE_KILL_S: Final = 30.0
+"""How long an unconfirmed cancellation continues after its attempt has ended."""
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
@@ -90,6 +93,7 @@ class MysqlClient(SqlSession):
         self._session = session
         self._open_session = connect_session
         self._output_max = output_max
+        self._needs_kill = False
 
     async def execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Run the job's statement. Where supported, the server aborts it at the job's timeout."""
@@ -162,20 +166,23 @@ class MysqlClient(SqlSession):
         """
         thread = self._session.thread_id()
         listed = f"SELECT 1 FROM information_schema.processlist WHERE id = {thread:d}"  # noqa: S608  # a number
+        self._needs_kill = True
         async with asyncio.timeout(CANCEL_RESPONSE_S) as response:
-            control = await self._open_session()
-            try:
+            with closing(await self._open_session()) as control:
                 await control.query(f"KILL {thread}")
+                self._needs_kill = False
                 while await control.query(listed):
                     await asyncio.sleep(CANCEL_POLL_S)
                     response.reschedule(asyncio.get_running_loop().time() + CANCEL_RESPONSE_S)
                 await control.ensure_closed()
-            finally:
-                control.close()
 
     async def close(self) -> None:
-        """Close the MySQL session."""
+        """Close the MySQL session, and give an overloaded server more time to kill it."""
         await self._session.ensure_closed()
+        if self._needs_kill:
+            async with asyncio.timeout(LATE_KILL_S):
+                with closing(await self._open_session()) as control:
+                    await control.query(f"KILL {self._session.thread_id()}")
 
 
 def _value(cell: Any, column_type: int) -> Any:

@@ -357,13 +357,10 @@ async def test_only_memory_in_use_is_counted(code):
 
 async def test_a_child_can_clean_up_after_the_first_process_has_ended():
     require_program("bwrap", "bubblewrap")
-    line = "(trap 'sleep 1; : > cleaned; exit' TERM; echo ready; while sleep 1; do :; done); true"
-    with tempfile.TemporaryDirectory() as folder:
-        os.chmod(folder, 0o777)
-        command = order(line, mode="sandbox", write=[folder], directory=folder, grace_period="1h")
-        ready = asyncio.Event()
-        running = asyncio.create_task(run(command, ALL, lambda _: ready.set()))
-        await ready.wait()
-        running.cancel()
-        await asyncio.wait([running])
-        assert os.listdir(folder) == ["cleaned"]
+    line = "(trap 'sleep 1; echo cleaned; exit' TERM; echo ready; while sleep 1; do :; done); true"
+    command, output = order(line, mode="sandbox", grace_period="1h"), asyncio.Queue()
+    running = asyncio.create_task(run(command, ALL, output.put_nowait))
+    await output.get()
+    running.cancel()
+    await asyncio.wait([running])
+    assert "cleaned" in "".join(output.get_nowait() for _ in range(output.qsize()))
