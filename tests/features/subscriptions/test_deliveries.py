@@ -136,6 +136,8 @@ async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
         await wait_for_events(program, "/crm", 2)
         lost = (await status(client, "crm", lambda data: data["undelivered"]))["undelivered"]
         assert [(item["id"], item["status_code"]) for item in lost] == [("2", 422)]
+        # Below level 5, a resend repeats the events whose delivery is not recorded yet.
+        await status(client, "crm", lambda data: data["state"] == "delivered")
         assert all(headers["webhook-signature"].startswith("v1,") for headers in program.headers)
         program.answer = lambda *_: 200
         response = await client.post("/api/v1/subscriptions/crm/-/resend", json={})
