@@ -2204,6 +2204,10 @@ class Container(TypedDict):
     """The user name for pulling the image, if the registry requires a login."""
     registry_password: NotRequired[str]
     """The registry password or token, written as ${secret:NAME}."""
+    grace_period: NotRequired[str]
+    """How long the command has to clean up between SIGTERM and SIGKILL, when it times out or is
+    cancelled. At most 1h.
+    """
     success_codes: NotRequired[list[int]]
     """Exit statuses that count as success."""
     output: NotRequired[int]
@@ -2229,6 +2233,7 @@ class ContainerPatch(TypedDict):
     pull: NotRequired[Literal["missing", "always", "never"] | None]
     registry_user: NotRequired[str | None]
     registry_password: NotRequired[str | None]
+    grace_period: NotRequired[str | None]
     success_codes: NotRequired[list[int] | None]
     output: NotRequired[int | None]
 

@@ -43,7 +43,7 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlC
     context, options = _context(server, mode, limits), driver_options(server)
 
     async def log_in(host: str, port: int, tls: ssl.SSLContext | None) -> Any:
-        session: Any = DriverConnection(
+        session: Any = DriverConnection(  # type: ignore[no-untyped-call]  # incomplete stubs
             host=host,
             port=port,
             user=server.username,
