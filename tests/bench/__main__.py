@@ -37,6 +37,7 @@ from tests.bench.history import history
 from tests.bench.history_import import history_import
 from tests.bench.kubernetes import kubernetes_jobs
 from tests.bench.labelled_series import series_folder
+from tests.bench.large_response import large_response
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
 from tests.bench.notifications import notification_latency
@@ -63,6 +64,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "claims": lambda quick: claims(1.5 if quick else 4.0),
     "history": lambda quick: history(20 if quick else 100),
     "dispatch": lambda quick: dispatch(2_000 if quick else 10_000),
+    "large-response": lambda quick: large_response(100 if quick else 1_000),
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
     "burst-1000": lambda _quick: burst(1_000),
     "burst-10000": lambda _quick: burst(10_000),
@@ -137,6 +139,7 @@ SLOW = {
     "guards",
     "import",
     "kubernetes",
+    "large-response",
     "memory",
     "million",
     "notebooks",

@@ -137,3 +137,21 @@ def test_a_server_restart_neither_loses_nor_duplicates_requests(pair: tuple[Site
         result.error for result in by_run.values()
     }
     assert sorted(name for _, _, name in site.seen) == sorted(by_run)
+
+
+@pytest.mark.slow
+def test_an_old_connection_is_replaced_even_while_it_is_busy(
+    pair: tuple[Site, Bench], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("engine.dispatch.pooling.AGE_US_MAX", 0)
+    site, bench = pair
+    submit(bench, f"{site.url}/held", "exe_held", timeout="10m")
+    wait_for(lambda: site.seen)
+
+    def uses_another_connection() -> bool:
+        run(bench, site.url, f"exe_{len(site.seen)}")
+        return site.seen[-1][1] != site.seen[0][1]
+
+    wait_for(uses_another_connection)
+    site.release()
+    assert results(bench, "exe_held")["exe_held"].outcome is SUCCESS

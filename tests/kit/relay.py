@@ -33,6 +33,7 @@ class Relay:
         to: the port of the server.
         mute: whether to drop all responses once the client has sent a message.
         context: TLS context for clients. The connection to the server is plain.
+        port: the port to listen on. By default, a free one.
 
     Attributes:
         accepted: the number of connections so far.
@@ -40,9 +41,15 @@ class Relay:
     """
 
     def __init__(
-        self, loop: Loop, to: int, *, mute: bool = False, context: ssl.SSLContext | None = None
+        self,
+        loop: Loop,
+        to: int,
+        *,
+        mute: bool = False,
+        context: ssl.SSLContext | None = None,
+        port: int = 0,
     ):
-        (self.port,) = free_ports(1)
+        self.port = port or free_ports(1)[0]
         self._loop = loop
         self._to = to
         self._mute = mute

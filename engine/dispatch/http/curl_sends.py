@@ -15,7 +15,9 @@ from engine.dispatch.http.resending import may_resend
 
 _LOG_TEXT: Final = 0
 """The kind of debug information that is libcurl's own text, and not data from the target."""
-_REFUSAL: Final = re.compile(rb"REFUSED_STREAM|(Downgrades to HTTP/1|Got HTTP failure 417)")
+_REFUSAL: Final = re.compile(
+    rb"REFUSED_STREAM|HTTP/2 stream \d+ refused|(Downgrades to HTTP/1|Got HTTP failure 417)"
+)
 """libcurl reports only in its log that a target has declined to process a request."""
 
 

@@ -77,6 +77,10 @@ class KafkaTarget:
     def silent(self) -> dict[str, Any]:
         return self._job(f"kafka://127.0.0.1:{self._mute.port}")
 
+    def relayed(self) -> tuple[dict[str, Any], int]:
+        ports = self._server.ports
+        return self._job(f"kafka://127.0.0.1:{ports['relayed']}"), ports["relay"]
+
     def absent(self) -> dict[str, Any]:
         return self._job(f"kafka://127.0.0.1:{free_ports(1)[0]}")
 

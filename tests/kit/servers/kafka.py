@@ -48,11 +48,11 @@ node.id=1
 controller.listener.names=CONTROLLER
 controller.quorum.voters=1@127.0.0.1:{controller}
 listeners=PLAIN://127.0.0.1:{plain},LOGIN://127.0.0.1:{login},SECURED://127.0.0.1:{secured},\
-MUTE://127.0.0.1:{mute},CONTROLLER://127.0.0.1:{controller}
+MUTE://127.0.0.1:{mute},RELAYED://127.0.0.1:{relayed},CONTROLLER://127.0.0.1:{controller}
 advertised.listeners=PLAIN://127.0.0.1:{plain},LOGIN://127.0.0.1:{login},\
-SECURED://127.0.0.1:{secured},MUTE://127.0.0.1:{proxy}
+SECURED://127.0.0.1:{secured},MUTE://127.0.0.1:{proxy},RELAYED://127.0.0.1:{relay}
 listener.security.protocol.map=PLAIN:PLAINTEXT,LOGIN:SASL_PLAINTEXT,SECURED:{secured_by},\
-MUTE:PLAINTEXT,CONTROLLER:PLAINTEXT
+MUTE:PLAINTEXT,RELAYED:PLAINTEXT,CONTROLLER:PLAINTEXT
 inter.broker.listener.name=PLAIN
 listener.name.login.sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-512
 listener.name.login.plain.sasl.jaas.config=\
@@ -105,7 +105,7 @@ class KafkaServer(Server):
     """A broker with plain (`port`), password, TLS and proxied listeners."""
 
     def __init__(self, folder: Path, certificate: tuple[Path, Path] | None = None, proxy: int = 0):
-        names = ("plain", "login", "secured", "mute", "controller")
+        names = ("plain", "login", "secured", "mute", "relayed", "relay", "controller")
         self.ports = dict(zip(names, free_ports(len(names)), strict=True))
         folder.mkdir(parents=True, exist_ok=True)
         if certificate:
