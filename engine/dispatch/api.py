@@ -10,13 +10,12 @@ import httpx
 
 from engine.core.clock import Clock
 from engine.dispatch.carrier import Carrier, Client, K, PooledDispatcher
-from engine.dispatch.dispatcher import MaySend, WorkerLimits
+from engine.dispatch.dispatcher import RESPONSE_BYTES_MAX, MaySend, WorkerLimits
 from engine.dispatch.egress import Route
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.headers import USER_AGENT
 from engine.dispatch.http.http_client import http_client
 from engine.dispatch.http.outbound import HttpSettings
-from engine.dispatch.http.response import READ_BYTES_MAX
 from engine.dispatch.pooling import KEEPALIVE_OPTIONS
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.vaults.calls import StoreResponse
@@ -55,7 +54,7 @@ class Api:
         stream = self._client.stream(method, url, headers=dict(headers), content=body)
         async with stream as response:
             async for part in response.aiter_bytes():
-                if len(content) <= READ_BYTES_MAX:
+                if len(content) <= RESPONSE_BYTES_MAX:
                     content += part
         return StoreResponse(response.status_code, bytes(content), response.headers)
 
