@@ -2,13 +2,14 @@
 
 from contextlib import closing
 from secrets import token_hex
+from urllib.parse import unquote
 
 import pytest
 
 from tests.integration.test_http2 import results, run, submit
 from tests.integration.test_http_targets import working
 from tests.kit.certificates import Authority
-from tests.kit.cluster import Cluster, job, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, job, wait_for
 from tests.kit.counting_target import CountingTarget
 from tests.kit.loop import Loop
 from tests.kit.relay import Relay
@@ -119,3 +120,11 @@ def test_requests_that_goaway_refuses_are_resent(target, nginx, authority, monke
     assert {result.error for result in ended} == {""}
     assert any('"resent":true' in result.trace for result in ended)
     assert {target.started[name] for name in names} == {1}
+
+
+def test_saving_a_header_that_chronos_sets_gives_a_warning(node, target):
+    document = job("own-key", target.url, schedule="@yearly")
+    document["webhook"]["headers"] = {"Idempotency-Key": "mine"}
+    response = HTTP.post(f"{node.url}/api/v1/jobs", json=document, timeout=PATIENCE_S)
+    assert response.is_success
+    assert "Chronos sets Idempotency-Key itself" in unquote(str(response.headers))

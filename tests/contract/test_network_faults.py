@@ -11,6 +11,7 @@ from secrets import token_hex
 import pytest
 
 from engine.dispatch import pooling
+from engine.dispatch.remote import reconciler
 from engine.model.runs.execution import AttemptOutcome
 from tests.contract.targets import target_names, target_of, wait_for_stray_results
 from tests.contract.test_dispatchers import PURE_PYTHON, DispatchHarness
@@ -138,3 +139,19 @@ class TestCalls:
         job.relay.drop()
         assert job.run().error == ""
         job.compare_with_target()
+
+
+@for_targets(REMOTE_WORK)
+class TestRemoteWork:
+    @pytest.mark.parametrize("fault", ["stall", "reset", "drop"])
+    def test_the_attempt_survives_and_the_work_runs_once(self, job, fault, monkeypatch):
+        monkeypatch.setattr(reconciler, "UNREACHABLE_S", 60.0)
+        monkeypatch.setattr("engine.dispatch.protocols.cloudrun.RESPONSE_TIMEOUT_S", 3.0)
+        run = job.start(timeout="10m")
+        wait_for(lambda: run in job.target.seen)
+        job.relay.stall()
+        wait_for(lambda: job.relay.held or job.harness.results)
+        getattr(job.relay, fault)()
+        job.relay.resume()
+        assert job.result(run).error == ""
+        assert job.target.seen.count(run) == 1

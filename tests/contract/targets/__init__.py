@@ -54,7 +54,7 @@ class Target(Protocol):
     # `untrusted()`: a job whose target presents a certificate from an unknown authority.
     # `connected()`: a job and the connection it names, with a user, a password and a TLS authority.
     # `tried()`: more jobs, each with a part of its expected error (empty if it succeeds).
-    # `relayed()`: a good job, and the port that its server advertises for a relay in front of it.
+    # `relayed()`: a job for the network faults, and the port that the relay must have, or 0.
     # `kept()`: the executions that the server has stored, across restarts.
     #
     # Optional attributes:

@@ -53,6 +53,9 @@ class ContainerTarget(CommandTarget):
         self._podman.close()
         super().close()
 
+    def relayed(self) -> tuple[dict[str, Any], int]:
+        return self._job("; sleep 2"), 0
+
     def absent(self) -> dict[str, Any]:
         return self._job("", url=f"docker+tcp://127.0.0.1:{free_ports(1)[0]}")
 

@@ -88,6 +88,9 @@ class KubernetesTarget:
     def talkative(self) -> dict[str, Any]:
         return self.job("printf", f"%0{LARGE}d", "0", output=RESPONSE_LIMIT)
 
+    def relayed(self) -> tuple[dict[str, Any], int]:
+        return self.job("sleep", "2"), 0
+
     def absent(self) -> dict[str, Any]:
         return self.job("true", url=f"https://127.0.0.1:{free_ports(1)[0]}")
 
