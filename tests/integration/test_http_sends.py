@@ -10,7 +10,7 @@ from engine.dispatch.http import resending
 from engine.dispatch.secrets.substitution import Secret
 from tests.integration.test_http2 import results, run, submit
 from tests.integration.test_http_dispatch import Bench, scripted_target, way
-from tests.integration.test_http_targets import GOOD, answer, request_headers_of
+from tests.integration.test_http_targets import GOOD, answer, request_headers_of, serving
 from tests.kit.cluster import wait_for
 from tests.kit.counting_target import CountingTarget
 from tests.kit.jobs import SECOND
@@ -73,7 +73,7 @@ def test_a_wrong_content_length_does_not_cut_the_body(bench):
 def redirected(bench, status, path="/", **webhook):
     """Return the result of a redirect to another origin, and the requests received there."""
     with (
-        scripted_target(GOOD) as (other, received),
+        serving(GOOD) as (other, received),
         scripted_target(answer(f"{status} Moved", f"Location: {other}{path}")) as (url, _),
     ):
         return bench.one(webhook={"url": url, "follow_redirects": True, **webhook}), received
