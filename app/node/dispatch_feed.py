@@ -58,12 +58,17 @@ class DispatchFeed:
             return
         requests: dict[ExecutionId, Request] = {}
         for event in committed.events:
-            # Only remote work is leased in a leader's epoch.
+            # A lease in a leader's epoch asks it to track or stop work.
             if type(event) is AttemptBegun or type(event) is AttemptLeased:
                 execution = event.execution
                 if epoch and execution.epoch == epoch and (job := sent_by(execution)) is not None:
                     try:
-                        requests[execution.id] = self._request(execution, job)
+                        request = self._request(execution, job)
+                        if execution.id in requests and job.spec.has_session_work:
+                            # Begun and stopped in one entry: the stop must find it in the queue.
+                            self._worker.submit([requests.pop(execution.id), request])
+                        else:
+                            requests[execution.id] = request
                     except Exception as error:
                         self._worker.fail(Request(execution=execution, job=job), error)
             elif type(event) is ExecutionEnded:

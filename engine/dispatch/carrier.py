@@ -11,7 +11,7 @@ import asyncio
 import contextlib
 from abc import abstractmethod
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from contextlib import asynccontextmanager
+from contextlib import AbstractAsyncContextManager, asynccontextmanager
 from typing import Any, ClassVar, Final, Generic, Protocol, TypeVar
 
 import structlog
@@ -193,6 +193,10 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
                 self._retire(entry)
             self._release_entry(entry)
 
+    def deadline(self, request: Request) -> AbstractAsyncContextManager[object]:
+        """Return a context that raises `TimeoutError` when the attempt must end."""
+        return asyncio.timeout(request.job.spec.timeout_us / 1e6)
+
     def check_lease(self) -> None:
         """Confirm that this node is still the leader, just before an attempt is sent.
 
@@ -296,7 +300,7 @@ class Carrier(PooledDispatcher[Client[Wanted]], Generic[Wanted]):
             request, self._clock, self.limits.response_limit(request.execution)
         )
         try:
-            async with asyncio.timeout(request.job.spec.timeout_us / 1e6):
+            async with self.deadline(request):
                 result = attempt.finish(await self._send_attempt(request, attempt))
         except TimeoutError:
             result = self.overdue(request, attempt)

@@ -75,8 +75,9 @@ class Request(Record, frozen=True, kw_only=True):
 
     @property
     def is_tracking(self) -> bool:
-        """Whether the attempt only tracks or stops remote work that may already exist."""
-        return self.execution.lease is not None and self.job.spec.has_remote_work
+        """Whether the attempt only tracks or stops work that may already exist."""
+        spec = self.job.spec
+        return self.execution.lease is not None and (spec.has_remote_work or spec.has_session_work)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -119,6 +119,11 @@ class ResultBuffer:
         is_final = isinstance(error, Unsendable) and error.is_final
         return structs.replace(ended, reached=False, retry_after_us=None if is_final else 0)
 
+    def cancelled(self, request: Request) -> AttemptResult:
+        """Return the result of an attempt that was stopped before it was sent."""
+        ended = self._error_result(request, AttemptOutcome.CANCELLED, request.execution.stop_reason)
+        return structs.replace(ended, reached=False)
+
     def _error_result(
         self, request: Request, outcome: AttemptOutcome, reason: str
     ) -> AttemptResult:

@@ -354,16 +354,21 @@ class Worker:
                 self._fail(request, error)
 
     def _track(self, request: Request, target: str) -> None:
-        """Take over an attempt's remote work, or stop it if it is already being tracked."""
+        """Take over an attempt's remote work, or stop its work. This never starts any work."""
         execution = request.execution
         attempt = execution.id, execution.attempt
-        self._awaiting.pop(execution.id, None)
+        is_held = self._awaiting.pop(execution.id, None) is not None
         if attempt in self._running and self._fault_injector.abort(request):
             self._waiting.done(self._running.pop(attempt))
-        if attempt not in self._running:
+            is_held = True
+        if attempt in self._running:
+            if execution.stop_reason:
+                self._remote_dispatcher(request).stop(request)
+        elif request.job.spec.has_remote_work:
             self._waiting.add(request, target, is_urgent=True)
-        elif execution.stop_reason:
-            self._remote_dispatcher(request).stop(request)
+        elif is_held or execution.id in self._waiting:  # otherwise it is reported or deferred
+            self._waiting.drop(execution.id)
+            self._on_results([self._reports.cancelled(request)])
 
     def _hand_over_remote_work(self) -> None:
         for attempt, taken in tuple(self._running.items()):

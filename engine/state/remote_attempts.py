@@ -2,13 +2,16 @@
 
 Such an attempt stays open until the server confirms the end of its work. A lease in the leader's
 epoch makes that leader track work that may already exist, or stop it if there is a `stop_reason`.
+
+A SQL statement or SSH command is stopped in the same way, but no other leader can take it over.
 """
 
 from __future__ import annotations
 
 from msgspec import structs
 
-from engine.model.runs.execution import Execution, Lease
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.state.state import State
 
 
@@ -21,9 +24,27 @@ def is_tracked(state: State, run: Execution) -> bool:
     return bool(has_server) or run.node == state.leader  # otherwise it is on that node's engine
 
 
+def has_session_work(state: State, run: Execution) -> bool:
+    """Return whether only the dispatcher that sent an attempt can confirm the end of its work."""
+    return state.level >= 5 and state.dispatched_version(run).spec.has_session_work
+
+
+def confirms_stop(state: State, run: Execution) -> bool:
+    """Return whether a cancelled attempt stays open until a leader's dispatcher reports it."""
+    return is_tracked(state, run) or has_session_work(state, run)
+
+
+def is_stop_unconfirmed(state: State, run: Execution, result: AttemptResult) -> bool:
+    """Return whether a statement or SSH command may have outlived its cancellation or timeout."""
+    is_lost = bool(run.stop_reason) and result.outcome is AttemptOutcome.LOST
+    return (is_lost or result.error.endswith(UNCONFIRMED_SUFFIX)) and has_session_work(state, run)
+
+
 def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Execution:
     """Return the attempt with a lease under which the current leader tracks or stops its work."""
     lease = Lease(heard_us=state.now, stop_reason=run.stop_reason or stop_reason)
+    if has_session_work(state, run):  # it stays with the leader that sent it
+        return structs.replace(run, lease=lease)
     return structs.replace(run, epoch=state.epoch, node=state.leader, lease=lease)
 
 

@@ -88,6 +88,9 @@ class DispatchHarness:
         self.worker.start()
 
     def send(self, execution: str, document: dict[str, Any], attempt: int = 1) -> None:
+        self.worker.submit([self.request(execution, document, attempt)])
+
+    def request(self, execution: str, document: dict[str, Any], attempt: int = 1) -> Request:
         job = known(f"job_{execution}", spec("a", **document))
         run = Execution(
             id=execution,
@@ -100,7 +103,7 @@ class DispatchHarness:
             part=Part("exe_run", "a") if self.captures_output else None,
             captures_output=self.captures_output,
         )
-        self.worker.submit([Request(execution=run, job=job)])
+        return Request(execution=run, job=job)
 
     def one(self, document: dict[str, Any]) -> AttemptResult:
         self.send("exe_1", document)

@@ -5,24 +5,29 @@ from __future__ import annotations
 import json
 import socket
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import pytest
+from msgspec import structs
 
 from engine.dispatch.http.headers import traceparent
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets import SECRET, target_of
 from tests.contract.targets.sql import Database
 from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND
+from tests.kit.loop import Loop
+from tests.kit.relay import Relay
 from tests.kit.servers.pgbouncer import pgbouncer
 
 pytestmark = pytest.mark.external
 
 RUNNING = {
     "postgresql": "SELECT count(*) FROM pg_stat_activity "
-    "WHERE query LIKE 'CALL wait%' AND state = 'active'",
+    "WHERE query LIKE 'CALL wait%' AND wait_event = 'PgSleep'",
     "mysql": "SELECT count(*) FROM information_schema.processlist WHERE info LIKE 'DO SLEEP%'",
 }
 SECURED = {
@@ -203,11 +208,11 @@ def run(bench, database):
     return run_statement
 
 
-@pytest.fixture
-def pooler(database):
+@pytest.fixture(params=["transaction", "session"])
+def pooler(request, database):
     """The port of a pooler. The database has a table `t` with one row in each of two schemas."""
     database.ask("CREATE SCHEMA arch; SELECT 1 n INTO arch.t; SELECT 1 n INTO public.t")
-    with pgbouncer(database.server.port, SECRET) as server:
+    with pgbouncer(database.server.port, SECRET, request.param) as server:
         yield server.port
     database.ask("DROP SCHEMA arch CASCADE; DROP TABLE t")
 
@@ -215,44 +220,71 @@ def pooler(database):
 @on_postgresql
 def test_no_setting_outlives_a_run_behind_a_pooler(run, database, pooler):
     url = database.url(port=pooler)
-    backend = database.ask("SELECT pg_backend_pid()", port=pooler)
     for statement, error in [
         ("SELECT n FROM t", ""),
         ("DO $$ BEGIN END $$", ""),
         ("DELETE FROM t", "read-only transaction"),
-        ("VACUUM t", "connect to the database directly"),
-        (COMMITTING, "connect to the database directly"),
+        (f"DO $$ BEGIN COMMIT; /* {'x' * 60_000} */ END $$", ""),
+        ("VACUUM missing", "does not exist"),
+        (COMMITTING, "read-only transaction"),
     ]:
         result = run(statement, url=url, search_path="arch", read_only=True)
         assert result.error.endswith(error) if error else not result.error
         assert database.ask(SETTINGS, port=pooler) == []
+    backend = database.ask("SELECT pg_backend_pid()", port=pooler)
     assert run("DELETE FROM t", url=url).error == ""
     assert (database.ask("TABLE arch.t"), database.ask("TABLE public.t")) == ([1], [])
     assert database.ask("SELECT pg_backend_pid()", port=pooler) == backend
 
 
 @on_postgresql
-@pytest.mark.parametrize("schema", ["arch", "public"], ids=["direct", "pooled"])
-def test_statements_that_cannot_run_in_a_transaction_work(run, database, pooler, schema):
-    options = {"search_path": schema} if schema == "arch" else {"url": database.url(port=pooler)}
-    for statement in ("VACUUM t", "CREATE INDEX CONCURRENTLY ON t (n)", COMMITTING):
-        assert run(statement, **options).error == ""
-    assert database.ask("SELECT schemaname FROM pg_indexes WHERE tablename = 't'") == [schema]
-    assert database.ask(f"TABLE {schema}.t") == database.ask(SETTINGS, port=pooler) == []
+@pytest.mark.parametrize("is_pooled", [False, True])
+def test_statements_that_cannot_run_in_a_transaction_work(run, database, pooler, is_pooled):
+    url = database.url(port=pooler if is_pooled else 0)
+    database.ask("CREATE PROCEDURE arch.p() LANGUAGE plpgsql AS $$ BEGIN COMMIT; END $$")
+    for statement in ("VACUUM t", "CREATE INDEX CONCURRENTLY ON t (n)", "CALL p()", COMMITTING):
+        assert run(statement, url=url, search_path="arch").error == ""
+    assert database.ask("SELECT schemaname FROM pg_indexes WHERE tablename = 't'") == ["arch"]
+    assert database.ask("TABLE arch.t") == database.ask(SETTINGS, port=pooler) == []
 
 
 @on_postgresql
-def test_a_cancellation_passes_through_a_pooler(bench, database, pooler):
-    bench.send("exe_1", database.job("CALL wait(:execution_id)", url=database.url(port=pooler)))
-    wait_for(lambda: database.seen)
-    bench.worker.cancel("exe_1")
-    wait_for(lambda: database.ask(RUNNING["postgresql"]) == [0])
+@pytest.mark.parametrize("how", ["cancel", "timeout", "disconnect"])
+def test_a_waiting_client_inherits_nothing_from_an_interrupted_run(bench, database, pooler, how):
+    with closing(Loop()) as loop, ThreadPoolExecutor() as threads:
+        relay = Relay(loop, pooler)
+        url = database.url(port=relay.port)
+        job = database.job("CALL wait(:execution_id)", url=url, search_path="arch, public")
+        bench.send("exe_1", job | {"timeout": "60s" if how == "cancel" else "2s"})
+        wait_for(lambda: database.seen or bench.results)
+        inherited = threads.submit(database.ask, SETTINGS, port=pooler)
+        if how == "cancel":
+            bench.worker.cancel("exe_1")
+        elif how == "disconnect":
+            relay.reset()
+        assert inherited.result() == []
+        wait_for(lambda: database.ask(RUNNING["postgresql"]) == [0])
+        relay.cut()
+
+
+@on_postgresql
+def test_a_stop_request_never_sends_a_statement(bench, database):
+    request = bench.request("exe_1", database.good())
+    stopping = structs.replace(request.execution, lease=Lease(heard_us=1, stop_reason="replaced"))
+    stop = structs.replace(request, execution=stopping)
+    bench.worker.submit([request, stop])
+    assert wait_for(lambda: bench.results)[0].outcome is AttemptOutcome.CANCELLED
+    bench.worker.submit([stop])
+    bench.send("exe_2", database.good())
+    assert wait_for(lambda: bench.results[1:])[0].execution_id == "exe_2"
+    assert list(database.seen) == ["exe_2"]
 
 
 @on_postgresql
 def test_a_failed_commit_fails_the_run(run, database):
     database.ask("CREATE TABLE late (n int UNIQUE DEFERRABLE INITIALLY DEFERRED)")
     assert run("INSERT INTO late VALUES (1), (1)").error.startswith("23505")
+    assert run("DO $$ BEGIN INSERT INTO late VALUES (1), (1); END $$").error.startswith("23505")
 
 
 @on_postgresql

@@ -354,6 +354,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return self.protocol in ("cloudrun", "container", "kubernetes")
 
     @property
+    def has_session_work(self) -> bool:
+        """Whether an attempt starts work that only its own connection can observe and stop."""
+        return self.protocol in ("sql", "ssh")
+
+    @property
     def has_target(self) -> bool:
         """Whether the job calls a target itself, unlike heartbeat jobs and workflows."""
         return not (self.runs_elsewhere or self.is_workflow)

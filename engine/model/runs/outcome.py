@@ -14,6 +14,8 @@ from engine.model.runs.execution import Status, Trigger
 from engine.model.runs.reason import Reason
 
 OVERRUN_SUFFIX: Final = "; the job is not due again for at least 12 hours"
+UNCONFIRMED_SUFFIX = "the server did not confirm the cancellation, so the work may still be running"
+"""Ends the error of a SQL or SSH attempt. The state machine reads it, so it must not change."""
 STOPPED_SUFFIX: Final = "; not retried, because a user stopped it"
 
 

@@ -30,7 +30,13 @@ from engine.state.messages.executions import (
     RunLabelled,
 )
 from engine.state.messages.workers import AttemptLeased
-from engine.state.remote_attempts import is_overdue, is_tracked, lease_to_leader
+from engine.state.remote_attempts import (
+    confirms_stop,
+    is_overdue,
+    is_stop_unconfirmed,
+    is_tracked,
+    lease_to_leader,
+)
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.endings import (
     attribute_to_experiment,
@@ -83,6 +89,8 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             yield from _lose_sight(state, execution, result, context)
         elif result.outcome is _LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
+        elif result.error and is_stop_unconfirmed(state, execution, result):
+            yield from _end_as_unknown(state, execution, result, context)
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
@@ -96,9 +104,18 @@ def _lose_sight(
     The watchdog then finds the attempt untracked, and has it leased to the leader once more.
     """
     if result.retry_after_us is None or is_overdue(state, execution):
-        sender = state.dispatched_version(execution)
-        yield AttemptEnded(execution=execution, job=sender, result=result)
-        yield end_execution(sender, execution, Status.UNKNOWN, result.error, context.at, result)
+        yield from _end_as_unknown(state, execution, result, context)
+
+
+def _end_as_unknown(
+    state: State, execution: Execution, result: AttemptResult, context: Context
+) -> Generator[Event, None, ExecutionEnded]:
+    """End a run without a retry, because its work may still be running."""
+    sender = state.dispatched_version(execution)
+    yield AttemptEnded(execution=execution, job=sender, result=result)
+    ended = end_execution(sender, execution, Status.UNKNOWN, result.error, context.at, result)
+    yield ended
+    return ended
 
 
 def _label(
@@ -147,7 +164,7 @@ def finish_attempt(
     """End a running attempt, and then either end its run or schedule a retry."""
     # Remote work reports a success only if it had finished before it could be stopped.
     is_stopped = execution.lease is not None and execution.stop_reason
-    if is_stopped and not (result.outcome is _SUCCEEDED and is_tracked(state, execution)):
+    if is_stopped and not (result.outcome is _SUCCEEDED and confirms_stop(state, execution)):
         yield from end_stopped(state, execution, result, context)
         return
     yield from stop_steps(state, execution, result.error, context)
@@ -313,6 +330,8 @@ def lose_attempt(
     """End an attempt as lost, and retry or end its run by the job's delivery guarantee."""
     at, error = context.at, error or f"the dispatcher on {execution.node} was lost"
     result = reported or interrupted_result(execution, AttemptOutcome.LOST, error, context)
+    if is_stop_unconfirmed(state, execution, result):
+        return (yield from _end_as_unknown(state, execution, result, context))
     if execution.stop_reason:
         return (yield from end_stopped(state, execution, result, context))
     job, sender = state.job_of(execution), state.dispatched_version(execution)

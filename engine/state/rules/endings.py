@@ -19,7 +19,7 @@ from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
 from engine.state.outcomes import record_end
-from engine.state.remote_attempts import is_tracked, lease_to_leader
+from engine.state.remote_attempts import confirms_stop, lease_to_leader
 from engine.state.repairs import record_mark
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
@@ -134,7 +134,7 @@ def stop(
     if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
     is_running = context.level >= 4 and execution.status is Status.RUNNING
-    if is_running and is_tracked(state, execution):
+    if is_running and confirms_stop(state, execution):
         if not execution.stop_reason:
             yield AttemptLeased(execution=lease_to_leader(state, execution, reason or "cancelled"))
     elif not (is_running and is_command(state.dispatched_version(execution))):

@@ -20,9 +20,9 @@ from engine.state.messages.targets import (
     SwitchTarget,
     TargetsChanged,
 )
-from engine.state.remote_attempts import is_tracked
+from engine.state.remote_attempts import has_session_work, is_tracked
 from engine.state.rules.cluster import reject_stale_epoch
-from engine.state.rules.endings import end_execution
+from engine.state.rules.endings import end_execution, stop_now
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.slots import update_slot_usage
 from engine.state.state import State
@@ -93,6 +93,9 @@ def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision
             and not (execution.lease and is_tracked(state, execution))
         ):
             count += 1
+            if execution.stop_reason and has_session_work(state, execution):
+                yield from stop_now(state, execution, execution.stop_reason, context)
+                continue
             yield AttemptPutOff(execution=_waiting(execution, deferred, context.level))
     return Accepted(value=count)
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.state.messages.cluster import ClaimLeadership
 from engine.state.messages.executions import (
     CancelExecution,
@@ -61,3 +62,24 @@ def test_work_that_the_server_does_not_have_follows_the_guarantee(machine, guara
     fail_over(machine)
     machine.report(run, "lost", reached=False)
     assert (run in machine.runs) == (guarantee == "at_least_once")
+
+
+def start_statement(machine):
+    sql = {"url": "postgresql://db/shop", "statement": "VACUUM"}
+    machine.add(webhook=None, dispatch={"type": "sql", "sql": sql})
+    return machine.fire()
+
+
+@pytest.mark.parametrize(("level", "status"), [(4, "cancelled"), (5, "unknown")])
+def test_a_new_leader_does_not_take_over_a_cancelled_statement(machine, level, status):
+    machine.level = level
+    machine.ok(CancelExecution(id=(run := start_statement(machine))))
+    fail_over(machine)
+    assert machine.end(run).status == status
+
+
+@pytest.mark.parametrize("level", [4, 5])
+def test_a_statement_that_may_have_outlived_its_timeout_is_not_retried(machine, level):
+    machine.level = level
+    machine.report(run := start_statement(machine), "timeout", error=UNCONFIRMED_SUFFIX)
+    assert run in machine.runs if level == 4 else machine.end(run).status == "unknown"

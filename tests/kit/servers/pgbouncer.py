@@ -1,4 +1,4 @@
-"""PgBouncer in transaction mode, in front of a PostgreSQL server."""
+"""PgBouncer in front of a PostgreSQL server."""
 
 from __future__ import annotations
 
@@ -21,20 +21,22 @@ listen_port = {port}
 unix_socket_dir =
 auth_type = scram-sha-256
 auth_file = users.txt
-pool_mode = transaction
+pool_mode = {mode}
 default_pool_size = 1
 """
 
 
 @contextmanager
-def pgbouncer(database_port: int, password: str) -> Iterator[Server]:
+def pgbouncer(database_port: int, password: str, mode: str) -> Iterator[Server]:
     """Run a pooler whose clients all share one session at the server."""
     program = require_program("pgbouncer", "pgbouncer")
     user = "postgres" if os.geteuid() == 0 else None  # it refuses to run as root
     (port,) = free_ports(1)
     with quick_folder() as folder:
         (folder / "users.txt").write_text(f'"{USER}" "{password}"\n')
-        (folder / "pgbouncer.ini").write_text(CONFIG.format(database_port=database_port, port=port))
+        (folder / "pgbouncer.ini").write_text(
+            CONFIG.format(database_port=database_port, port=port, mode=mode)
+        )
         if user:
             for path in (folder, *folder.iterdir()):
                 shutil.chown(path, user, user)

@@ -11,15 +11,17 @@ from engine.dispatch.carrier import Carrier, Client
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.protocols.sql import mysql, postgresql
 from engine.dispatch.protocols.sql.session import ROLLBACK_S, UnconfirmedCancellation
-from engine.dispatch.replies import AttemptProgress
+from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress
+from engine.dispatch.stoppable import StoppableDispatcher
 from engine.model.connection import Connection
-from engine.model.runs.execution import AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.targets.sql import Sql as Options
 from engine.model.targets.sql import tls_mode
 
 
 @dispatchers.register("sql")
-class SqlDispatcher(Carrier[Options]):
+class SqlDispatcher(Carrier[Options], StoppableDispatcher[Client[Options]]):
     """Dispatcher for SQL jobs, which opens a new connection for each attempt.
 
     No attempt sees session state left by another, such as a role, temporary table or setting.
@@ -40,10 +42,12 @@ class SqlDispatcher(Carrier[Options]):
 
     def overdue(self, request: Request, attempt: AttemptProgress) -> AttemptResult:
         """Return the result for the `TimeoutError` that is being handled."""
+        ending = "the statement was cancelled"
+        if isinstance(sys.exception(), UnconfirmedCancellation):
+            ending = UNCONFIRMED_SUFFIX
+        if self.is_stopped:
+            return attempt.finish(EMPTY_REPLY, ending, AttemptOutcome.CANCELLED)
         result = super().overdue(request, attempt)
         if not attempt.reached:
             return result
-        ending = "the statement was cancelled"
-        if isinstance(sys.exception(), UnconfirmedCancellation):
-            ending = "the server did not confirm the cancellation, so the statement may still run"
         return structs.replace(result, error=f"{result.error}; {ending}")

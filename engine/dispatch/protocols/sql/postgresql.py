@@ -1,8 +1,10 @@
 """SQL client for PostgreSQL, based on psycopg.
 
 A pooler such as PgBouncer passes a server's session on to other clients, so a job's settings are
-local to its transaction. Only a statement that needs to run outside one gets session settings, and
-only on a direct connection, whose session ends with the attempt.
+local to its transaction. A statement that must run outside one needs session settings. It is sent
+in pipeline mode without any Sync message, so the server never reports the session as ready. The
+pooler therefore cannot pass it on, and closes it when the client disconnects. Restoring the
+settings instead would be unsafe: an error skips that step, or a late cancel request interrupts it.
 """
 
 from __future__ import annotations
@@ -42,11 +44,9 @@ NO_FILE: Final = "/dev/null/none"
 
 _COMMITTING_STATEMENTS: Final = ("ANALYSE", "ANALYZE", "CALL", "DO", "VACUUM")
 """Statements that may commit part of their work. Others are rejected before they do any."""
-_NEEDS_NO_TRANSACTION, _CANNOT_COMMIT = "25001", "2D000"
-_POOLER_ADVICE: Final = (
-    "behind a connection pooler, search_path and read_only need a transaction; "
-    "remove them from the job, or connect to the database directly"
-)
+_NEEDS_NO_TRANSACTION: Final = "25001"
+_COMMIT_WITHOUT_SYNC: Final = (b"BEGIN", b"COMMIT")
+"""Commits a pipeline's implicit transaction. `COMMIT` alone would cause a warning."""
 _COMMIT_WAIT: Final = "60s"
 """How long the server holds a finished statement's locks for a node that does not commit."""
 
@@ -110,9 +110,8 @@ class PostgresqlClient(SqlSession):
             raise
 
     async def _execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
-        may_commit = first_keyword(options.statement) in _COMMITTING_STATEMENTS
-        if may_commit and await self._prepare_without_transaction(options, request):
-            return await self._run(options, headers, request)
+        if first_keyword(options.statement) in _COMMITTING_STATEMENTS:
+            return await self._run_without_transaction(options, headers, request)
         try:
             await self._prepare("BEGIN")
             await self._apply_settings(options, request, is_local=True)
@@ -123,23 +122,18 @@ class PostgresqlClient(SqlSession):
             if self._connection.pgconn.transaction_status == TransactionStatus.INERROR:
                 with suppress(Refusal):  # without a rollback, a pooler discards its connection
                     await self._query("ROLLBACK")
-            if state == _NEEDS_NO_TRANSACTION:
-                if await self._prepare_without_transaction(options, request):
-                    return await self._run(options, headers, request)
-            elif not (may_commit and state == _CANNOT_COMMIT):
+            if state != _NEEDS_NO_TRANSACTION:
                 raise
-            raise Refusal(f"{refusal}; {_POOLER_ADVICE}", refusal.reply, is_final=True) from None
+            return await self._run_without_transaction(options, headers, request)
         return reply
 
-    async def _prepare_without_transaction(self, options: Options, request: Request) -> bool:
-        """Prepare to run the statement outside a transaction, or return False if it cannot."""
-        # A pooler makes up the process ID that it reports at login.
-        login_pid = str(self._connection.pgconn.backend_pid)
-        same_pid = await self._prepare("SELECT 1 WHERE pg_backend_pid()::text = $1", login_pid)
-        if not same_pid.detail["rows"]:
-            return not (options.search_path or options.read_only)
+    async def _run_without_transaction(
+        self, options: Options, headers: dict[str, str], request: Request
+    ) -> Reply:
+        """Run the statement with session settings, in a session that no pooler can reuse."""
+        self._connection.pgconn.enter_pipeline_mode()
         await self._apply_settings(options, request, is_local=False)
-        return True
+        return await self._run(options, headers, request)
 
     async def _apply_settings(self, options: Options, request: Request, *, is_local: bool) -> None:
         name = self._connection.info.parameter_status("application_name") or "chronos"
@@ -157,10 +151,10 @@ class PostgresqlClient(SqlSession):
         calls = (f"set_config('{key}', ${n}, {is_local})" for n, key in enumerate(settings, 1))
         await self._prepare(f"SELECT {', '.join(calls)}", *settings.values())
 
-    async def _prepare(self, statement: str, *values: str) -> Reply:
+    async def _prepare(self, statement: str, *values: str) -> None:
         """Run a statement that precedes the job's own."""
         try:
-            return await self._query(statement, [(value, TEXT) for value in values])
+            await self._query(statement, [(value, TEXT) for value in values])
         except Refusal as error:
             raise NotSent(f"cannot configure the database session: {error}") from None
 
@@ -263,7 +257,19 @@ def _run_statement(
         param_types=[kind for _, kind in parameters],
     )
     session.set_single_row_mode()
+    commit = _COMMIT_WITHOUT_SYNC if session.pipeline_status else ()
+    for command in commit:
+        session.send_query_params(command, None)
+    if commit:
+        session.send_flush_request()
     yield from generators.send(session)
+    reply = yield from _read_reply(session, table, typed)
+    for _ in commit:
+        yield from _read_reply(session, table, None)
+    return reply
+
+
+def _read_reply(session: PGconn, table: ResultTable, typed: _TypedRows | None) -> PQGen[Reply]:
     reply, error = Reply(), None
     while (result := (yield from generators.fetch(session))) is not None:
         if result.status in _ROWS:

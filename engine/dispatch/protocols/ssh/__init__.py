@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 import logging
 from functools import partial
 
+from msgspec import structs
+
 from engine.core.clock import Clock
-from engine.dispatch.carrier import PooledDispatcher, connect_to_first_host
+from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.commands import Order, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.runner import RunningCommands
@@ -16,13 +17,14 @@ from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatche
 from engine.dispatch.protocols.command import OnLive, result_of_run
 from engine.dispatch.protocols.ssh.login import log_in
 from engine.dispatch.protocols.ssh.script import build_ssh_script
-from engine.dispatch.protocols.ssh.sessions import Session, SshClient
+from engine.dispatch.protocols.ssh.sessions import KILL_WAIT_S, Session, SshClient
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import NotSent, Refusal, describe_error
 from engine.dispatch.secrets.redactor import secrets_of
+from engine.dispatch.stoppable import StoppableDispatcher
 from engine.model.connection import Connection
 from engine.model.jobs.grace_period import extra_grace_us
-from engine.model.runs.execution import AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.server import hosts_of
 from engine.model.targets.ssh import Ssh as Options
 
@@ -30,7 +32,7 @@ logging.getLogger("asyncssh").setLevel(logging.CRITICAL)  # attempts already rep
 
 
 @dispatchers.register("ssh")
-class SshDispatcher(PooledDispatcher[SshClient]):
+class SshDispatcher(StoppableDispatcher[SshClient]):
     """Dispatcher for jobs that run a command over SSH.
 
     Args:
@@ -57,7 +59,7 @@ class SshDispatcher(PooledDispatcher[SshClient]):
 
     def overrun_us(self, request: Request) -> int:
         """Return the extra time for two grace periods: the command's and its predecessor's."""
-        return 2 * extra_grace_us(request.job.spec)
+        return 2 * extra_grace_us(request.job.spec) + round(KILL_WAIT_S * 1e6)
 
     async def carry(self, request: Request) -> AttemptResult:
         """Run the job's command over SSH and report it in the same form as a local command."""
@@ -67,7 +69,11 @@ class SshDispatcher(PooledDispatcher[SshClient]):
         async with self._commands.admit(order):
             ran = await self._run_command(request, order, options)
         took_us = self._clock.monotonic_us() - begun_us
-        return result_of_run(request, order, options, ran, started_us, took_us)
+        if is_cancelled := ran.timed_out and self.is_stopped:
+            error = ran.error if ran.began and ran.error else "the command was cancelled"
+            ran = structs.replace(ran, timed_out=False, error=error)
+        result = result_of_run(request, order, options, ran, started_us, took_us)
+        return structs.replace(result, outcome=AttemptOutcome.CANCELLED) if is_cancelled else result
 
     async def _run_command(self, request: Request, order: Order, options: Options) -> Ran:
         assert request.server is not None
@@ -78,7 +84,7 @@ class SshDispatcher(PooledDispatcher[SshClient]):
         session = Session(output, stdout)
         try:
             async with (
-                asyncio.timeout(order.timeout_us / 1e6),
+                self.deadline(request),
                 self.client(request) as client,
                 client.open_session(session),
             ):

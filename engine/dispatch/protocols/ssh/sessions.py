@@ -15,13 +15,14 @@ from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.protocols.ssh.script import START
 from engine.dispatch.replies import NotSent, describe_error
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.workflows.step_output import unavailable
 
 SESSIONS_PER_CONNECTION: Final = 10
 """Maximum sessions per SSH connection. This is OpenSSH's default for MaxSessions."""
 WINDOW: Final = 256 * 1024
 """SSH flow control window: the bytes of output that a host may send unacknowledged."""
-KILL_WAIT_S: Final = 1.0
+KILL_WAIT_S: Final = 3.0
 """Seconds to wait for a cancelled command after its grace period."""
 OUTPUT_DRAIN_TIMEOUT_S: Final = 2.0
 """Seconds to wait for output after a command exits. Its background processes may keep it open."""
@@ -69,11 +70,11 @@ class Session(SSHClientSession[bytes]):
             if not self._finished.is_set():
                 self._timed_out = True
                 self._channel.write_eof()
-                try:
+                with suppress(TimeoutError):
                     async with asyncio.timeout(grace_s + KILL_WAIT_S):
                         await self._finished.wait()
-                except TimeoutError:
-                    self._error = "may still be running on the host"
+                if self._status is None and not self._signal:
+                    self._error = UNCONFIRMED_SUFFIX
             raise
 
     def command_result(self) -> Ran:
