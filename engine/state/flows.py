@@ -66,6 +66,7 @@ class Flow:
         sub_runs: where unfinished sub-workflows continue, by step and entry key.
         in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
         abort: set while the run only cleans up.
+        is_draining: set with `abort` if not even cleanup steps or compensations may start.
         keeps_all_outputs: set if a step computes which output it reads.
         injected: by step, how many of its runs in this attempt a chaos experiment made fail.
         stopped: the steps in which a user rejected or cancelled something, which rules out a
@@ -92,6 +93,7 @@ class Flow:
     injected: dict[str, int] = field(default_factory=dict)
     stopped: dict[str, int] = field(default_factory=dict)
     marks: dict[str, StepMark] = field(default_factory=dict)
+    is_draining: bool = False
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""

@@ -52,3 +52,10 @@ def is_overdue(state: State, run: Execution) -> bool:
     """Return whether it is too late to try again to track an attempt's work."""
     timeout_us = state.dispatched_version(run).spec.timeout_us
     return bool(run.stop_reason) or state.now > run.attempt_started_us + timeout_us
+
+
+def is_out_of_sight(state: State, run: Execution, lost: AttemptResult) -> bool:
+    """Return whether a lost attempt's work may exist, if only on its connection's former server."""
+    connection = state.resources.get(f"connection/{state.dispatched_version(run).spec.connection}")
+    was_edited = connection is not None and connection.updated_us > run.attempt_started_us
+    return (lost.reached or was_edited) and is_tracked(state, run)

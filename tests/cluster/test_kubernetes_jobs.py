@@ -39,9 +39,12 @@ def wait_for_completion(site, run):
 
 
 def test_a_job_is_tracked_through_a_restart_during_an_outage(site, tmp_path):
-    script = f"echo one; {until(tmp_path / 'go')}; echo two"
-    run = site.start("restart", shell(script), guarantee="at_most_once", **ONCE)
+    site.api("POST", "secrets", {"name": "db", "value": "old-password"})
+    script = f"echo one; {until(tmp_path / 'go')}; echo $TOKEN"
+    options = shell(script) | {"env": {"TOKEN": "${secret:db}"}}
+    run = site.start("restart", options, guarantee="at_most_once", **ONCE)
     wait_for_output(site, run, "one")
+    site.api("PUT", "secrets/default/db", {"name": "db", "value": "new-password"})
     site.relay.cut()
     site.nodes.nodes[0].kill()
     site.nodes.start()
@@ -49,7 +52,7 @@ def test_a_job_is_tracked_through_a_restart_during_an_outage(site, tmp_path):
     wait_for_output(site, run, "waiting for the server")
     site.relay.open()
     ended = site.ended(run)
-    assert (ended["status"], ended["response"], ended["attempts"]) == ("success", "one\ntwo\n", 1)
+    assert (ended["status"], ended["response"], ended["attempts"]) == ("success", "one\n***\n", 1)
     assert site.starts(run) == 1
 
 
@@ -102,6 +105,12 @@ def test_a_sidecar_decides_neither_the_result_nor_the_output(site):
     options = {"manifest": {"kind": "PodTemplate", "template": {"spec": pod}}}
     run = site.start("sidecar", options, success_condition="response.body == 'a.csv'", **ONCE)
     assert (site.ended(run)["status"], site.run(run)["response"]) == ("success", "a.csv\n")
+
+
+def test_a_retry_after_a_false_condition_starts_a_new_job(site):
+    options = shell("echo $CHRONOS_ATTEMPT") | {"keep": "0s"}
+    run = site.start("condition", options, success_condition="response.body == '2'")
+    assert (site.ended(run)["status"], site.starts(run)) == ("success", 2)
 
 
 def test_output_continues_after_a_rotation_and_a_broken_stream(site, tmp_path):

@@ -12,6 +12,7 @@ from types import SimpleNamespace
 import pytest
 
 from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.protocols import cloudrun as cloudrun_protocol
 from engine.dispatch.protocols.aws_lambda import LambdaDispatcher
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome
@@ -186,15 +187,21 @@ def test_nothing_starts_if_leadership_is_lost_during_the_lookup(
 ) -> None:
     request_count = len(cloud.server.asked)
     bench.worker._may_send = lambda: len(cloud.server.asked) == request_count
-    bench.send("exe_1", cloud.job("good"), attempt=2)
+    bench.send("exe_1", cloud.job("good") | {"timeout": "1s"}, attempt=2)
     wait_for(lambda: bench.results)
-    assert bench.results[0].error == (
-        "the request was not sent: this node is no longer sure that it is the leader"
-    )
+    assert bench.results[0].error.startswith("did not start")
     assert not cloud.seen
 
 
 @only_run
+def test_an_unconfirmed_start_is_not_sent_again(bench: DispatchHarness, cloud, monkeypatch) -> None:
+    starts = []
+    monkeypatch.setattr(cloudrun_protocol, "LOOKUPS_MAX", 2)
+    monkeypatch.setattr(cloud.server, "_run", lambda *call: starts.append(call) or (504, {}))
+    result = bench.one(cloud.good())
+    assert (len(starts), result.is_in_doubt, "HTTP 504" in result.error) == (1, True, True)
+
+
 def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1s"})
     wait_for(lambda: bench.results)

@@ -38,6 +38,7 @@ from app.features.executions.queries import (
     page_of_runs,
     parse_statuses,
     wait_for_end,
+    wait_for_stop,
 )
 from app.features.executions.rerun_schemas import FieldChanged, ReplayLink
 from app.features.executions.schemas import (
@@ -54,7 +55,7 @@ from app.features.executions.schemas import Execution as ExecutionShape
 from app.features.tracing.sampling import TraceLinks
 from app.features.tracing.settings import TracesSettings
 from app.writes.refused import Refused
-from engine.core.clock import SECOND_US, rfc3339
+from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import NotReady, Problem
 from engine.history.queries.job_patterns import usual_duration_ms
@@ -77,7 +78,6 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-STOP_WAIT_US: Final = 6 * SECOND_US
 OUTPUT_POLL_S: Final = 0.1
 REPLAYS_MAX: Final = 50
 
@@ -399,8 +399,8 @@ async def cancel_execution(
 ) -> Reply[CancelledExecution]:
     """Cancel an open run.
 
-    A running command is terminated first. If its node or worker does not confirm that within a few
-    seconds, the run is returned as still running, and is cancelled shortly afterwards.
+    Running work, such as a command or container, is terminated first. If that is not confirmed
+    within a few seconds, the run is returned as still running, and ends later.
     """
     return answer(cast("CancelledExecution", await _cancel(request, execution_id, key)))
 
@@ -423,10 +423,8 @@ async def _cancel(request: Request, execution_id: str, key: str) -> Document:
         raise Refusal(
             "CONFLICT", f"execution {execution_id} has already finished", [problem]
         ) from refused
-    if (stopping := services.view.execution(execution_id)) and stopping.stop_reason:
-        await wait_for_end(services, stopping, STOP_WAIT_US)
-        if before is not None and services.view.execution(execution_id):
-            return before
+    if not await wait_for_stop(services, execution_id) and before is not None:
+        return before
     await catch_up(services)
     ended = await run_in_threadpool(services.queries.execution, execution_id)
     if ended is None and before is not None:

@@ -28,6 +28,8 @@ from engine.model.runs.execution import Execution, Status
 if TYPE_CHECKING:
     from app.node.services import Services
 
+STOP_WAIT_US: Final = 6 * SECOND_US
+
 POLL_S: Final = 0.02
 HISTORY_WAIT_S: Final = 5.0
 _OPEN: Final = "open"
@@ -209,6 +211,14 @@ async def catch_up(services: Services) -> None:
     index = services.view.applied_index
     if services.history.watermark < index:
         await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
+
+
+async def wait_for_stop(services: Services, run: str) -> bool:
+    """Wait a few seconds for a cancelled run's work to end. Return False if it has not."""
+    if (stopping := services.view.execution(run)) and stopping.stop_reason:
+        await wait_for_end(services, stopping, STOP_WAIT_US)
+        return services.view.execution(run) is None
+    return True
 
 
 async def wait_for_end(

@@ -29,7 +29,7 @@ from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.executions.api import inputs_of, read_inputs
-from app.features.executions.queries import catch_up, find_execution, page_of_job
+from app.features.executions.queries import catch_up, find_execution, page_of_job, wait_for_stop
 from app.features.executions.schemas import ExecutionDetail, RunInputs
 from app.features.jobs.edit_api import JobEdit, replace_job
 from app.features.workflows.grid import add_step_states
@@ -247,6 +247,7 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
     services, job = services_of(request), _find(request, ref)
     await _find_run(services, job, run)
     await services.gate.executions.cancel(run, actor=actor_of(request), request_id=key)
+    await wait_for_stop(services, run)
     await catch_up(services)
     return answer(await _run_document(services, job, run))
 

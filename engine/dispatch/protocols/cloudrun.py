@@ -36,10 +36,11 @@ from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.secrets.substitution import renewed
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
-from engine.model.jobs.job import Guarantee
 from engine.model.targets.cloudrun import CloudRun as Options
 
 RESPONSE_TIMEOUT_S: Final = 30.0
+LOOKUPS_MAX: Final = 5
+"""How often an execution is looked for, over about 12 seconds, if its start got no response."""
 PAGE: Final = 50
 REFUSED, NOT_FOUND, BUSY = 401, 404, 429
 GOOGLE: Final = "google"
@@ -136,7 +137,8 @@ class Execution(RemoteWork):
         self._options = request.options
         self._client = client
         self._execution: Json = {}
-        self._task_error = ""
+        self._task_error = self._start_error = ""
+        self._lookups = 0
 
     async def _call_api(self, method: str, path: str, body: Json | None = None) -> Json:
         return await self._client.call_api(self.request.reach, method, path, body)
@@ -148,22 +150,29 @@ class Execution(RemoteWork):
             containers = execution.get("template", {}).get("containers", ())
             env = [variable for container in containers for variable in container.get("env", ())]
             end = _completion_condition(execution)
-            is_lost = end.get("state") == FAILED or end.get("executionReason") in CANCELLED_REASONS
-            if run in env and (attempt in env or not is_lost):
+            state, is_cancelled = end.get("state"), end.get("executionReason") in CANCELLED_REASONS
+            is_running = state not in (SUCCEEDED, FAILED) and not is_cancelled
+            is_usable = self.may_adopt(is_running=is_running, has_succeeded=state == SUCCEEDED)
+            if run in env and (attempt in env or is_usable):
                 self.name, self.created = execution["name"], execution.get("createTime", "")
                 return True
         return False
 
     async def start(self) -> None:
         # Cloud Run chooses the name, so it cannot recognize a repeated request.
-        if self.may_exist and self.request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
-            raise Vanished("Cloud Run did not confirm whether the execution started")
+        if self.may_exist:
+            self._lookups += 1
+            reason = f"Cloud Run did not confirm whether the execution started: {self._start_error}"
+            raise ConnectionError(reason) if self._lookups < LOOKUPS_MAX else Vanished(reason)
         await self._client.token(self.request.reach)  # before leadership is checked
         path = f"{self._options.job}:run"
         try:
             operation = await self.send_start(self._call_api("POST", path, self._overrides()))
         except Unreachable as error:
             raise NotSent(f"could not connect to the Cloud Run API: {error}") from None
+        except ConnectionError as error:
+            self._start_error = str(error)
+            raise
         self.name = operation["metadata"]["name"]
 
     def _overrides(self) -> Json:

@@ -88,6 +88,9 @@ class RemoteDispatcher(PooledDispatcher[K]):
 
     # ---- on the event loop -----------------------------------------------------------------------
 
+    def check_lease(self) -> None:
+        """Allow any node to connect. `RemoteWork.send_start` waits for the leader's lease."""
+
     def _cancel(self, key: AttemptKey) -> None:
         if reconciler := self._tracked.get(key):
             reconciler.cancel()

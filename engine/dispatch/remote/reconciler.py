@@ -184,6 +184,7 @@ class Reconciler:
                 self._progress, Refusal(error, work.current_reply(), is_final=True)
             )
         error = f"did not finish within {self._timeout_s:.1f} s; it was terminated"
+        error += ", and exited with a success status" if work.has_exited_cleanly else ""
         return _as_own_failure(work, self._interrupted(error, waited_for))
 
     # ---- waiting ---------------------------------------------------------------------------------

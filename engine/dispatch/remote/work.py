@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Coroutine
+from collections.abc import Coroutine, Iterator, Mapping
 from typing import Any, Final, TypeVar
 
 import httpx
@@ -45,6 +45,7 @@ class RemoteWork(ABC):
         created: the server's timestamp of the work's creation, if `find` found it.
         fatal_error: set if the work can never succeed, to have it stopped.
         grace_s: how long the work may take to end after `stop`.
+        has_exited_cleanly: set by `stop`. The work may have finished, or just handled the signal.
         may_exist: whether a request to start the work may have taken effect.
         timeout_us: how long the work may run.
         waits_for: why the work is not making progress, if that is known.
@@ -57,14 +58,14 @@ class RemoteWork(ABC):
         self.changed = asyncio.Event()
         self.created = self.fatal_error = self.waits_for = ""
         self.grace_s = 0.0
-        self.may_exist = False
+        self.has_exited_cleanly = self.may_exist = False
         self.timeout_us = request.job.spec.timeout_us
         self._may_send = may_send
         self._starting: asyncio.Task[Any] | None = None
 
     @abstractmethod
     async def find(self) -> bool:
-        """Look for this attempt's work, or else for running or successful work of its run."""
+        """Look for this attempt's work, or else for work of its run that it `may_adopt`."""
 
     @abstractmethod
     async def start(self) -> None:
@@ -95,13 +96,33 @@ class RemoteWork(ABC):
     async def close(self) -> None:  # noqa: B027  # optional for subclasses
         """Release local resources. The work itself is not affected."""
 
+    def may_adopt(self, *, is_running: bool, has_succeeded: bool) -> bool:
+        """Return whether to continue with work that an earlier attempt lost sight of.
+
+        If responses are checked, that attempt may instead have rejected the work's output.
+        """
+        return is_running or (has_succeeded and not self.request.checks_response)
+
+    def secrets(self, written: Mapping[str, str], actual: Mapping[str, str]) -> Iterator[str]:
+        """Yield the values to redact, including those that the work got before a rotation.
+
+        Args:
+            written: the environment that the work would get now.
+            actual: the environment that it has.
+        """
+        yield from self.request.sensitive
+        for secret in filter(None, self.request.secrets.values()):
+            yield secret
+            for name in written.keys() & actual.keys():
+                before, found, after = written[name].partition(secret)
+                if found and actual[name] != written[name]:
+                    yield actual[name].removeprefix(before).removesuffix(after)
+
     async def send_start(self, request: Coroutine[Any, Any, T]) -> T:
         """Send the request that starts the work. It continues if the caller is cancelled."""
         if not self._may_send():
             request.close()
-            raise NotSent(
-                "the request was not sent: this node is no longer sure that it is the leader"
-            )
+            raise Throttled("this node is not sure that it is still the leader")
         existed, self.may_exist = self.may_exist, True
         self._starting = starting = asyncio.create_task(request)
         try:

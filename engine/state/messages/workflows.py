@@ -149,6 +149,7 @@ class FlowAborted(Event, frozen=True, kw_only=True):
     execution: Execution
     outcome: AttemptOutcome
     reason: str
+    is_draining: bool = False
 
 
 class FlowUndone(Event, frozen=True, kw_only=True):

@@ -32,6 +32,7 @@ from engine.state.messages.executions import (
 from engine.state.messages.workers import AttemptLeased
 from engine.state.remote_attempts import (
     confirms_stop,
+    is_out_of_sight,
     is_overdue,
     is_stop_unconfirmed,
     is_tracked,
@@ -85,7 +86,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         if execution.lease is not None:
             trace = merged_lease_trace(execution, result.trace, result.started_us)
             result = structs.replace(result, started_us=execution.attempt_started_us, trace=trace)
-        if result.outcome is _LOST and result.reached and is_tracked(state, execution):
+        if result.outcome is _LOST and is_out_of_sight(state, execution, result):
             yield from _lose_sight(state, execution, result, context)
         elif result.outcome is _LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, result.error, reported=result)

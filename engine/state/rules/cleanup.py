@@ -17,7 +17,7 @@ from engine.state.flows import Abort
 from engine.state.messages import Event
 from engine.state.messages.workflows import FlowAborted
 from engine.state.rules.attempts import finish_attempt
-from engine.state.rules.endings import interrupted_result, stop
+from engine.state.rules.endings import drain, has_steps_to_drain, interrupted_result, stop
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.steps import FINAL, abandon_step
 from engine.state.state import State
@@ -43,6 +43,9 @@ def time_out(
         return
     if (flow := state.flows.get(run.id)) and flow.abort:
         abort = Abort(flow.abort.outcome, f"{flow.abort.reason}; the cleanup timed out")
+    if has_steps_to_drain(state, run):
+        yield from drain(state, run, abort, context)
+        return
     yield from finish_attempt(
         state, run, interrupted_result(run, abort.outcome, abort.reason, context), context
     )
@@ -84,4 +87,5 @@ def _abort(
 def aborted(state: State, event: FlowAborted) -> None:
     """Mark a workflow run as aborted, so that only its cleanup steps start from now on."""
     state.executions[event.execution.id] = event.execution
-    state.flows[event.execution.id].abort = Abort(event.outcome, event.reason)
+    flow = state.flows[event.execution.id]
+    flow.abort, flow.is_draining = Abort(event.outcome, event.reason), event.is_draining

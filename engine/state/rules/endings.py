@@ -11,20 +11,29 @@ from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import interrupted_trace_json
 from engine.model.runs.backfill import Backfill, BackfillState
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
-from engine.model.workflows.workflow import graph_of
+from engine.model.runs.execution import (
+    AttemptOutcome,
+    AttemptResult,
+    Execution,
+    Lease,
+    Status,
+    Trigger,
+)
+from engine.model.workflows.workflow import StepStatus, graph_of
 from engine.state.command_leases import is_command, mark_stopping
+from engine.state.flows import Abort
 from engine.state.messages import Event, Rejected
 from engine.state.messages.backfills import BackfillEnded
 from engine.state.messages.executions import AttemptEnded, ExecutionEnded, FiresSkipped, Skip
 from engine.state.messages.workers import AttemptLeased
+from engine.state.messages.workflows import FlowAborted
 from engine.state.outcomes import record_end
 from engine.state.remote_attempts import confirms_stop, lease_to_leader
 from engine.state.repairs import record_mark
 from engine.state.rules.dependency_tracking import note_end, update_waiting_index
 from engine.state.rules.registry import Context, evolves
 from engine.state.rules.slots import update_slot_usage
-from engine.state.rules.steps import finish_step
+from engine.state.rules.steps import FINAL, abandon_step, finish_step
 from engine.state.rules.worker_queue import dequeue_from_workers
 from engine.state.state import State
 
@@ -137,11 +146,42 @@ def stop(
     if is_running and confirms_stop(state, execution):
         if not execution.stop_reason:
             yield AttemptLeased(execution=lease_to_leader(state, execution, reason or "cancelled"))
+    elif is_running and has_steps_to_drain(state, execution):
+        if not execution.stop_reason:
+            yield from drain(state, execution, Abort(AttemptOutcome.CANCELLED, reason), context)
     elif not (is_running and is_command(state.dispatched_version(execution))):
         yield from stop_now(state, execution, reason, context)
     elif not execution.stop_reason:
         job = state.dispatched_version(execution)
         yield AttemptLeased(execution=mark_stopping(execution, job, reason, context.at))
+
+
+def has_steps_to_drain(state: State, run: Execution) -> bool:
+    """Return whether a workflow run has a step that does not end at once when it is cancelled."""
+    flow = state.flows.get(run.id) if state.level >= 5 else None
+    steps = (state.executions[key] for key in (flow.executions if flow else ()))
+    return any(
+        confirms_stop(state, step)
+        or is_command(state.dispatched_version(step))
+        or has_steps_to_drain(state, step)
+        for step in steps
+        if step.status is Status.RUNNING
+    )
+
+
+def drain(
+    state: State, run: Execution, abort: Abort, context: Context
+) -> Generator[Event, None, None]:
+    """Cancel all steps of a workflow run, and start no others. It ends once they have ended."""
+    flow, is_cancelled = state.flows[run.id], abort.outcome is AttemptOutcome.CANCELLED
+    lease = Lease(heard_us=context.at, stop_reason=abort.reason if is_cancelled else "")
+    yield FlowAborted(
+        execution=structs.replace(run, lease=lease), **abort._asdict(), is_draining=True
+    )
+    for node in [node for node, step in flow.steps.items() if step.status not in FINAL]:
+        yield from abandon_step(state, run.id, node, StepStatus.CANCELLED, abort.reason, context.at)
+    for key in flow.executions:
+        yield from stop(state, state.executions[key], abort.reason, context)
 
 
 def end_stopped(

@@ -57,7 +57,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
         prepare_retry(flow, graph, state.level)
     elif execution.is_repeat and state.level >= 5:
         supersede_steps(state, execution)
-    flow.abort, flow.injected = None, {}
+    flow.abort, flow.is_draining, flow.injected = None, False, {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
     flow.left = {name: len(before) for name, before in graph.before.items()}
     for name in graph.first:
@@ -68,7 +68,7 @@ def _initial_step(flow: Flow, graph: Graph, name: str, at: Instant) -> Step:
     """Return the state of a step that its workflow has reached: ready, or already finished."""
     if (reused := flow.known.pop(name, None)) is not None:
         return reused
-    if flow.abort and name not in graph.cleanup:
+    if flow.abort and (flow.is_draining or name not in graph.cleanup):
         return structs.replace(_SKIPPED, error=flow.abort.reason)
     if is_instant_step(graph.nodes[name]):
         return Step(status=StepStatus.SUCCESS, started_us=at, ended_us=at)

@@ -197,6 +197,7 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
     failed = flow.unhandled_failures(graph)
     if (
         (failed or flow.abort)
+        and not flow.is_draining
         and _is_last_attempt(state, execution)
         and next_step_to_undo(flow, graph, state.level)
     ):
@@ -205,7 +206,8 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
     outcome, error = AttemptOutcome.SUCCESS, ""
     if flow.abort:
         outcome, error = flow.abort
-        if cleanup := [name for name in flow.failed if name in graph.cleanup]:
+        cleanup = [name for name in flow.failed if name in graph.cleanup]
+        if cleanup and not flow.is_draining:
             error += f"; cleanup failed: {_first_error(flow, cleanup)}"
     elif failed:
         outcome, error = AttemptOutcome.FAILED, _first_error(flow, failed)

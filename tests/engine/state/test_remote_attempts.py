@@ -10,6 +10,7 @@ from engine.state.messages.executions import (
     LostAttempt,
     RecoverExecutions,
 )
+from engine.state.messages.workers import EndLeases
 from tests.engine.state.machine import HOUR
 
 
@@ -83,3 +84,34 @@ def test_a_statement_that_may_have_outlived_its_timeout_is_not_retried(machine, 
     machine.level = level
     machine.report(run := start_statement(machine), "timeout", error=UNCONFIRMED_SUFFIX)
     assert run in machine.runs if level == 4 else machine.end(run).status == "unknown"
+
+
+def test_work_is_not_repeated_on_the_new_server_of_its_connection(machine):
+    machine.save("connection/default/engine", url="docker://old")
+    dispatch = {"type": "container", "container": {"image": "etl", "connection": "engine"}}
+    machine.add(webhook=None, dispatch=dispatch)
+    run = machine.fire()
+    machine.now += HOUR
+    machine.save("connection/default/engine", url="docker://new")
+    fail_over(machine)
+    machine.report(run, "lost", reached=False)
+    assert machine.end(run).status == "unknown"
+
+
+@pytest.mark.parametrize("status", ["cancelled", "failed"])
+def test_an_interrupted_workflow_waits_for_its_steps_and_starts_no_others(machine, status):
+    node = {"type": "container", "config": {"image": "etl", "url": "docker://e"}}
+    run = machine.launch({"a": node, "b": node}, "a -> b", timeout="1m")
+    (step,) = machine.state.flows[run].executions
+    if status == "cancelled":
+        machine.ok(CancelExecution(id=run))
+    else:
+        machine.now += HOUR
+        machine.ok(EndLeases(attempts=(LostAttempt(run, 1),)))
+    fail_over(machine)
+    machine.advance()
+    assert machine.runs[step].stop_reason
+    machine.report(step)
+    machine.advance()
+    assert (machine.end(step).status, machine.end(run).status) == ("success", status)
+    assert not machine.runs

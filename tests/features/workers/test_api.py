@@ -137,7 +137,7 @@ async def test_a_worker_is_instructed_to_stop_a_cancelled_run(
     poll = asyncio.create_task(claim(client, turn=2, wait_s=20, holds=holds, index=index))
     await asyncio.sleep(0.05)
     assert not poll.done()
-    monkeypatch.setattr("app.features.executions.api.STOP_WAIT_US", 1)
+    monkeypatch.setattr("app.features.executions.queries.STOP_WAIT_US", 1)
     unconfirmed = await client.post(f"/api/v1/executions/{run}/cancel")
     assert (unconfirmed.status_code, unconfirmed.json()["data"]["status"]) == (200, "running")
     assert (await asyncio.wait_for(poll, 15))["stop"] == holds

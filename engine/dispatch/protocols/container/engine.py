@@ -58,6 +58,7 @@ class Container(msgspec.Struct, frozen=True):
     error: str = ""
     created: str = ""
     finished: str = ""
+    env: tuple[str, ...] = ()
 
     @property
     def is_running(self) -> bool:
@@ -194,6 +195,7 @@ class Engine:
             is_out_of_memory=state.get("OOMKilled", False),
             error=state.get("Error") or "",
             created=details["Created"],
+            env=tuple(details["Config"].get("Env") or ()),
             finished=state["FinishedAt"],
         )
 

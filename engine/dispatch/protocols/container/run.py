@@ -45,18 +45,26 @@ class ContainerRun(RemoteWork):
         self.grace_s = parse_duration(options.grace_period) / 1e6
         self._engine = engine
         self._show = show
-        self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
-        self._log = RemoteLog(self._output.data_received)
+        self._open_log(())
         self._log_error = self._step_output = ""
         self._is_read = False
         self._memory = 0
         self._container: Container | None = None
         self._stdin_stack = AsyncExitStack()
 
+    def _open_log(self, env: tuple[str, ...]) -> None:
+        secrets = self.secrets(self._options.env, dict(entry.partition("=")[::2] for entry in env))
+        self._output = Output(self._options.output, self._show, [*secrets])
+        self._log = RemoteLog(self._output.data_received)
+
     async def find(self) -> bool:
         for container in await self._engine.list_by_label(f"{LABEL}={self.request.execution.id}"):
-            is_usable = container.name == self.name or self._is_success(container)
-            if container.is_running or (container.has_ended and is_usable):
+            has_succeeded = container.has_ended and self._is_success(container)
+            is_own = container.has_ended and container.name == self.name
+            if is_own or self.may_adopt(
+                is_running=container.is_running, has_succeeded=has_succeeded
+            ):
+                self._open_log(container.env)
                 self.name, self.created = container.name, container.created
                 return True
         return False
@@ -147,6 +155,8 @@ class ContainerRun(RemoteWork):
         """Stop and remove the container, so that the next attempt cannot take it for a success."""
         with suppress(Refused):  # it may be gone already
             await self._engine.stop(self.name, math.ceil(self.grace_s))
+            if stopped := await self._engine.inspect_container(self.name):
+                self.has_exited_cleanly = self._is_success(stopped)
             with suppress(TimeoutError):
                 await asyncio.wait_for(self.read_output(), LAST_OUTPUT_S)
             await self._engine.remove(self.name)

@@ -19,6 +19,8 @@ INHERITED: Final = "chronos/inherited"
 _INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
+OUTPUT_TTL_S: Final = 60
+"""The least time that a finished Job is retained if its whole log is needed."""
 DEADLINE_MARGIN_S: Final = 10
 """Kubernetes ends a Job this long after its timeout, in case Chronos has not done so."""
 EMPTY: Final[Json] = {"spec": {"template": {"spec": {"containers": [{"name": "job"}]}}}}
@@ -60,12 +62,22 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
     if options.keep:
         spec["ttlSecondsAfterFinished"] = _seconds(parse_duration(options.keep))
     spec.setdefault("ttlSecondsAfterFinished", DEFAULT_TTL_S)
+    if execution.captures_output:
+        spec["ttlSecondsAfterFinished"] = max(spec["ttlSecondsAfterFinished"] or 0, OUTPUT_TTL_S)
     if "activeDeadlineSeconds" not in inherited:
         latest = _seconds(order.timeout_us) + DEADLINE_MARGIN_S
         spec["activeDeadlineSeconds"] = min(spec.get("activeDeadlineSeconds") or latest, latest)
     spec["template"]["metadata"] = _merged_metadata(spec["template"], labels, notes)
     about = _merged_metadata(job, labels, notes) | {"name": name}
     return {"apiVersion": "batch/v1", "kind": "Job", "metadata": about, "spec": spec}
+
+
+def environment_of(job: Json, overrides: dict[str, str]) -> dict[str, str]:
+    """Return the variables that a Job's containers receive, without those from other objects."""
+    containers = containers_of(job) if job else ()
+    entries = (entry for container in containers for entry in container.get("env") or ())
+    variables = {entry["name"]: str(entry.get("value", "")) for entry in entries} | overrides
+    return {name: value.replace("$$", "$") for name, value in variables.items()}
 
 
 def inherited_fields(job: Json) -> list[str]:

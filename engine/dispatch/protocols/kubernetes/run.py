@@ -13,7 +13,13 @@ from engine.dispatch.commands.output import Output
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.kubernetes.api import AlreadyExists, NotFound
 from engine.dispatch.protocols.kubernetes.informer import Cluster
-from engine.dispatch.protocols.kubernetes.job import EMPTY, RUN, inherited_fields, job_manifest
+from engine.dispatch.protocols.kubernetes.job import (
+    EMPTY,
+    RUN,
+    environment_of,
+    inherited_fields,
+    job_manifest,
+)
 from engine.dispatch.protocols.kubernetes.logs import PodLogs
 from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
 from engine.dispatch.remote.log import CUT_MARKER
@@ -48,13 +54,20 @@ class KubernetesRun(RemoteWork):
         self._batch = f"apis/batch/v1/namespaces/{namespace}"
         self._job_informer = cluster.informer(f"{self._batch}/jobs")
         self._pod_informer = cluster.informer(f"{self._core}/pods")
-        self._output = Output(options.output, show, (*request.secrets.values(), *request.sensitive))
-        self._logs = PodLogs(cluster, f"{self._core}/pods", request, self._output)
+        self._open_logs({})
         self._listeners = ExitStack()
         self._job: Json = {}
         self._pods: dict[str, Pod] = {}
         self._is_gone = self._saw_deletion = self._is_read = False
         self._pods_error = ""
+
+    def _open_logs(self, job: Json) -> None:
+        options = self._options
+        written = environment_of(options.manifest and template_in(options.manifest), options.env)
+        self._output = Output(
+            options.output, self._show, [*self.secrets(written, environment_of(job, {}))]
+        )
+        self._logs = PodLogs(self._cluster, f"{self._core}/pods", self.request, self._output)
 
     # ---- finding and starting --------------------------------------------------------------------
 
@@ -69,7 +82,8 @@ class KubernetesRun(RemoteWork):
             selector = f"{RUN}={self.request.execution.id}"
             listed = await self._api.get(f"{self._batch}/jobs", labelSelector=selector)
             for job in listed["items"]:
-                if not _is_deleting(job) and _completion(job)[0] != "Failed":
+                end = "Deleted" if _is_deleting(job) else _completion(job)[0]
+                if self.may_adopt(is_running=not end, has_succeeded=end == "Complete"):
                     self._track(job)
                     return True
         return False
@@ -98,6 +112,7 @@ class KubernetesRun(RemoteWork):
         self.grace_s = spec["template"]["spec"].get("terminationGracePeriodSeconds", 0)
         if "activeDeadlineSeconds" in inherited_fields(job):
             self.timeout_us = spec["activeDeadlineSeconds"] * SECOND_US
+        self._open_logs(job)
         self.allows_retry = "backoffLimit" not in inherited_fields(job)
         self._listeners.enter_context(self._job_informer.listen(run, self._on_job))
         self._listeners.enter_context(self._pod_informer.listen(run, self._on_pod))
@@ -214,6 +229,9 @@ class KubernetesRun(RemoteWork):
             self._saw_deletion = True
         if not (self._is_gone or self._is_watched):
             await self._read_job()
+        self.has_exited_cleanly = bool(self._pods) and not any(
+            pod.is_active or pod.error for pod in self._pods.values()
+        )
         return self._is_gone and await self.has_ended(is_cached=True)
 
     async def read_output(self) -> None:
