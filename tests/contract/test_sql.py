@@ -268,6 +268,13 @@ def test_a_waiting_client_inherits_nothing_from_an_interrupted_run(bench, databa
 
 
 @on_postgresql
+@pytest.mark.parametrize("pooler", ["statement"], indirect=True)
+def test_a_pooler_that_refuses_transactions_works(run, database, pooler):
+    assert run("DELETE FROM t", url=database.url(port=pooler), search_path="arch").error == ""
+    assert database.ask("TABLE arch.t") == database.ask(SETTINGS, port=pooler) == []
+
+
+@on_postgresql
 def test_a_stop_request_never_sends_a_statement(bench, database):
     request = bench.request("exe_1", database.good())
     stopping = structs.replace(request.execution, lease=Lease(heard_us=1, stop_reason="replaced"))

@@ -1136,8 +1136,8 @@ class Executions(Asking):
     ) -> types.CancelledExecution:
         """Cancel an open run.
 
-        A running command is terminated first. If its node or worker does not confirm that within a
-        few seconds, the run is returned as still running, and is cancelled shortly afterwards.
+        Running work, such as a command or container, is terminated first. If that is not confirmed
+        within a few seconds, the run is returned as still running, and ends later.
         """
         result: types.CancelledExecution = self._asks(
             "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key

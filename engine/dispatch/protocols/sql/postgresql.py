@@ -10,8 +10,9 @@ settings instead would be unsafe: an error skips that step, or a late cancel req
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack, suppress
+from functools import partial
 from typing import Any, Final
 
 from psycopg import AsyncConnection, Error, generators
@@ -86,34 +87,57 @@ async def connect(server: Connection, mode: str, limits: WorkerLimits) -> Postgr
             **{name: value for name, value in arguments.items() if value or name == "password"},
             autocommit=True,
         )
-    return PostgresqlClient(connection, limits.response_bytes_max)
+    return PostgresqlClient(
+        connection, partial(connect, server, mode, limits), limits.response_bytes_max
+    )
 
 
 class PostgresqlClient(SqlSession):
     """PostgreSQL session that runs a single statement."""
 
-    def __init__(self, connection: AsyncConnection[Any], output_max: int):
+    def __init__(
+        self,
+        connection: AsyncConnection[Any],
+        reconnect: Callable[[], Awaitable[PostgresqlClient]],
+        output_max: int,
+    ):
+        self._reconnect = reconnect
         self._connection = connection
         self._output_max = output_max
         self._is_cancelled = False
 
     async def execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
         """Run the job's statement, and add the server's notices to its result."""
+        has_begun = await self._begin(options)
+        execute = self._run_in_transaction if has_begun else self._run_without_transaction
         notices = Notices(self._output_max)
         self._connection.add_notice_handler(
             lambda notice: notices.add(notice.severity or "", notice.message_primary or "")
         )
         try:
-            return notices.append_to(await self._execute(options, headers, request))
+            return notices.append_to(await execute(options, headers, request))
         except Refusal as refusal:
             refusal.reply = notices.append_to(refusal.reply)
             raise
 
-    async def _execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
+    async def _begin(self, options: Options) -> bool:
+        """Begin a transaction, unless the statement or PgBouncer's statement mode rules it out."""
         if first_keyword(options.statement) in _COMMITTING_STATEMENTS:
-            return await self._run_without_transaction(options, headers, request)
+            return False
         try:
             await self._prepare("BEGIN")
+        except NotSent:
+            if self._is_cancelled:
+                raise
+            await self.close()
+            self._connection = (await self._reconnect())._connection
+            return False
+        return True
+
+    async def _run_in_transaction(
+        self, options: Options, headers: dict[str, str], request: Request
+    ) -> Reply:
+        try:
             await self._apply_settings(options, request, is_local=True)
             reply = await self._run(options, headers, request)
             await self._query("COMMIT")
