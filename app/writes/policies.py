@@ -182,7 +182,12 @@ class Policies:
 
     def _violation_keys(self, spec: JobSpec, enabled: bool) -> set[object]:
         now, policies = self._clock.now_us(), self._cache.policies
-        subjects = job_subject(spec, enabled), run_subject(spec)
+        subjects = (
+            job_subject(spec, enabled),
+            run_subject(spec),
+            *step_subjects(spec, enabled).values(),
+            *step_subjects(spec, type_=EXECUTION).values(),
+        )
         return {
             violation.key
             for subject in subjects

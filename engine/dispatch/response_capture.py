@@ -18,7 +18,7 @@ from engine.model.workflows.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text
 
 LOG_PROTOCOLS: Final = ("command", "ssh", "container", "kubernetes")
 """The protocols that show a log, whose length the job sets, in place of a response."""
-_OVER_LIMIT: Final = unavailable(f"exceeds the limit of {RESPONSE_BYTES_MAX >> 20} MiB")
+OVER_LIMIT: Final = unavailable(f"exceeds the limit of {RESPONSE_BYTES_MAX >> 20} MiB")
 
 
 def with_capture(request: Request, *, has_plugin: bool = False) -> Request:
@@ -48,7 +48,7 @@ def with_output(result: AttemptResult, output: str) -> AttemptResult:
 def step_output(whole: WholeResponse) -> str:
     """Return the encoded value that later workflow steps receive."""
     if whole.output:
-        return TOO_LARGE if whole.output == _OVER_LIMIT else whole.output
+        return TOO_LARGE if whole.output == OVER_LIMIT else whole.output
     return TOO_LARGE if len(whole.body.encode()) > OUTPUT_BYTES_MAX else text_output(whole.body)
 
 
@@ -56,7 +56,7 @@ def http_response(body: bytes, notes: ResponseMetadata, total_bytes: int) -> Who
     """Return a whole HTTP response. `body` is the stored part of `total_bytes` received."""
     if total_bytes > len(body):
         is_poll = len(body) < RESPONSE_BYTES_MAX  # less of a status response is kept
-        return WholeResponse(headers=notes.headers, output=TOO_LARGE if is_poll else _OVER_LIMIT)
+        return WholeResponse(headers=notes.headers, output=TOO_LARGE if is_poll else OVER_LIMIT)
     if notes.coding and body:
         plain = decompress_body(body, notes.coding, RESPONSE_BYTES_MAX + 1)
         if plain is None:
@@ -64,7 +64,7 @@ def http_response(body: bytes, notes: ResponseMetadata, total_bytes: int) -> Who
             return WholeResponse(headers=notes.headers, output=unavailable(reason))
         body = plain
     if len(body) > RESPONSE_BYTES_MAX:
-        return WholeResponse(headers=notes.headers, output=_OVER_LIMIT)
+        return WholeResponse(headers=notes.headers, output=OVER_LIMIT)
     return text_response(decode_body(body, notes.charset), headers=notes.headers)
 
 
@@ -74,7 +74,7 @@ def text_response(
     """Return the whole response of a target that replied with text."""
     by_name = {name.lower(): value for name, value in (headers or {}).items()}
     if len(text) > RESPONSE_BYTES_MAX:
-        return WholeResponse(headers=by_name, output=output or _OVER_LIMIT)
+        return WholeResponse(headers=by_name, output=output or OVER_LIMIT)
     data = text.encode(errors="replace") if isinstance(text, str) else text
     body = data.decode(errors="replace").replace("\x00", "\ufffd")
     return WholeResponse(headers=by_name, body=body, output=output)

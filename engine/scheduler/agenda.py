@@ -84,7 +84,7 @@ class Agenda:
         self._regions = regions
         self._queue = DueQueue(view)
         book = PolicyCache(view.resources, lambda: view.resource_changes)
-        self._policies = RunPolicies(book, self._queue.soonest_first, view.suspensions)
+        self._policies = RunPolicies(book, self._queue.soonest_first, view.suspensions, view.job)
         self.workflows = DueWorkflowRuns(view)
         self._lines: dict[JobId, Backlog] = {}
         self._watch = ClockJumpDetector(clock)

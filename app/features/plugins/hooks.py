@@ -25,6 +25,7 @@ from app.features.plugins.protocol import (
     AFTER,
     ANSWER,
     BEFORE,
+    INPUT_BYTES_MAX,
     REQUEST,
     VALIDATE,
     PluginCall,
@@ -36,8 +37,7 @@ from engine.core.containment import report_item_failure
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.extras import missing_extra
 from engine.core.ids import ExecutionId
-from engine.dispatch.dispatcher import Request, Unsendable
-from engine.dispatch.http.cloudevents import encoded_job
+from engine.dispatch.dispatcher import RESPONSE_BYTES_MAX, STEP_RESPONSE_MAX, Request, Unsendable
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.state.messages import Committed
@@ -60,11 +60,17 @@ T = TypeVar("T")
 
 
 class HookCall(NamedTuple):
-    """A call of one plugin hook, with its input."""
+    """A call of one plugin hook, with its input.
+
+    If the call `has_fallback`, its input may be the cause of a failure, which therefore does not
+    count towards pausing the plugin. The custom metrics of a call that `is_repeat` are ignored.
+    """
 
     plugin: Plugin
     hook: str
     payload: Document
+    has_fallback: bool = False
+    is_repeat: bool = False
 
 
 class HookResult(NamedTuple):
@@ -189,14 +195,13 @@ class Plugins:
             if not self._has_hook(plugin, hook):
                 continue
             hook_input = payloads.of_run(request.execution, request.job)
-            job = encoded_job(request) if hook == REQUEST else request.job
-            hook_input[REQUEST] = payloads.of_request(job)
+            hook_input[REQUEST] = payloads.of_request(request.job)
             reply, failure = yield HookCall(plugin, hook, hook_input)
             if reply.refuse:
                 return Unsendable(f"the plugin {plugin.name}: {reply.refuse}", is_final=True)
             if reply.request and hook == REQUEST:
                 try:
-                    request = payloads.with_request(request, reply.request)
+                    request = yield from _edit_request(plugin, request, reply.request)
                 except (InvalidDocument, TypeError, AttributeError) as error:
                     failure = (
                         f"the request that it returned is invalid: {payloads.reason_of(error)}"
@@ -228,26 +233,10 @@ class Plugins:
     def _run_response_hooks(
         self, request: Request, result: AttemptResult
     ) -> HookSequence[AttemptResult]:
+        prefix_max = max(len(result.response), STEP_RESPONSE_MAX)  # a plugin may lengthen it
         for plugin in self._plugins_for(request.execution, request.job):
-            if not self._has_hook(plugin, ANSWER):
-                continue
-            answer, missing = payloads.of_answer(request.job, result)
-            if missing:  # not the plugin's failure, so it does not count towards pausing it
-                log.warning(
-                    "response not passed to a plugin",
-                    plugin=plugin.name,
-                    run=result.execution_id,
-                    reason=missing,
-                )
-                reply, failure = EMPTY_OUTPUT, "" if result.error else f"the response {missing}"
-            else:
-                hook_input = payloads.of_run(request.execution, request.job) | answer
-                reply, failure = yield HookCall(plugin, ANSWER, hook_input)
-            if reply.answer:
-                result = payloads.with_answer(request.job, result, reply.answer, plugin.name)
-            elif failure and plugin.spec.on_error == FAIL:
-                failed = payloads.ResponseVerdict(error=f"it failed: {failure}")
-                result = payloads.with_answer(request.job, result, failed, plugin.name)
+            if self._has_hook(plugin, ANSWER):
+                result = yield from _check_response(plugin, request, result, prefix_max)
         return result
 
     # ---- finished runs ----
@@ -390,7 +379,7 @@ class Plugins:
         return ""
 
     def _parse_result(self, hook_call: HookCall, done: PluginCallResult) -> HookResult:
-        plugin, hook, _ = hook_call
+        plugin, hook = hook_call.plugin, hook_call.hook
         if done.fault or done.took_us > SLOW_US:
             self._slow.add(plugin.name)
         else:
@@ -405,14 +394,68 @@ class Plugins:
                 reply = payloads.read(done.answer)
             except ValueError as error:
                 failure = f"its response cannot be parsed: {error}"
-        if not failure and (reply.count or reply.gauge):
+        if not (failure or hook_call.is_repeat) and (reply.count or reply.gauge):
             failure = self.costs.note(plugin.name, reply.count, reply.gauge)
-        self.costs.add(plugin.name, plugin.version, hook, structs.replace(done, fault=failure))
+        if not (failure and hook_call.has_fallback):
+            self.costs.add(plugin.name, plugin.version, hook, structs.replace(done, fault=failure))
         return HookResult(reply, failure)
 
 
+def _edit_request(plugin: Plugin, request: Request, changes: Document) -> HookSequence[Request]:
+    """Apply a plugin's changes, with header values that it computed from the body that is sent."""
+    changed = payloads.with_request(request, changes)
+    envelope = payloads.of_envelope(request, changed)
+    if envelope is None:
+        return changed
+    hook_input = payloads.of_run(request.execution, request.job) | {REQUEST: envelope}
+    reply, failure = yield HookCall(plugin, REQUEST, hook_input, has_fallback=True, is_repeat=True)
+    if failure:
+        log.warning("plugin failed on a CloudEvent envelope", plugin=plugin.name, error=failure)
+    headers = {
+        name: value
+        for name, value in ((reply.request or {}).get("headers") or {}).items()
+        # The content type is part of the envelope.
+        if value and name in changes.get("headers", ()) and name.lower() != "content-type"
+    }
+    return payloads.with_request(changed, {"headers": headers})
+
+
+def _check_response(
+    plugin: Plugin, request: Request, result: AttemptResult, prefix_max: int
+) -> HookSequence[AttemptResult]:
+    """Call a plugin's `answer` hook with the whole response, or else with its prefix."""
+    job, run = request.job, payloads.of_run(request.execution, request.job)
+    whole, prefix = payloads.of_answer(job, result, prefix_max)
+    is_longer = whole is not None and (whole["body"] != prefix["body"] or "output" in whole)
+    call = HookCall(plugin, ANSWER, run | {ANSWER: whole}, has_fallback=is_longer)
+    truncated = whole is None or len(_encode_call(call).given) > INPUT_BYTES_MAX
+    size_error = ""
+    if not truncated:
+        reply, failure = yield call
+        if is_longer and failure not in ("", NOT_READY):
+            truncated, size_error = True, f"it could not process the whole response: {failure}"
+    elif payloads.is_over_limit(result):
+        size_error = f"the response exceeds the limit of {RESPONSE_BYTES_MAX >> 20} MiB"
+    if truncated:
+        log.warning(
+            "response truncated for a plugin",
+            plugin=plugin.name,
+            run=result.execution_id,
+            error=size_error,
+        )
+        reply, failure = yield HookCall(plugin, ANSWER, run | {ANSWER: prefix})
+    if reply.answer:
+        result = payloads.with_answer(job, result, reply.answer, plugin.name, truncated=truncated)
+        failure = ""
+    failure = failure or ("" if result.error else size_error)
+    if failure and plugin.spec.on_error == FAIL:
+        failed = payloads.ResponseVerdict(error=f"it failed: {failure}")
+        return payloads.with_answer(job, result, failed, plugin.name)
+    return result
+
+
 def _encode_call(hook_call: HookCall) -> PluginCall:
-    plugin, hook, hook_input = hook_call
+    plugin, hook, hook_input, *_ = hook_call
     return PluginCall(
         digest=plugin.spec.module,
         hook=hook,

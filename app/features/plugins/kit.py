@@ -65,6 +65,7 @@ EXAMPLES: Final[dict[str, Document]] = {
             "error": "",
             "took_ms": 120,
             "headers": {},
+            "truncated": False,
         },
     },
     AFTER: {

@@ -8,21 +8,20 @@ from typing import Any
 import msgspec
 from msgspec import UNSET, structs
 
-from app.features.plugins.protocol import ANSWER, INPUT_BYTES_MAX
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.dispatch.dispatcher import Request, TargetRejection
-from engine.dispatch.http.cloudevents import encoded_job, is_envelope
+from engine.dispatch.http.cloudevents import sent_body
 from engine.dispatch.http.recording import succeeded
-from engine.dispatch.response_capture import LOG_PROTOCOLS, step_output, text_response
+from engine.dispatch.response_capture import LOG_PROTOCOLS, OVER_LIMIT, step_output, text_response
 from engine.model.credentials.redaction import redacted_headers
 from engine.model.jobs.document import READ_ONLY, job_document
 from engine.model.jobs.job import Document, Job, JobSpec, unsaved_job
 from engine.model.runs.change import job_with_change
 from engine.model.runs.change_document import parse_change
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, WholeResponse
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, SERVER_OPTIONS
-from engine.model.workflows.step_output import output_text
+from engine.model.workflows.step_output import output_text, unavailable
 from engine.state.messages.executions import ExecutionEnded
 
 encode = msgspec.json.Encoder().encode
@@ -118,16 +117,11 @@ def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
     Raises:
         InvalidDocument: the changed request is not valid for a job.
     """
-    job, seen = request.job, encoded_job(request)
-    if seen is not job and is_envelope(changes.get("body")):
-        job = seen  # any other body is the event's data, and is encoded when it is sent
+    job = request.job
     if (headers := changes.get("headers")) is not None:
         merged = of_request(job).get("headers") or {}
         by_lower_name = {name.lower(): name for name in merged}
-        seen_headers = of_request(seen).get("headers") or {}
         for name, value in headers.items():
-            if value is not None and seen_headers.get(name) == value:
-                continue
             merged = {
                 key: text for key, text in merged.items() if key != by_lower_name.get(name.lower())
             }
@@ -138,27 +132,51 @@ def with_request(request: Request, changes: Mapping[str, Any]) -> Request:
     return structs.replace(request, job=job_with_change(job, change))
 
 
-def of_answer(job: Job, result: AttemptResult) -> tuple[Document, str]:
-    """Return a target's whole response as plugins see it, and the reason if it is unavailable."""
+def of_envelope(request: Request, changed: Request) -> Document | None:
+    """Return a request with its structured CloudEvent as the body, if a plugin may have signed it.
+
+    That is so if the plugin changed the headers, but not the body.
+    """
+    before, after = of_request(request.job), of_request(changed.job)
+    body = before.get("body", "")
+    if after.get("body", "") != body or after.get("headers") == before.get("headers"):
+        return None
+    envelope = sent_body(changed)
+    return None if envelope in (None, body) else before | {"body": envelope}
+
+
+def of_answer(job: Job, result: AttemptResult, prefix_max: int) -> tuple[Document | None, Document]:
+    """Return a response as plugins see it: whole, unless that is unavailable, and truncated."""
     whole = result.whole or text_response(result.response)
     output, missing = output_text(whole.output)
-    # A log includes standard error. If it is shorter than standard output, it was cut.
-    is_cut = job.spec.protocol in LOG_PROTOCOLS and len(output) > len(whole.body)
-    answer = {
+    prefix = {
         "status": result.status_code,
-        "body": output if is_cut else whole.body,
+        "body": result.response[:prefix_max],
         "error": result.error,
         "took_ms": (result.finished_us - result.started_us) // 1000,
         "headers": redacted_headers(whole.headers),
-        **({"output": output} if whole.output else {}),
+        "truncated": True,
     }
-    if len(encode(answer)) > INPUT_BYTES_MAX:
-        missing = f"exceeds the limit of {INPUT_BYTES_MAX >> 20} MiB"
-    return {ANSWER: answer}, missing
+    # A log includes standard error. If it is shorter than standard output, it was cut.
+    is_cut = job.spec.protocol in LOG_PROTOCOLS and len(output) > len(whole.body)
+    answer = prefix | {"body": output if is_cut else whole.body, "truncated": False}
+    if whole.output:
+        answer["output"] = output
+    return None if missing else answer, prefix
+
+
+def is_over_limit(result: AttemptResult) -> bool:
+    """Return whether a target's response was too large to be captured."""
+    return isinstance(result.whole, WholeResponse) and result.whole.output == OVER_LIMIT
 
 
 def with_answer(
-    job: Job, result: AttemptResult, verdict: ResponseVerdict, plugin: str
+    job: Job,
+    result: AttemptResult,
+    verdict: ResponseVerdict,
+    plugin: str,
+    *,
+    truncated: bool = False,
 ) -> AttemptResult:
     """Apply a plugin's verdict to an attempt's result.
 
@@ -172,6 +190,9 @@ def with_answer(
     fields = structs.asdict(result) | {"status_code": status}
     if verdict.body is not None:
         whole = text_response(verdict.body, headers=result.whole.headers if result.whole else None)
+        if truncated:  # later readers must not take an edited prefix for the whole response
+            cut = unavailable(f"was truncated for the plugin {plugin}, which replaced it")
+            whole = structs.replace(whole, output=OVER_LIMIT if is_over_limit(result) else cut)
         fields |= {"response": verdict.body, "whole": whole}
         if result.output is not UNSET:
             fields["output"] = step_output(whole)

@@ -54,7 +54,8 @@ class PendingEvent:
 
     Attributes:
         refusals: the number of failures that counted against it.
-        accepted_before: how many events the subscriber had accepted when this one first failed.
+        send_number: the number of its latest request among all of the subscription's requests.
+        sends_at_failure: how many requests had been sent when it last failed, or 0.
         error: why it cannot be delivered, if its last attempt or an expression failed.
     """
 
@@ -64,7 +65,8 @@ class PendingEvent:
     key: str = ""
     attempt: int = 0
     refusals: int = 0
-    accepted_before: int | None = None
+    send_number: int = 0
+    sends_at_failure: int = 0
     status_code: int = 0
     error: str = ""
 
@@ -107,7 +109,9 @@ class Delivery:
         self._in_flight: dict[str, PendingEvent] = {}
         self._abandoned: deque[PendingEvent] = deque()
         self._wakeup = asyncio.Event()
-        self._accepted = 0
+        self._sends = 0
+        self._last_accepted = 0
+        """The highest `send_number` that the subscriber has accepted."""
         self._unanswered: set[str] = set()
         """The events that found the subscriber unavailable since it last handled one."""
         self._wait_us = 0
@@ -195,18 +199,21 @@ class Delivery:
                 is_wanted = spec.accepts_event(
                     subscription.namespace, event["type"], entry.namespace
                 )
-            if not is_wanted:
+            if not is_wanted and name != ABANDONED:
                 continue
             mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
             identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
             pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
             try:
-                if not self._passes_filter(event):
+                if is_wanted and self._passes_filter(event):
+                    field = "key"
+                    pending.key = (
+                        as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
+                    )
+                elif name == ABANDONED:  # it stays on the list until it is delivered
+                    pending.error = "not resent, because event_types or filter excludes it"
+                else:
                     continue
-                field = "key"
-                pending.key = (
-                    as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
-                )
             except ExpressionError as error:
                 pending.error = f"the {field} cannot be evaluated: {error}"
             except Exception as error:
@@ -215,7 +222,7 @@ class Delivery:
 
     def _passes_filter(self, event: Event) -> bool:
         try:
-            return not self._spec.filter or evaluate(self._spec.filter, {"event": event}) is True
+            result = not self._spec.filter or evaluate(self._spec.filter, {"event": event})
         except MissingValue as error:
             log.info(
                 "event lacks a field of the filter",
@@ -223,6 +230,9 @@ class Delivery:
                 error=str(error),
             )
             return False
+        if not isinstance(result, bool):
+            raise ExpressionError("its result is not a boolean")
+        return result
 
     def _report(self, pending: PendingEvent, reason: str, error: Exception) -> None:
         report_item_failure("event", f"{self._subscription.key} {pending.entry.event['id']}", error)
@@ -252,6 +262,7 @@ class Delivery:
                 self._report(pending, "the request cannot be built", error)
                 self._abandon(pending)
                 continue
+            self._sends = pending.send_number = self._sends + 1
             self._in_flight[pending.identity] = pending
             self._sender.send(request, partial(self._on_result, pending))
 
@@ -259,7 +270,7 @@ class Delivery:
         """Handle the result of a delivery attempt, and send the events that are now ready."""
         del self._in_flight[pending.identity]
         if result.outcome is AttemptOutcome.SUCCESS:
-            self._accepted += 1
+            self._last_accepted = max(self._last_accepted, pending.send_number)
             self._note_available()
             self._finish(pending)
             self._release_key(pending)
@@ -271,13 +282,13 @@ class Delivery:
     def _on_failure(self, pending: PendingEvent, result: AttemptResult) -> None:
         pending.status_code = result.status_code
         pending.error = result.error or f"HTTP {result.status_code}"
-        if pending.accepted_before is None:
-            pending.accepted_before = self._accepted
+        # Only a request that followed the previous failure shows that it was not an outage.
+        others_succeed = 0 < pending.sends_at_failure < self._last_accepted
+        pending.sends_at_failure = self._sends
         wait_us, retries = result.retry_after_us, self._spec.retries
         if wait_us is not None and target_error_of(result):
             self._note_unavailable(pending, wait_us)
-            fails_alone = len(self._unanswered) == 1 and self._accepted > pending.accepted_before
-            if fails_alone and result.reached and result.status_code not in TRY_LATER_STATUSES:
+            if others_succeed and result.reached and result.status_code not in TRY_LATER_STATUSES:
                 pending.refusals += 1
             retries = max(retries, SUSPECT_RETRIES_MIN)
         else:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
 from typing import Annotated, Any, Final
 
 import orjson
@@ -11,7 +10,6 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.problems import Reply, answer, fetched
@@ -20,7 +18,8 @@ from app.api.routing import ApiRouter, check
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.writes import SubscriptionWrites
 from app.features.triggers.metrics import source_states
-from app.features.triggers.results import check_event_count, event_results
+from app.features.triggers.request_events import request_events
+from app.features.triggers.results import event_results
 from app.features.triggers.schemas import (
     EventLog,
     LoggedEvent,
@@ -33,19 +32,13 @@ from app.features.triggers.schemas import (
 from app.features.triggers.writes import EventWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
-from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.events import TriggerEventRecord, event_log, latest_events
 from engine.model.events.event import (
     BATCH,
-    CLUSTER_EVENT_PREFIX,
     EVENTS_PER_REQUEST_MAX,
     STRUCTURED,
-    Event,
-    event_of,
 )
-from engine.model.events.incoming import cloud_events, decode_json, events_in
 from engine.model.kinds import KINDS
-from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
 
 router = ApiRouter(prefix="/api/v1/events", needs="event:create", tags=["events"])
 of_triggers = ApiRouter(
@@ -104,39 +97,8 @@ async def send_events(
     `data` of an event, unless it has `type` and `data` fields of its own. Sending the same event
     again does not start its jobs again.
     """
-    services = services_of(request)
-    now = rfc3339(services.clock.now_us())
-    written = await _read_events(request)
-    check_event_count(written)
-    events, problems = [], []
+    events = await request_events(request, request.headers, key, source, type_)
     gate, actor = node_services(request).gate, actor_of(request)
-    for number, raw_event in enumerate(written):
-        identity = str(key) if len(written) == 1 else f"{key}-{number}"
-        prefix = f"[{number}]." if len(written) > 1 else ""
-        try:
-            events.append(
-                event_of(raw_event, identity=identity, now=now, source=source, type_=type_)
-            )
-        except InvalidDocument as error:
-            problems += [
-                replace(problem, field=prefix + problem.field) for problem in error.problems
-            ]
-        else:
-            if schema_error := gate.writer(EventWrites).schemas.validation_error(events[-1]):
-                problems.append(Problem(f"{prefix}data", schema_error))
-    if any(event["type"].startswith(CLUSTER_EVENT_PREFIX) for event in events):
-        problems.append(
-            Problem(
-                "type",
-                f"must not start with {CLUSTER_EVENT_PREFIX}, "
-                "which is reserved for the cluster's own events",
-            )
-        )
-    if problems:
-        raise InvalidDocument(problems)
-    if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
-        for event in events:
-            event.setdefault(TRACEPARENT, caller)
     if not dry_run:
         await gate.writer(SubscriptionWrites).publish(events, actor=actor, namespace=namespace)
     fates = await gate.writer(EventWrites).take(
@@ -171,30 +133,6 @@ async def validate_event_sender(
     return Response(
         headers=headers | {"WebHook-Allowed-Origin": origin, "WebHook-Allowed-Rate": "*"}
     )
-
-
-async def _read_events(request: Request) -> list[Event]:
-    """Read the events from a request, before defaults and validation are applied."""
-    kind, body = content_type(request), await body_of(request)
-    try:
-        events = cloud_events(request.headers, request.headers.get("content-type", ""), body)
-    except InvalidDocument:
-        if kind in (STRUCTURED, BATCH):
-            await read_json(request)  # reports a syntax error as all other routes do
-        raise
-    if events is not None:
-        return events
-    value = await read_json(request)  # checks a handwritten body, but rounds large JSON integers
-    if kind not in YAML_TYPES:
-        return events_in(decode_json(text_of(request, body)), kind)
-    events = events_in(value, kind)
-    if events == [{"data": value}]:
-        from app.formats.document import parse  # most clients send only JSON
-
-        (events[0]["data"],) = parse(
-            text_of(request, body), "body", field="data", warn=warn_about_body
-        )
-    return events
 
 
 @all_triggers.get("/sources", responses=errors(503))

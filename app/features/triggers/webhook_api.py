@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Annotated, Any, Final
 
 from fastapi import APIRouter, Query
@@ -13,14 +14,15 @@ from app.api.deps import node_services
 from app.api.envelope import Envelope, documents
 from app.api.problems import Refusal, Reply, answer, not_found
 from app.api.routing import TypedRoute
-from app.features.triggers.results import check_event_count, event_results
+from app.features.triggers.request_events import request_events
+from app.features.triggers.results import event_results
 from app.features.triggers.schemas import ReceivedEvents
 from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
 from engine.model.events.event import EVENT_BYTES_MAX, event_of
-from engine.model.events.hooks import SENDERS, challenge_of, hook_cloud_events, hook_event
+from engine.model.events.hooks import SENDERS, challenge_of, hook_readings
 from engine.model.events.signatures import Hook
 from engine.model.resource import key_of
 
@@ -77,13 +79,17 @@ async def take_hook(
         raise suspended(name, suspension)  # so that the sender can redeliver it
     if sender == "slack" and (challenge := challenge_of(hook)):
         return PlainTextResponse(challenge)
-    written = hook_cloud_events(sender, hook) if cloudevents else None
-    if written is None:
-        event = hook_event(sender, hook, trigger.body.get("event_types", ()))
-        written = [event] if event else []
-    check_event_count(written)
-    events = [event_of(fields, identity=new_request_id(), now=rfc3339(now)) for fields in written]
-    fates = await services.gate.writer(EventWrites).take(
-        events, actor="", only=key, can_redirect=True
-    )
+    writer = services.gate.writer(EventWrites)
+    if cloudevents:
+        headers = hook.headers if sender == "token" else {}  # no signature covers the ce- headers
+        identity = headers.get("idempotency-key") or new_request_id()
+        events = await request_events(request, headers, identity)
+    else:
+        readings = hook_readings(sender, hook)
+        if len(readings) > 1:
+            readings = [await asyncio.to_thread(writer.selected_reading, trigger, readings)]
+        events = [
+            event_of(fields, identity=new_request_id(), now=rfc3339(now)) for fields in readings
+        ]
+    fates = await writer.take(events, actor="", only=key, can_redirect=True)
     return answer({"events": [*map(event_results, events, fates)]}, 202)

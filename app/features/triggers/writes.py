@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import cache
 from itertools import chain, repeat
@@ -16,9 +17,9 @@ from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
-from engine.core.clock import SECOND_US
+from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, describe_error, report_item_failure
-from engine.core.errors import NotReady
+from engine.core.errors import InvalidDocument, NotReady
 from engine.core.ids import (
     ExecutionId,
     Instant,
@@ -28,7 +29,13 @@ from engine.core.ids import (
 )
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import CLUSTER_EVENT_PREFIX, EVENT_BYTES_MAX, Event, identity_of
+from engine.model.events.event import (
+    CLUSTER_EVENT_PREFIX,
+    EVENT_BYTES_MAX,
+    Event,
+    event_of,
+    identity_of,
+)
 from engine.model.events.event_batch import Intake
 from engine.model.expressions.expression import CelUnavailable, ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
@@ -214,6 +221,18 @@ class EventWrites:
         await self._batcher.take(([], ignored))
 
     # ---- matching events to triggers --------------------------------------------------------
+
+    def selected_reading(self, trigger: Resource, readings: Sequence[Event]) -> Event:
+        """Return the first reading of a request that a trigger accepts, or else the first."""
+        now = rfc3339(self._clock.now_us())
+        namespaces = NamespaceSet(frozenset((trigger.namespace,)))
+        for reading in readings:
+            with suppress(InvalidDocument, Refused):
+                event = event_of(reading, identity="", now=now)
+                _, passed, _ = self._match([event], "", namespaces, trigger.key, None, False)
+                if passed:
+                    return reading
+        return readings[0]
 
     def _match(
         self,

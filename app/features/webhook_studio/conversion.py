@@ -16,7 +16,7 @@ from app.features.webhook_studio.resend import CONNECTION_HEADERS
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, is_sensitive
-from engine.model.events.hooks import hook_event
+from engine.model.events.hooks import hook_readings
 from engine.model.events.signatures import SCHEMES, Scheme
 
 _TIMESTAMPED_SIGNATURE_HEADERS: Final = frozenset(
@@ -87,7 +87,7 @@ def as_trigger(capture: Capture, aim: ConversionOptions) -> ConvertedCapture:
         InvalidDocument: the sender cannot be identified, or the body is not an event.
     """
     sender = aim.sender or next(iter(senders_of(capture.hook)), "token")
-    event = hook_event(sender, capture.hook) or {}  # type: ignore[arg-type]  # one of SENDERS
+    event, *_ = hook_readings(sender, capture.hook) or [{}]  # type: ignore[arg-type]  # one of SENDERS
     kind = str(event.get("type") or "")
     document: dict[str, Any] = {
         "kind": "trigger",

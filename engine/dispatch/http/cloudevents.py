@@ -15,7 +15,6 @@ from msgspec import structs
 from engine.core.clock import rfc3339
 from engine.dispatch.dispatcher import Request
 from engine.model.jobs.cloudevent import BINDINGS, HTTP, KAFKA, MODE, STRUCTURED, Binding
-from engine.model.jobs.job import Job
 from engine.model.targets import options_of
 from engine.model.targets.server import Message
 
@@ -89,22 +88,14 @@ def message_event(request: Request) -> Request:
     return structs.replace(request, options=sent)
 
 
-def encoded_job(request: Request) -> Job:
-    """Return an attempt's job with its CloudEvent, if any, written out as headers and a body."""
-    job, target = request.job, request.job.spec.target
+def sent_body(request: Request) -> str | None:
+    """Return the body of an attempt's CloudEvent, or None if its job sends none."""
+    target = request.job.spec.target
     if target is None or not target.options.get("cloudevent"):
-        return webhook_event(request).job if job.spec.webhook.cloudevent else job
+        is_event = request.job.spec.webhook.cloudevent
+        return webhook_event(request).job.spec.webhook.body if is_event else None
     sent = message_event(structs.replace(request, options=options_of(target))).options
-    assert sent is not None
-    options = sent.model_dump(mode="json", exclude_defaults=True, exclude={"cloudevent"})
-    spec = structs.replace(job.spec, target=structs.replace(target, options=options))
-    return structs.replace(job, spec=spec)
-
-
-def is_envelope(body: Any) -> bool:
-    """Return whether a request body is a CloudEvent in structured mode."""
-    value = msgspec.json.decode(body) if isinstance(body, str) and _json(body) else body
-    return isinstance(value, dict) and "specversion" in value
+    return sent.body if isinstance(sent, Message) else None
 
 
 def _attributes(request: Request, written: Mapping[str, str]) -> dict[str, str]:

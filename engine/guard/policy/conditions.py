@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from operator import and_, or_
 from typing import Any, Final
 
-from engine.guard.policy.operators import compile_comparison
-from engine.guard.policy.requests import REQUEST_FIELD, compared_path
+from engine.guard.policy.operators import NEGATED_OPERATORS, compile_comparison
+from engine.guard.policy.requests import address_path
 from engine.model.kinds.policy import Condition
 
 ConditionPredicate = Callable[[Sequence[Any]], bool]
@@ -61,34 +62,32 @@ def value_at(document: Any, path: str) -> Any:
             return document
 
 
-def compile_condition(
-    condition: Condition | None, fields: FieldIndex, *, wanted: bool = True
-) -> ConditionPredicate:
-    """Compile a condition to a function of the values of `fields`. None is always false.
-
-    `wanted` is the result that satisfies the rule. For a workflow, a comparison of a request field
-    has that result, because the requests are checked with its steps.
-    """
+def compile_condition(condition: Condition | None, fields: FieldIndex) -> ConditionPredicate:
+    """Compile a condition to a function of the values of `fields`. None is always false."""
     if condition is None:
         return lambda _: False
     parts: list[ConditionPredicate] = []
     if condition.operator is not None:
-        index, test = (
-            fields.register_path(compared_path(condition)),
-            compile_comparison(condition.operator, condition.value),
-        )
-        if REQUEST_FIELD.match(condition.field):
-            workflow = fields.register_path("dispatch.workflow")
-            parts.append(lambda values: wanted if values[workflow] else test(values[index]))
+        index = fields.register_path(condition.field)
+        test = compile_comparison(condition.operator, condition.value)
+        if path := address_path(condition):
+            address = fields.register_path(path)
+            # A URL matches if either of its forms does, so a negation must hold for both.
+            combine = and_ if condition.operator in NEGATED_OPERATORS else or_
+            parts.append(
+                lambda values: (
+                    test(values[index])
+                    if values[address] is None
+                    else combine(test(values[index]), test(values[address]))
+                )
+            )
         else:
             parts.append(lambda values: test(values[index]))
-    parts += [compile_condition(child, fields, wanted=wanted) for child in condition.all]
+    parts += [compile_condition(child, fields) for child in condition.all]
     if condition.any:
-        parts.append(
-            _one_of([compile_condition(child, fields, wanted=wanted) for child in condition.any])
-        )
+        parts.append(_one_of([compile_condition(child, fields) for child in condition.any]))
     if condition.not_ is not None:
-        inner = compile_condition(condition.not_, fields, wanted=not wanted)
+        inner = compile_condition(condition.not_, fields)
         parts.append(lambda values: not inner(values))
     return parts[0] if len(parts) == 1 else _all_of(parts)
 

@@ -10,12 +10,11 @@ from engine.model.connection import Connection
 from engine.model.jobs.explicit_fields import lower_origin
 from engine.model.kinds.policy import UNARY_OPERATORS, Condition
 from engine.model.resource import Resource
+from engine.model.workflows.workflow_document import STEP_JOB_FIELDS
 
-REQUEST_FIELD: Final = re.compile(r"(webhook|success_condition|dispatch\.(?!type\b|workflow\b))\b")
+_REQUEST_FIELD: Final = re.compile(r"(webhook|success_condition|dispatch\.(?!type\b|workflow\b))\b")
 """Matches the start of the fields that a workflow's steps have, and the workflow does not."""
 _ADDRESS_FIELD: Final = re.compile(r"webhook\.(status_)?url|dispatch\.\w+\.url")
-_URL_PATH: Final = re.compile(r"(\(\?\w+\))?[\^(?:\\]*/(?!\\?/)")
-"""Matches a value or regular expression that starts with a path, such as `^/admin`."""
 _RESOLVED: Final = "$resolved"
 
 
@@ -27,22 +26,39 @@ def connection_urls(connections: Iterable[Resource]) -> dict[str, str]:
     }
 
 
-def compared_path(condition: Condition) -> str:
-    """Return the path of the value that a comparison reads in the result of `with_address`.
+def is_about_requests(condition: Condition | None) -> bool:
+    """Return whether a condition reads a field of a request."""
+    return condition is not None and any(map(_REQUEST_FIELD.match, condition.fields()))
 
-    A comparison with a URL path, or a test for presence, is about what the user wrote.
-    """
-    values = condition.value if isinstance(condition.value, list | tuple) else [condition.value]
-    is_path = any(_URL_PATH.match(str(value)) for value in values)
-    is_address = _ADDRESS_FIELD.fullmatch(condition.field) and not is_path
-    if is_address and condition.operator not in UNARY_OPERATORS:
-        return f"{_RESOLVED}.{condition.field}"
-    return condition.field
+
+def workflow_part(condition: Condition) -> Condition:
+    """Return what a condition requires of a workflow itself, whatever requests it sends."""
+    if not is_about_requests(condition):
+        return condition
+    negated = condition.not_
+    forbidden = (
+        negated.any if negated and not (negated.operator or negated.all or negated.not_) else ()
+    )
+    required = (*condition.all, *(Condition.model_construct(not_=part) for part in forbidden))
+    return Condition.model_construct(all=tuple(map(workflow_part, required)))
+
+
+def as_equivalent_job(step: Mapping[str, Any], workflow: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a step's document with those fields of its workflow that a step cannot set."""
+    own = ("name", "tags", "dispatch", *STEP_JOB_FIELDS)
+    return {**step, **{name: value for name, value in workflow.items() if name not in own}}
+
+
+def address_path(condition: Condition) -> str:
+    """Return where `with_address` puts the real address that a comparison also reads, or ""."""
+    is_address = _ADDRESS_FIELD.fullmatch(condition.field)
+    is_comparison = condition.operator not in UNARY_OPERATORS
+    return f"{_RESOLVED}.{condition.field}" if is_address and is_comparison else ""
 
 
 def with_address(document: Mapping[str, Any], url: str) -> dict[str, Any]:
     """Return a document with its real address added. `url` is that of its connection, if any."""
-    resolved = document
+    resolved: dict[str, Any] = {}
     if url and "webhook" in document:
         paths = {name: document["webhook"].get(name) for name in ("url", "status_url")}
         urls = {name: Connection(url).at(path) for name, path in paths.items() if path is not None}

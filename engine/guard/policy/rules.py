@@ -4,12 +4,22 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
-from functools import partial
+from functools import cache, partial
 from typing import Any, Final, NamedTuple
 
 from engine.core.ids import Instant
-from engine.guard.policy.conditions import ConditionPredicate, FieldIndex, compile_condition
-from engine.guard.policy.requests import with_address
+from engine.guard.policy.conditions import (
+    ConditionPredicate,
+    FieldIndex,
+    compile_condition,
+    value_at,
+)
+from engine.guard.policy.requests import (
+    as_equivalent_job,
+    is_about_requests,
+    with_address,
+    workflow_part,
+)
 from engine.guard.policy.times import PolicySchedule
 from engine.model.expressions.pattern import PatternInputTooLong
 from engine.model.jobs.explicit_fields import as_written
@@ -28,7 +38,8 @@ class Subject(NamedTuple):
     """A resource that policies check; `document` returns it as the user wrote it.
 
     `workflows` are the names of the workflows that the subject is a step of. `connection` is the
-    one that a job uses, as `namespace/name`.
+    one that a job uses, as `namespace/name`. `parent` returns the document of an inline step's
+    workflow.
     """
 
     type: str
@@ -38,6 +49,7 @@ class Subject(NamedTuple):
     tags: Mapping[str, str] = {}
     workflows: tuple[str, ...] = ()
     connection: str = ""
+    parent: Callable[[], Mapping[str, Any]] | None = None
 
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
@@ -53,8 +65,11 @@ def run_subject(spec: JobSpec) -> Subject:
 
 def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict[str, Subject]:
     """Return a workflow's steps by node id, as subjects that policies check like jobs."""
+    if not spec.steps:
+        return {}
+    parent = cache(partial(as_written, spec, enabled))
     return {
-        node: job_subject(step, enabled)._replace(type=type_, workflows=(spec.name,))
+        node: job_subject(step, enabled)._replace(type=type_, workflows=(spec.name,), parent=parent)
         for node in spec.steps
         if (step := step_spec(spec, node))
     }
@@ -102,6 +117,8 @@ class _Rule(NamedTuple):
     holds: ConditionPredicate
     field: str
     position: int
+    workflow_holds: ConditionPredicate | None
+    """For a rule about requests, the part that applies to a workflow. Its steps get all of it."""
 
 
 class Policy:
@@ -131,7 +148,10 @@ class Policy:
             message = rule.message or rule.description or f"{name} does not hold"
             holds = compile_condition(rule.condition, fields)
             index = fields.register_path(field) if field else -1
-            self.rules.append(_Rule(name, message, holds, field, index))
+            workflow_holds = None
+            if rule.condition and is_about_requests(rule.condition):
+                workflow_holds = compile_condition(workflow_part(rule.condition), fields)
+            self.rules.append(_Rule(name, message, holds, field, index, workflow_holds))
 
     def covers(self, namespace: str, tags: Mapping[str, str]) -> bool:
         """Return whether the policy applies to a resource with this namespace and these tags."""
@@ -254,6 +274,22 @@ class Policies:
         if not tests:
             return []
         document = with_address(subject.document(), self._urls.get(subject.connection, ""))
+        if value_at(document, "dispatch.workflow"):
+            tests = [(rule.workflow_holds or holds, policy, rule) for holds, policy, rule in tests]
+        if subject.parent is None:
+            return self._violations(subject, document, tests)
+        job = as_equivalent_job(document, subject.parent())
+        of_requests = [
+            (holds, policy, rule) for holds, policy, rule in tests if rule.workflow_holds
+        ]
+        others = [(holds, policy, rule) for holds, policy, rule in tests if not rule.workflow_holds]
+        return self._violations(subject, job, of_requests) + self._violations(
+            subject, document, others
+        )
+
+    def _violations(
+        self, subject: Subject, document: Mapping[str, Any], tests: Sequence[_Test]
+    ) -> list[tuple[Policy, Violation]]:
         values = self._fields[subject.type].values_for(document)
         try:
             violated = [(policy, rule) for holds, policy, rule in tests if not holds(values)]

@@ -51,6 +51,7 @@ class RunPolicies:
         due: returns the jobs that will fire, soonest first. They are evaluated in advance, a few at
             a time.
         suspensions: returns why jobs are suspended, by id. All their fire times are denied.
+        find_job: looks up the workflow of a step.
     """
 
     def __init__(
@@ -58,7 +59,9 @@ class RunPolicies:
         book: PolicyCache,
         due: Callable[[], Iterable[JobId]] = tuple,
         suspensions: Callable[[], Mapping[str, str]] = dict,
+        find_job: Callable[[JobId], Job | None] = lambda _: None,
     ):
+        self._find_job = find_job
         self._policy_cache = book
         self._suspensions = suspensions
         self._due = due
@@ -119,7 +122,9 @@ class RunPolicies:
         """Return why policies forbid a run to send a modified request, or "" if they allow it."""
         policies = self._policy_cache.policies
         for type_ in (JOB, EXECUTION):
-            after, before = (_subject(version)._replace(type=type_) for version in (changed, job))
+            after, before = (
+                self._subject(version)._replace(type=type_) for version in (changed, job)
+            )
             if denials := policies.evaluate_change(after, before, at)[0]:
                 return f"the policy {denials[0].title} forbids these values: {denials[0].message}"
         return ""
@@ -131,7 +136,7 @@ class RunPolicies:
             subject._replace(tags=workflow.spec.tags, workflows=(*subject.workflows, *names))
             for workflow in workflows
             if workflow.spec.tags
-            for subject in _subjects(job)
+            for subject in self._subjects(job)
         ]
         verdicts = [
             verdict
@@ -146,7 +151,7 @@ class RunPolicies:
         if cached is not None and cached[0] is job.spec:
             return cached[1]
         violations = (
-            [] if job.spec.runs_elsewhere else _denying_violations(policies, _subjects(job))
+            [] if job.spec.runs_elsewhere else _denying_violations(policies, self._subjects(job))
         )
         if len(passed) >= CACHED_JOBS_MAX:  # most entries belong to deleted jobs
             passed.clear()
@@ -156,14 +161,17 @@ class RunPolicies:
             passed[job.id] = job.spec
         return violations
 
+    def _subject(self, job: Job) -> Subject:
+        owner = workflow_id(job.id)
+        workflow = self._find_job(owner) if owner != job.id else None
+        return run_subject(job.spec)._replace(
+            workflows=(owner_name(job.id, job.name),),
+            parent=run_subject(workflow.spec).document if workflow else None,
+        )
 
-def _subject(job: Job) -> Subject:
-    return run_subject(job.spec)._replace(workflows=(owner_name(job.id, job.name),))
-
-
-def _subjects(job: Job) -> list[Subject]:
-    """Return what policies check for a job: the job and, for a workflow, its inline steps."""
-    return [_subject(job), *step_subjects(job.spec, type_=EXECUTION).values()]
+    def _subjects(self, job: Job) -> list[Subject]:
+        """Return what policies check for a job: the job and, for a workflow, its inline steps."""
+        return [self._subject(job), *step_subjects(job.spec, type_=EXECUTION).values()]
 
 
 def _denying_violations(policies: Policies, subjects: Iterable[Subject]) -> list[_RunViolation]:

@@ -10,7 +10,7 @@ from msgspec import structs
 
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.guard.policy.rules import Policies, Subject, Violation, job_subject
+from engine.guard.policy.rules import Policies, Subject, Violation, job_subject, step_subjects
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS, explicit_field_markers
 from engine.model.jobs.job import Document
@@ -30,10 +30,10 @@ def violations(name: str, spec: PolicySpec, test: PolicyTest) -> list[Violation]
         InvalidDocument: the test document is not a valid job.
     """
     document = test.document
-    subject = (
-        _sample_job_subject(document)
+    subject, *steps = (
+        _sample_job_subjects(document)
         if spec.applies_to_jobs
-        else _resource_subject(spec.type, document)
+        else [_resource_subject(spec.type, document)]
     )
     overrides: Document = {"action": Action.DENY, "enabled": True, "type": subject.type}
     overrides |= {"stops_runs": False}
@@ -47,7 +47,17 @@ def violations(name: str, spec: PolicySpec, test: PolicyTest) -> list[Violation]
     else:
         overrides |= {"hours": "", "days": ()}
     policies = Policies([(name, spec.model_copy(update=overrides))])
-    return policies.evaluate(subject, test_time_us)[0]
+    denials = policies.evaluate(subject, test_time_us)[0]
+    about_requests = {
+        rule.name
+        for policy in policies.applicable_policies(subject)
+        for rule in policy.rules
+        if rule.workflow_holds
+    }
+    for step in steps:
+        of_step = policies.evaluate(step, test_time_us)[0]
+        denials += [denial for denial in of_step if denial.rule in about_requests]
+    return denials
 
 
 def failed_policy_tests(name: str, spec: PolicySpec) -> list[Problem]:
@@ -75,8 +85,8 @@ def _resource_subject(kind: str, document: Mapping[str, Any]) -> Subject:
     return Subject(kind, namespace, str(document.get("name", "")), lambda: document)
 
 
-def _sample_job_subject(document: Mapping[str, Any]) -> Subject:
-    """Return the input that a policy evaluates for a test's job, which may be incomplete."""
+def _sample_job_subjects(document: Mapping[str, Any]) -> list[Subject]:
+    """Return the subjects for a test's job, which may be incomplete, and for its steps."""
     complete = {
         **_JOB_DEFAULTS,
         **{name: value for name, value in document.items() if name != "kind"},
@@ -98,4 +108,4 @@ def _sample_job_subject(document: Mapping[str, Any]) -> Subject:
         del visible["webhook"]["url"]
         if not visible["webhook"]:
             del visible["webhook"]
-    return subject._replace(document=lambda: visible)
+    return [subject._replace(document=lambda: visible), *step_subjects(spec, enabled).values()]

@@ -87,6 +87,10 @@ class Retention:
         limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
         return any(days is not None for days in limits)
 
+    def kept_since(self, now_us: Instant) -> Instant:
+        """Return the time from which no run or event has expired, or 0 if none ever does."""
+        return int(self.expiry_condition(now_us)[1]["newest"])
+
     def expiry_condition(self, now_us: Instant) -> tuple[str, dict[str, Any]]:
         """Return the SQL condition for rows that are past their retention, and its parameters."""
         today = now_us - now_us % DAY_US

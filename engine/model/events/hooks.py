@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 from urllib.parse import parse_qs
 
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.model.events.event import Event, event_of, matches_event_type
+from engine.model.events.event import TEXT_MAX, Event, event_of
 from engine.model.events.incoming import cloud_events, decode_json, only_event
 from engine.model.events.signatures import SCHEMES, Hook, constant_time_equal
 
@@ -100,23 +100,17 @@ SENDERS: Final[dict[SenderName, Sender]] = {
 """Webhook senders by the name used in triggers. `token` suits any that can set a header."""
 
 
-def hook_cloud_events(name: SenderName, hook: Hook) -> list[Event] | None:
-    """Parse the CloudEvents in a verified webhook request, or return None if it has none."""
-    headers = hook.headers if name == "token" else {}  # no signature covers the ce- headers
-    return cloud_events(headers, hook.get_header("content-type"), hook.body)
+def hook_readings(name: SenderName, hook: Hook) -> list[Event]:
+    """Return the events that a verified webhook request can be read as; none for a test ping.
 
-
-def hook_event(name: SenderName, hook: Hook, event_types: Sequence[str] = ()) -> Event | None:
-    """Convert a verified webhook request to an event whose data is the body; None for a test ping.
-
-    A CloudEvent of a `token` sender keeps its attributes. Stored triggers rely on two exceptions:
-    an `Idempotency-Key` is the ID, and the body's type applies if `event_types` selects it.
+    Their data is the body. A CloudEvent of a `token` sender has two readings: the preferred one
+    with its attributes, and that of any other request, on which stored triggers may rely.
 
     Raises:
         InvalidDocument: the request body is neither JSON nor the data of a CloudEvent.
     """
     if hook.get_header("x-github-event") == "ping":
-        return None
+        return []
     body, cloud_event = hook.body, _valid_cloud_event(hook) if name == "token" else {}
     if hook.get_header("content-type").startswith("application/x-www-form-urlencoded"):
         body = parse_qs(body.decode(errors="replace")).get("payload", [""])[0].encode()
@@ -124,19 +118,23 @@ def hook_event(name: SenderName, hook: Hook, event_types: Sequence[str] = ()) ->
         data = decode_json(body)
     except InvalidDocument:
         if cloud_event:
-            return cloud_event
+            return [cloud_event]
         raise
     identity, kind = SENDERS[name].event(hook, data)
-    event: Event = {"source": name, "type": kind, **cloud_event, "data": data}
-    event.pop("data_base64", None)
-    if kind and isinstance(kind, str) and matches_event_type(kind, event_types or ["*"]):
-        event["type"] = kind
-    return event | {"id": identity} if identity else event
+    plain: Event = {"source": name, "type": kind}
+    shared = {"data": data, "id": identity} if identity else {"data": data}
+    if not cloud_event:
+        return [plain | shared]
+    cloud_event.pop("data_base64", None)
+    # An ID is unique only within its source, which the plain reading replaces.
+    plain["id"] = f"{cloud_event['id']}@{cloud_event['source']}"[:TEXT_MAX]
+    return [cloud_event | shared, plain | shared]
 
 
 def _valid_cloud_event(hook: Hook) -> Event:
+    content_type = hook.get_header("content-type")
     with suppress(InvalidDocument):
-        if event := only_event(hook_cloud_events("token", hook), hook.get_header("content-type")):
+        if event := only_event(cloud_events(hook.headers, content_type, hook.body), content_type):
             event_of(event, identity="", now="")
             return event
     return {}

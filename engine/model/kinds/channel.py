@@ -31,6 +31,7 @@ SCHEMES: Final = (
 SIMILAR_APPRISE_SCHEMES: Final = ("httpsms", "smpp", "smpps", "telegram")
 """Schemes that look like a misspelled built-in one, but are not."""
 MAIL_TLS_MODES: Final = ("auto", "required", "unverified", "off")
+_AUTO_TLS_ALIASES: Final = ("verify", "verified", "starttls", "true")
 _SCHEME: Final = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*)://[^\s]+")
 _PUBLIC_HOST_SCHEMES: Final = re.compile(r"(?:[a-z]+\+)?https?|smtps?")
 """URL schemes whose host is safe to show. Other schemes may have a token in that position."""
@@ -150,8 +151,10 @@ def _tls_error(address: str) -> str:
     if not address.lower().startswith(("smtp:", "smtps:")):
         return ""
     for mode in mail_parameter(address, "tls"):
-        if mode not in MAIL_TLS_MODES and (
-            similar := get_close_matches(mode.lower(), MAIL_TLS_MODES)
+        if (
+            mode not in MAIL_TLS_MODES
+            and mode.lower() not in _AUTO_TLS_ALIASES
+            and (similar := get_close_matches(mode.lower(), MAIL_TLS_MODES))
         ):
             return f"tls={mode} is not a known mode; did you mean tls={similar[0]}?"
     return ""

@@ -46,7 +46,7 @@ class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, RunVal
         self.cipher = None
         self._suspensions = -1, {}
         book = PolicyCache(self.resources, lambda: self.resource_changes)
-        self._policies = RunPolicies(book, suspensions=self.suspensions)
+        self._policies = RunPolicies(book, suspensions=self.suspensions, find_job=self.job)
         self.replicated = ReplicationView(lambda: self._state, lock)
         self.locator = JobLocator(
             self.resources,

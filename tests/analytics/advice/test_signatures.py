@@ -9,7 +9,7 @@ from base64 import b64decode, b64encode
 import pytest
 
 from analytics.advice.signatures import diagnose, senders_of
-from engine.model.events.hooks import SENDERS, SenderName, challenge_of, hook_event
+from engine.model.events.hooks import SENDERS, SenderName, challenge_of, hook_readings
 from engine.model.events.signatures import SCHEMES, Hook
 
 SECOND = 1_000_000
@@ -198,6 +198,6 @@ def test_slack_challenge_and_events_are_parsed() -> None:
     assert challenge_of(verification) == "abc"
     hook = Hook({}, b'{"type": "event_callback", "event_id": "Ev1", "event": {"type": "message"}}')
     assert challenge_of(hook) == ""
-    event = hook_event("slack", hook)
+    (event,) = hook_readings("slack", hook)
     assert event is not None
     assert (event["id"], event["type"]) == ("Ev1", "message")

@@ -7,7 +7,7 @@ import hmac
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.events.hooks import SENDERS, Hook, SenderName, challenge_of, hook_event
+from engine.model.events.hooks import SENDERS, Hook, SenderName, challenge_of, hook_readings
 
 SECOND = 1_000_000
 NOW = 1_614_265_330 * SECOND
@@ -65,7 +65,7 @@ def test_a_timestamped_signature_expires(
 
 def test_event_type_and_id_are_taken_from_the_request() -> None:
     github = {"x-github-delivery": "72d3162e", "x-github-event": "issues"}
-    event = hook_event("github", Hook(github, b'{"action": "opened"}'))
+    (event,) = hook_readings("github", Hook(github, b'{"action": "opened"}'))
     assert event == {
         "source": "github",
         "type": "issues.opened",
@@ -73,26 +73,26 @@ def test_event_type_and_id_are_taken_from_the_request() -> None:
         "id": "72d3162e",
     }
     form = github | {"content-type": "application/x-www-form-urlencoded"}
-    event = hook_event("github", Hook(form, b"payload=%7B%22ref%22%3A%22main%22%7D"))
+    (event,) = hook_readings("github", Hook(form, b"payload=%7B%22ref%22%3A%22main%22%7D"))
     assert event is not None
     assert (event["type"], event["data"]) == ("issues", {"ref": "main"})
     body = b'{"object_kind": "merge_request", "object_attributes": {"action": "merge"}}'
-    event = hook_event("gitlab", Hook({"idempotency-key": "1"}, body))
+    (event,) = hook_readings("gitlab", Hook({"idempotency-key": "1"}, body))
     assert event is not None
     assert (event["type"], event["id"]) == ("merge_request.merge", "1")
-    event = hook_event("stripe", Hook({}, b'{"id": "evt_1", "type": "charge.succeeded"}'))
+    (event,) = hook_readings("stripe", Hook({}, b'{"id": "evt_1", "type": "charge.succeeded"}'))
     assert event is not None
     assert (event["type"], event["id"]) == ("charge.succeeded", "evt_1")
 
 
 def test_a_ping_is_ignored_and_a_non_json_body_is_rejected() -> None:
-    assert hook_event("github", Hook({"x-github-event": "ping"}, b"{}")) is None
+    assert hook_readings("github", Hook({"x-github-event": "ping"}, b"{}")) == []
     with pytest.raises(InvalidDocument, match="is not JSON"):
-        hook_event("stripe", Hook({}, b"hello"))
+        hook_readings("stripe", Hook({}, b"hello"))
 
 
 def test_a_deeply_nested_body_is_neither_an_event_nor_a_challenge() -> None:
     deep = b'{"type": "url_verification", "a": ' + b"[" * 100_000 + b"]" * 100_000 + b"}"
     assert challenge_of(Hook({}, deep)) == ""
     with pytest.raises(InvalidDocument, match="nested too deeply"):
-        hook_event("slack", Hook({}, deep))
+        hook_readings("slack", Hook({}, deep))

@@ -257,3 +257,11 @@ async def test_a_pagerduty_test_opens_an_incident_and_resolves_it(client) -> Non
     opening, resolution = (json.loads(body) for _, _, body in received)
     assert (opening["event_action"], resolution["event_action"]) == ("trigger", "resolve")
     assert opening["dedup_key"] == resolution["dedup_key"]
+
+
+@pytest.mark.parametrize(
+    ("mode", "status"), [("verify", 201), ("starttls", 201), ("true", 201), ("requierd", 400)]
+)
+async def test_only_a_mistyped_tls_mode_is_refused(client, mode, status) -> None:
+    channel = {"name": "mail", "address": f"smtp://127.0.0.1:9?to=a@example.com&tls={mode}"}
+    assert (await client.post("/api/v1/channels", json=channel)).status_code == status

@@ -21,6 +21,7 @@ TWICE = {"max_attempts": 2, "initial_interval": "1ms"}
 NUMBERS = count()
 RECEIVED = defaultdict(list)
 BODIES = {}
+SIGNATURES = {}
 
 
 class Service(BaseHTTPRequestHandler):
@@ -29,6 +30,7 @@ class Service(BaseHTTPRequestHandler):
     def do_GET(self):
         BODIES[self.headers["X-Job"]] = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         RECEIVED[self.headers["X-Job"]].append(self.path)
+        SIGNATURES[self.headers["X-Job"]] = self.headers["X-Signed"]
         _, status, is_ok, size, encoding = self.path.split("/")
         body = json.dumps({"log": "x" * int(size), "ok": is_ok == "ok"}).encode()
         body = gzip.compress(body) if encoding == "gzip" else body
@@ -159,12 +161,52 @@ def test_a_plugin_sees_the_end_of_a_long_response(node, service):
         assert "not ok" in ended["error"]
 
 
-@pytest.mark.parametrize(
-    ("name", "body"), [("data", [2]), ("event", {"specversion": "1.0", "data": [2]})]
-)
-def test_a_plugin_sees_the_cloudevent_which_is_encoded_once(node, service, name, body):
-    module = searching_plugin("request", "specvers", {"request": {"body": json.dumps(body)}})
-    add_plugin(node, name, module, jobs=[f"{name}-*"], on_error="fail", timeout="1s")
-    webhook = {"url": f"{service}/200/ok/0/identity", "method": "POST", "body": "[1]"}
-    ended = run(node, "http", webhook | {"cloudevent": {"mode": "structured"}}, name)
-    assert json.loads(BODIES[ended["job_name"]])["data"] == [2]
+def test_a_plugin_with_little_memory_gets_a_prefix_and_is_not_paused(node, service):
+    module = constant_plugin('{"answer":{"body":"masked","error":"bad"}}', "answer")
+    add_plugin(node, "small", module, jobs=["small-*"], timeout="1s")
+    for size in (5_000_000, *[900_000] * 6, 0):
+        ended = run(node, "http", {"url": f"{service}/200/ok/{size}/gzip"}, "small")
+        assert (ended["error"][:3], ended["response"]) == ("bad", "masked")
+
+
+def test_on_error_applies_to_a_prefix_only_if_the_response_is_over_the_limit(node, service):
+    module = searching_plugin("answer", 'ed":true', {"answer": {"body": "truncated"}})
+    add_plugin(node, "cut", module, jobs=["cut-*"], on_error="fail", timeout="1s")
+    for size, status in (((4 << 20) - 50, "success"), (5_000_000, "failed")):
+        ended = run(node, "http", {"url": f"{service}/200/ok/{size}/gzip"}, "cut")
+        assert (ended["status"], ended["response"]) == (status, "truncated")
+
+
+def copying_plugin(before, after):
+    """Return a plugin whose output is the request's body between two texts."""
+    body_key, end = (int.from_bytes(text.encode(), "little") for text in ('"body":"', after))
+    start = 60_000 + len(before)
+    code = f"""(local.set $size (i32.add (local.get $at) (local.get $size)))
+      (loop $next
+        (local.set $at (i32.add (local.get $at) (i32.const 1)))
+        (br_if $next (i64.ne (i64.load (local.get $at)) (i64.const {body_key}))))
+      (local.set $at (i32.add (local.get $at) (i32.const 8)))
+      (local.set $size (i32.sub (i32.sub (local.get $size) (local.get $at)) (i32.const 3)))
+      (memory.copy (i32.const {start}) (local.get $at) (local.get $size))
+      (i64.store offset={start} (local.get $size) (i64.const {end}))
+      (i64.add (i64.const {60_000 << 32 | len(before + after)})
+        (i64.extend_i32_u (local.get $size)))"""
+    data = f"(data (i32.const 60000) {json.dumps(before)})"
+    return plugin(code, hook="request", memory="4", more=data)
+
+
+@pytest.mark.parametrize("mode", ["structured", "binary"])
+def test_plugins_edit_the_data_of_a_cloudevent_and_sign_what_is_sent(node, service, mode):
+    modules = {
+        "edit": copying_plugin('{"request":{"body":"edited ', '"}}'),
+        "sign": copying_plugin('{"request":{"headers":{"X-Signed":"', '"}}}'),
+    }
+    for name, module in modules.items():
+        add_plugin(
+            node, f"{name}-{mode}", module, jobs=[f"{mode}-*"], on_error="fail", timeout="1s"
+        )
+    webhook = {"url": f"{service}/200/ok/0/identity", "method": "POST", "body": "text"}
+    job = run(node, "http", webhook | {"cloudevent": {"mode": mode}}, mode)["job_name"]
+    body = BODIES[job].decode()
+    assert (json.loads(body)["data"] if mode == "structured" else body) == "edited text"
+    assert SIGNATURES[job] == body

@@ -10,6 +10,7 @@ def url(operator, value):
 HTTPS = url("starts_with", "https://")
 OWNED = {"field": "tags.owner", "operator": "exists"}
 MANUAL = {"field": "schedule", "operator": "equals", "value": "@manually"}
+DAILY = MANUAL | {"value": "@daily"}
 
 
 async def status_under(client, condition, **fields):
@@ -27,11 +28,17 @@ async def status_under(client, condition, **fields):
         (url("not_contains", "//127.0.0.1"), "https", 403),
         (url("starts_with", "/"), "http", 201),
         ({"not": url("matches", "^/admin")}, "https", 403),
+        (url("not_contains", "/v1"), "https", 403),
+        (url("matches", "^(https://|/)"), "http", 201),
+        (url("not_in", ["/other", "https://127.0.0.1:9/v1/admin"]), "https", 403),
+        ({"not": url("ends_with", "/v1/admin")}, "https", 403),
         (url("not_in", ["/admin"]), "https", 403),
     ],
 )
 async def test_a_job_with_a_connection(client, condition, scheme, status):
-    await client.post("/api/v1/connections", json={"name": "c", "url": f"{scheme}://127.0.0.1:9"})
+    await client.post(
+        "/api/v1/connections", json={"name": "c", "url": f"{scheme}://127.0.0.1:9/v1"}
+    )
     webhook = {"connection": "c", "url": "/admin"}
     assert await status_under(client, condition, webhook=webhook) == status
 
@@ -43,6 +50,9 @@ async def test_a_job_with_a_connection(client, condition, scheme, status):
         (HTTPS, "http", 403),
         ({"not": url("starts_with", "http://")}, "https", 201),
         ({"any": [HTTPS, OWNED]}, "https", 201),
+        ({"any": [HTTPS, MANUAL]}, "http", 403),
+        ({"any": [HTTPS, DAILY]}, "http", 201),
+        ({"all": [HTTPS, DAILY]}, "https", 201),
         ({"all": [HTTPS, MANUAL]}, "https", 403),
         ({"field": "dispatch.type", "operator": "not_equals", "value": "workflow"}, "https", 403),
     ],
@@ -51,3 +61,5 @@ async def test_a_workflow(client, condition, scheme, status):
     nodes = {"call": {"type": "http", "config": {"url": f"{scheme}://127.0.0.1:9/"}}}
     dispatch = {"type": "workflow", "workflow": {"nodes": nodes}}
     assert await status_under(client, condition, dispatch=dispatch) == status
+    test = {"document": {"schedule": "@daily", "dispatch": dispatch}, "denied": status == 403}
+    (await client.patch("/api/v1/policies/p", json={"tests": [test]})).raise_for_status()

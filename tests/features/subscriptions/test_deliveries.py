@@ -14,9 +14,10 @@ from typing import Any
 import httpx
 import pytest
 
+from app.config.load import load_config
 from app.features.subscriptions import deliveries, delivery
 from app.features.subscriptions.deliveries import SubscriptionManager
-from engine.core.clock import rfc3339
+from engine.core.clock import DAY_US, rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
 from engine.state.messages.cluster import RegisterNode
@@ -328,15 +329,62 @@ async def test_an_expression_error_abandons_the_event_until_it_is_corrected(prog
 
 
 @pytest.mark.slow
-async def test_an_event_that_crashes_the_subscriber_blocks_no_other_key(program, tmp_path):
-    program.answer = lambda _, event: 502 if event["id"] == "0" else 200
+async def test_events_that_crash_the_subscriber_are_abandoned(program, tmp_path):
+    program.answer = lambda _, event: 502 if event["id"] in ("0", "1") else 200
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
         await subscribe(client, "crm", program.url, key="event.data.shop", retries=2)
-        await send(client, (0, {"shop": 0}))
-        await until(lambda: len(program.headers) > 4)  # so far, it could be an outage
-        await send(client, *((n, {"shop": n % 5}) for n in range(1, 6)))
-        assert [*await settled(door, client)] == ["0"]
-    assert sorted(accepted(program)) == [1, 2, 3, 4, 5]
+        await send(client, *((n, {"shop": n % 2}) for n in range(4)))
+        for number in range(4, 200):
+            await send(client, (number, {"shop": "other"}))
+            await until(partial(program.keys.get, str(number)))
+            if {2, 3} <= {*accepted(program)}:
+                break
+        assert sorted(await settled(door, client)) == ["0", "1"]
+
+
+@pytest.mark.slow
+async def test_an_outage_after_one_success_abandons_nothing(program, tmp_path):
+    program.answer = lambda _, event: 200 if event["id"] == "1" else 502
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(client, "crm", program.url, retries=2)
+        await send(client, (0, {}))
+        await until(lambda: len(program.headers) > 1)
+        await send(client, (1, {}))
+        await wait_for_events(program, "/crm", 1)
+        program.headers.clear()
+        await until(lambda: len(program.headers) > 6)
+        program.answer = lambda *_: 200
+        assert await settled(door, client) == {}
+    assert accepted(program) == [1, 0]
+
+
+@pytest.mark.slow
+async def test_an_abandoned_event_is_listed_until_it_is_delivered_once(program, tmp_path):
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(client, "crm", program.url, filter="event.id != '1' ? true : event.data")
+        await send(client, (1, "true"))
+        assert "not a boolean" in (await settled(door, client))["1"]
+        await resend(client, door.clock.now_us() - DAY_US)
+        await settled(door, client)
+        await edit(client, filter="event.id != '1'")
+        await resend(client)
+        assert "excludes it" in (await settled(door, client))["1"]
+        await edit(client, filter="true")
+        await resend(client)
+        assert await settled(door, client) == {}
+    assert accepted(program) == [1]
+
+
+async def test_the_status_warns_when_retention_reaches_waiting_events(
+    program, tmp_path, monkeypatch
+):
+    (tmp_path / "config.yaml").write_text("history: {retention: {keep: 7d}}")
+    async with scratch_door(tmp_path, load_config(tmp_path / "config.yaml", {})) as (door, client):
+        await subscribe(client, "crm", program.url, enabled=False)
+        assert not (await status(client, "crm", bool))["error"]
+        later_us = door.clock.now_us() + 9 * DAY_US
+        monkeypatch.setattr(door.clock, "now_us", lambda: later_us)
+        assert "retention" in (await status(client, "crm", bool))["error"]
 
 
 @pytest.mark.parametrize("seed", [0, *(pytest.param(n, marks=pytest.mark.slow) for n in (1, 2, 3))])

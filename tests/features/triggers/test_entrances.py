@@ -101,3 +101,26 @@ async def test_a_trigger_that_selects_the_type_in_the_body_still_gets_it(client)
     message = to_binary_event(event)
     await client.post(HOOK, content=message.body, headers=message.headers | TOKEN)
     assert [event["type"] for event in await stored(client, "hook")] == ["order.sent"]
+
+
+@pytest.mark.parametrize(
+    ("selection", "data", "type_"),
+    [
+        ({"filter": "event.source == 'token'"}, {}, "untyped"),
+        ({"event_types": ["untyped"]}, {}, "untyped"),
+        ({"filter": "event.type == 'card'"}, {"type": "card"}, "card"),
+        ({"filter": "event.type == 'order.paid'"}, {"type": "card"}, "order.paid"),
+    ],
+)
+async def test_a_trigger_gets_the_reading_that_it_selects_once(client, selection, data, type_):
+    await client.patch("/api/v1/triggers/hook", json={"event_types": ["*"]} | selection)
+    for source in ("/a", "/a", "/b"):
+        message = to_binary_event(CloudEvent(ATTRIBUTES | {"id": "7", "source": source}, data))
+        await client.post(HOOK, content=message.body, headers=message.headers | TOKEN)
+    assert [event["type"] for event in await stored(client, "hook")] == [type_] * 2
+
+
+async def test_the_cloudevents_parameter_reads_plain_json_as_the_api_does(client):
+    event = ATTRIBUTES | {"id": "1", "time": "2026-01-01T00:00:00Z", "data": 1}
+    await client.post(f"{HOOK}?cloudevents=true", json=event, headers=TOKEN)
+    assert await stored(client, "hook") == [event]

@@ -1,0 +1,99 @@
+"""Reads and validates the events in a request to the REST API or a webhook URL."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+
+from starlette.requests import Request
+
+from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
+from app.api.deps import node_services
+from app.api.problems import Refusal
+from app.features.triggers.writes import EventWrites
+from engine.core.clock import rfc3339
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.events.event import (
+    BATCH,
+    CLUSTER_EVENT_PREFIX,
+    EVENTS_PER_REQUEST_MAX,
+    STRUCTURED,
+    Event,
+    event_of,
+)
+from engine.model.events.incoming import cloud_events, decode_json, events_in
+from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
+
+
+async def request_events(
+    request: Request, headers: Mapping[str, str], key: str, source: str = "", type_: str = ""
+) -> list[Event]:
+    """Return a request's events. `headers` are those to trust, and `key` is the default ID."""
+    services = node_services(request)
+    now = rfc3339(services.clock.now_us())
+    written = await _read_events(request, headers)
+    _check_event_count(written)
+    events, problems = [], []
+    for number, raw_event in enumerate(written):
+        identity = str(key) if len(written) == 1 else f"{key}-{number}"
+        prefix = f"[{number}]." if len(written) > 1 else ""
+        try:
+            events.append(
+                event_of(raw_event, identity=identity, now=now, source=source, type_=type_)
+            )
+        except InvalidDocument as error:
+            problems += [
+                replace(problem, field=prefix + problem.field) for problem in error.problems
+            ]
+        else:
+            if schema_error := services.gate.writer(EventWrites).schemas.validation_error(
+                events[-1]
+            ):
+                problems.append(Problem(f"{prefix}data", schema_error))
+    if any(event["type"].startswith(CLUSTER_EVENT_PREFIX) for event in events):
+        problems.append(
+            Problem(
+                "type",
+                f"must not start with {CLUSTER_EVENT_PREFIX}, "
+                "which is reserved for the cluster's own events",
+            )
+        )
+    if problems:
+        raise InvalidDocument(problems)
+    if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
+        for event in events:
+            event.setdefault(TRACEPARENT, caller)
+    return events
+
+
+async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Event]:
+    """Read the events from a request, before defaults and validation are applied."""
+    kind, body = content_type(request), await body_of(request)
+    try:
+        events = cloud_events(headers, request.headers.get("content-type", ""), body)
+    except InvalidDocument:
+        if kind in (STRUCTURED, BATCH):
+            await read_json(request)  # reports a syntax error as all other routes do
+        raise
+    if events is not None:
+        return events
+    value = await read_json(request)  # checks a handwritten body, but rounds large JSON integers
+    if kind not in YAML_TYPES:
+        return events_in(decode_json(text_of(request, body)), kind)
+    events = events_in(value, kind)
+    if events == [{"data": value}]:
+        from app.formats.document import parse  # most clients send only JSON
+
+        (events[0]["data"],) = parse(
+            text_of(request, body), "body", field="data", warn=warn_about_body
+        )
+    return events
+
+
+def _check_event_count(events: list[Event]) -> None:
+    """Refuse a request that has too many events."""
+    if len(events) > EVENTS_PER_REQUEST_MAX:
+        message = (
+            f"the request has {len(events):,} events, but the limit is {EVENTS_PER_REQUEST_MAX:,}"
+        )
+        raise Refusal("TOO_LARGE", message)
