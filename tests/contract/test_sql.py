@@ -7,12 +7,15 @@ import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from unittest.mock import AsyncMock
 
 import pytest
 from msgspec import structs
 
 from engine.dispatch.http.headers import traceparent
+from engine.dispatch.protocols.sql.mysql import MysqlClient
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.workflows.step_output import unavailable_reason
 from tests.contract.targets import SECRET, target_of
 from tests.contract.targets.sql import Database
@@ -272,6 +275,24 @@ def test_a_waiting_client_inherits_nothing_from_an_interrupted_run(bench, databa
 def test_a_pooler_that_refuses_transactions_works(run, database, pooler):
     assert run("DELETE FROM t", url=database.url(port=pooler), search_path="arch").error == ""
     assert database.ask("TABLE arch.t") == database.ask(SETTINGS, port=pooler) == []
+
+
+@on_postgresql
+def test_a_timeout_in_the_queue_of_a_pooler_needs_no_confirmation(bench, database, pooler):
+    url = database.url(port=pooler)
+    bench.send("exe_2", database.job("CALL wait(:execution_id)", url=url))
+    wait_for(lambda: database.seen)
+    result = bench.one(database.job("SELECT 1", url=url) | {"timeout": "300ms"})
+    assert (result.outcome, UNCONFIRMED_SUFFIX in result.error) == ("timeout", False)
+    bench.worker.cancel("exe_2")
+    wait_for(lambda: database.ask(RUNNING["postgresql"]) == [0])
+
+
+@pytest.mark.parametrize("database", ["sql_mariadb"], indirect=True)
+def test_the_servers_own_timeout_is_a_confirmed_end_and_no_success(bench, database, monkeypatch):
+    monkeypatch.setattr(MysqlClient, "cancel", AsyncMock(side_effect=OSError("no connection")))
+    result = bench.one(database.job("DO SLEEP(10)") | {"timeout": "1s"})
+    assert (result.outcome, UNCONFIRMED_SUFFIX in result.error) == ("timeout", False)
 
 
 @on_postgresql

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import pwd
 import re
@@ -21,6 +22,7 @@ PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
 _SYSTEM_ENV_FILES: Final = ("/etc/environment", "/etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
+_SHELLS: Final = re.compile(r"[/ ](?:a|ba|da|k|z)?sh(?: |$)")
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
 """Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
 
@@ -121,14 +123,15 @@ def host_launch(order: Order, command: Command, settings: CommandSettings) -> La
     )
     if not (interpreter := interpreter_of(command)):
         return launch
-    try:
-        path = _save_script(command.script.encode(), account)
-    except OSError:  # the disk is full or read-only; most interpreters can also read a descriptor
-        file = anonymous_file(command.script.encode())
-        return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{file}"], files=(file,))
-    return launch._replace(
-        arguments=[*start, *interpreter, str(path)], script_folder=str(path.parent)
-    )
+    # With a descriptor, a shell script can run "$0" again as another user, or after its end.
+    if not _SHELLS.search(" ".join(interpreter)):
+        with contextlib.suppress(OSError):  # most other interpreters can read a descriptor too
+            path = _save_script(command.script.encode(), account)
+            return launch._replace(
+                arguments=[*start, *interpreter, str(path)], script_folder=str(path.parent)
+            )
+    file = anonymous_file(command.script.encode())
+    return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{file}"], files=(file,))
 
 
 def _save_script(script: bytes, account: Account) -> Path:

@@ -66,8 +66,10 @@ def next_request(redirected: Redirected) -> Request:
     server, secrets = request.server, _secret_values(request)
     if not is_trusted(spec.webhook.url, webhook.url):
         server = None
-        for part, text in (("URL", webhook.url), ("body", webhook.body)):
-            if redact_data(text, secrets) != text:
+        # A field such as `key` only looks like a secret, so the target may put it in its location.
+        in_body = (*secrets, *_sensitive_fields(spec.webhook))
+        for part, text, values in (("URL", webhook.url, secrets), ("body", webhook.body, in_body)):
+            if redact_data(text, values) != text:
                 raise Unsendable(
                     f"the {part} contains a secret, which is not sent to another host; "
                     "if you trust that host, use it in the job's URL",
@@ -111,12 +113,19 @@ def next_webhook(request: Request, status: int, location: str) -> Webhook:
 
 
 def _secret_values(request: Request) -> tuple[str, ...]:
-    """Return a request's secrets, credentials, sensitive inputs and values of sensitive fields."""
+    """Return a request's secrets, credentials and sensitive inputs."""
     webhook = request.job.spec.webhook
     values = {*secrets_of(request), *request.sensitive}
     values.update(value for name, value in webhook.headers.items() if is_sensitive(name))
     if auth := webhook.auth:
         values.update((auth.password, auth.token, auth.api_key))
+
+    return tuple(filter(None, values))
+
+
+def _sensitive_fields(webhook: Webhook) -> tuple[str, ...]:
+    """Return the values of the fields in a URL or body that are named like a credential."""
+    values: set[str] = set()
 
     def collect(_name: str, value: str) -> str:
         values.add(value)

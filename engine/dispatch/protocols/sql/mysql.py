@@ -27,7 +27,7 @@ from engine.dispatch.protocols.sql.mysql_results import next_result, read_rows, 
 from engine.dispatch.protocols.sql.outcome import Notices, ResultTable, row_count_reply, sql_refusal
 from engine.dispatch.protocols.sql.rows import RowCollector, json_value
 from engine.dispatch.protocols.sql.session import CANCEL_POLL_S, CANCEL_RESPONSE_S, SqlSession
-from engine.dispatch.replies import NotSent, Reply
+from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.expressions.placeholders import for_mysql
 from engine.model.targets.server import hosts_of
@@ -108,7 +108,8 @@ class MysqlClient(SqlSession):
         }
         placed = for_mysql(options.statement, values)
         await self._configure_session(options, request)
-        is_binary = bool(placed.names)
+        is_binary, loop = bool(placed.names), asyncio.get_running_loop()
+        self.is_sent, deadline_s = True, loop.time() + request.job.spec.timeout_us / 1e6
         try:
             await send_statement(
                 self._session, placed.text, [values[name] for name in placed.names]
@@ -122,6 +123,8 @@ class MysqlClient(SqlSession):
                 await self._read(result, is_binary, None)
         except Error as error:
             raise sql_refusal(str(error.sqlstate or ""), _error_text(error)) from None
+        if loop.time() >= deadline_s:  # an interrupted statement can report success
+            raise Refusal("the statement reached its timeout at the server")
         notices = Notices(self._output_max)
         if result.warning_count:
             with suppress(Error):  # the statement has succeeded

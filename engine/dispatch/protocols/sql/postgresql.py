@@ -127,8 +127,6 @@ class PostgresqlClient(SqlSession):
         try:
             await self._prepare("BEGIN")
         except NotSent:
-            if self._is_cancelled:
-                raise
             await self.close()
             self._connection = (await self._reconnect())._connection
             return False
@@ -197,6 +195,7 @@ class PostgresqlClient(SqlSession):
         placed = for_postgresql(options.statement, available)
         parameters = [available[name] for name in placed.names]
         typed = _TypedRows(self._connection) if run.captures_output else None
+        self.is_sent = True
         return await self._query(placed.text, parameters, typed)
 
     async def _query(

@@ -9,7 +9,7 @@ from typing import Final
 import structlog
 
 from engine.dispatch.dispatcher import Request
-from engine.dispatch.replies import Reply
+from engine.dispatch.replies import Refusal, Reply, describe_error
 from engine.model.targets.sql import Sql as Options
 
 log = structlog.get_logger(__name__)
@@ -25,6 +25,8 @@ class SqlSession(ABC):
     """A database connection that runs a single statement."""
 
     is_open = True
+    is_sent = False
+    """Whether the job's own statement may have reached the server."""
 
     @abstractmethod
     async def execute(self, options: Options, headers: dict[str, str], request: Request) -> Reply:
@@ -46,20 +48,31 @@ class SqlSession(ABC):
         try:
             return await asyncio.shield(statement)
         except asyncio.CancelledError:
-            try:
-                async with asyncio.timeout(ROLLBACK_S):
-                    await self.cancel(statement)
-            except Exception as error:
-                log.warning(
-                    "cancellation of a SQL statement was not confirmed", run=request.execution.id
-                )
-                raise UnconfirmedCancellation from error
+            if self.is_sent:
+                await self._confirm_end(statement, request)
             if statement.done() and not statement.cancelled() and not statement.exception():
                 return statement.result()
             raise
         finally:
             statement.cancel()
             await asyncio.gather(statement, return_exceptions=True)
+
+    async def _confirm_end(self, statement: asyncio.Task[Reply], request: Request) -> None:
+        try:
+            async with asyncio.timeout(ROLLBACK_S):
+                await self.cancel(statement)
+        except Exception as error:
+            # The server's own timeout may still end the statement.
+            await asyncio.wait([statement], timeout=CANCEL_RESPONSE_S)
+            ending = statement.exception() if statement.done() else error
+            if ending is None or (isinstance(ending, Refusal) and not ending.is_doubtful):
+                return
+            log.warning(
+                "cancellation of a SQL statement was not confirmed",
+                run=request.execution.id,
+                error=describe_error(error),
+            )
+            raise UnconfirmedCancellation from error
 
 
 class UnconfirmedCancellation(TimeoutError):

@@ -321,12 +321,17 @@ async def test_only_a_script_from_windows_has_its_line_ends_converted():
 
 
 @pytest.mark.parametrize("ending", ["exit", "kill -9 $$", "kill -9 $PPID"])
-async def test_a_script_is_private_and_removed(ending):
-    listing = (await run_line(f"#!/bin/sh\nls -l $0; {ending}")).output.split()
+async def test_a_script_is_private_and_removed(ending, tmp_path):
+    (other := tmp_path / "other").symlink_to("/bin/sh")
+    listing = (await run_line(f"#!{other}\nls -l $0; {ending}")).output.split()
     assert listing[0].startswith("-r-x------")
     assert not os.access(Path(listing[-1]).parent, os.F_OK)
 
 
 async def test_a_script_runs_without_a_usable_temporary_directory(monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / "missing"))
-    assert (await run_line("#!/bin/sh\necho ran")).output == "ran\n"
+    assert (await run_line("#!/bin/cat\nran")).output.endswith("ran")
+
+
+async def test_a_shell_script_keeps_a_path_that_its_children_can_read():
+    assert (await run_line("#!/usr/bin/env bash\necho $0")).output.startswith("/dev/fd/")
