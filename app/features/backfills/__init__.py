@@ -3,6 +3,7 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
+    requires=("executions",),
     routes=(
         Routes(
             "api:router", under=("/api/v1/jobs/*/backfill", "/api/v1/backfills", "/api/v1/missed")

@@ -49,6 +49,7 @@ UNFILTERED_MEMBERS = frozenset(
             "silent_workers",
             "outcome_for_backfill",
             "repair_position",
+            "is_bound_to_worker",
             "is_event_accepted",
             "evicted_events_index",
         ),

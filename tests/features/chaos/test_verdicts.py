@@ -197,7 +197,7 @@ async def test_runs_that_are_skipped_because_they_overlap_count_as_failed(leader
     ("reason", "state", "count"),
     [
         ("missed: no leader", "broken", "missed"),
-        ("paused by ann", "held", "excluded"),
+        ("policy freeze", "held", "excluded"),
         ("handled in region us", "held", "excluded"),
     ],
 )
