@@ -107,6 +107,7 @@ class TestCalls:
         assert job.result(run).error == ""
         job.compare_with_target()
 
+    @pytest.mark.delivery
     def test_a_reset_before_the_response_causes_no_hidden_resend(self, job):
         assert job.run().error == ""
         job.relay.stall(requests=False)
@@ -118,6 +119,7 @@ class TestCalls:
         wait_for(lambda: not job.run().error)
         job.compare_with_target()
 
+    @pytest.mark.delivery
     def test_a_dropped_connection_is_replaced_and_its_request_never_arrives(self, job):
         # Runs are repeated because a slow machine can miss the short timeout.
         wait_for(lambda: not job.run(timeout="2s").error)
@@ -142,6 +144,7 @@ class TestCalls:
 
 
 @for_targets(REMOTE_WORK)
+@pytest.mark.delivery
 class TestRemoteWork:
     @pytest.mark.parametrize("fault", ["stall", "reset", "drop"])
     def test_the_attempt_survives_and_the_work_runs_once(self, job, fault, monkeypatch):
