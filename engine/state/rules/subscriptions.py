@@ -80,8 +80,10 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
         )
         if context.level >= 5:
             before = positions[progress.subscription]
+            # A command that was built below level 5 has positions, but no cursors.
+            reported = structs.replace(now, cursors={}).ranges
             cursors = _advanced(
-                before.ranges, (command.cursors or {}).get(progress.subscription, now.ranges)
+                before.ranges, (command.cursors or {}).get(progress.subscription, reported)
             )
             entry, position = cursors[LIVE].start
             again = max(before.again, now.again)

@@ -20,6 +20,7 @@ from app.features.subscriptions.deliveries import SubscriptionManager
 from engine.core.clock import DAY_US, rfc3339
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.worker import Worker
+from engine.state.entry import Entry
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door, scratch_door
@@ -124,8 +125,9 @@ async def test_events_arrive_in_order_per_key_despite_errors(
 @pytest.mark.slow
 @pytest.mark.parametrize("level", [4, 5])
 async def test_a_rejected_event_is_marked_undelivered_and_can_be_resent(
-    program: EventReceiver, tmp_path: Path, level: int
+    program: EventReceiver, tmp_path: Path, level: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
+    monkeypatch.setattr("tests.kit.door.Entry", partial(Entry, level=level))
     program.answer = lambda _, event: 422 if event["data"] == "bad" else 200
     async with scratch_door(tmp_path) as (door, client), run_manager(door):
         door.store.apply(
