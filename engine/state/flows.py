@@ -67,6 +67,7 @@ class Flow:
         in_doubt: an `at_most_once` step that may have had its effect. It rules out a retry.
         abort: set while the run only cleans up.
         is_draining: set with `abort` if not even cleanup steps or compensations may start.
+        unconfirmed: a step whose work may still be running. A failure of the run is then unknown.
         keeps_all_outputs: set if a step computes which output it reads.
         injected: by step, how many of its runs in this attempt a chaos experiment made fail.
         stopped: the steps in which a user rejected or cancelled something, which rules out a
@@ -94,6 +95,7 @@ class Flow:
     stopped: dict[str, int] = field(default_factory=dict)
     marks: dict[str, StepMark] = field(default_factory=dict)
     is_draining: bool = False
+    unconfirmed: str = ""
 
     def keeps_output(self, graph: Graph, node: str) -> bool:
         """Return whether another step may read the output of the step `node`."""

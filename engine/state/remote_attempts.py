@@ -10,8 +10,9 @@ from __future__ import annotations
 
 from msgspec import structs
 
-from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
+from engine.state.messages.executions import ExecutionEnded
 from engine.state.state import State
 
 
@@ -59,3 +60,12 @@ def is_out_of_sight(state: State, run: Execution, lost: AttemptResult) -> bool:
     connection = state.resources.get(f"connection/{state.dispatched_version(run).spec.connection}")
     was_edited = connection is not None and connection.updated_us > run.attempt_started_us
     return (lost.reached or was_edited) and is_tracked(state, run)
+
+
+def may_still_run(ended: ExecutionEnded) -> bool:
+    """Return whether a run has ended without its server confirming the end of its work."""
+    if ended.status is not Status.UNKNOWN or (result := ended.result) is None:
+        return False
+    is_watched = ended.job.spec.has_remote_work or bool(ended.execution.stop_reason)
+    is_lost = is_watched and result.outcome is AttemptOutcome.LOST
+    return is_lost or result.error.endswith(UNCONFIRMED_SUFFIX)

@@ -126,7 +126,7 @@ def test_output_continues_after_a_rotation_and_a_broken_stream(site, tmp_path):
 
 @pytest.mark.parametrize(("cause", "reason"), [("drain", "was evicted"), ("disk", "Evicted: disk")])
 def test_an_eviction_is_named(site, cause, reason):
-    run = site.start(cause, shell("echo one; exec sleep 600"), **ONCE)
+    run = site.start(cause, shell("trap 'exit 0' TERM; sleep 600 & echo one; wait"), **ONCE)
     wait_for_output(site, run, "one")
     if cause == "disk":
         site.kubernetes.kubelet.evict_all("disk")

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
 import socket
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ import pytest
 from msgspec import structs
 
 from engine.dispatch.http.headers import traceparent
+from engine.dispatch.protocols.sql import mysql
 from engine.dispatch.protocols.sql.mysql import MysqlClient
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
@@ -293,6 +295,19 @@ def test_the_servers_own_timeout_is_a_confirmed_end_and_no_success(bench, databa
     monkeypatch.setattr(MysqlClient, "cancel", AsyncMock(side_effect=OSError("no connection")))
     result = bench.one(database.job("DO SLEEP(10)") | {"timeout": "1s"})
     assert (result.outcome, UNCONFIRMED_SUFFIX in result.error) == ("timeout", False)
+
+
+@pytest.mark.parametrize("database", ["sql_mariadb"], indirect=True)
+def test_a_commit_whose_response_is_late_is_a_success(bench, database, monkeypatch):
+    send = mysql.send_statement
+
+    async def send_late(*arguments):
+        await send(*arguments)
+        await asyncio.sleep(3)
+
+    monkeypatch.setattr(mysql, "send_statement", send_late)
+    monkeypatch.setattr("engine.dispatch.protocols.sql.session.CANCEL_RESPONSE_S", 30)
+    assert bench.one(database.job("CREATE TABLE late (n int)") | {"timeout": "3s"}).error == ""
 
 
 @on_postgresql

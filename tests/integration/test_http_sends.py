@@ -102,3 +102,8 @@ def test_a_redirect_that_would_reveal_a_secret_fails(bench, status, path, body, 
     assert f"the {part} contains a secret" in result.error
     assert "0f-the-shop" not in result.error + result.trace
     assert (received, result.retry_after_us) == ([], None)
+
+
+def test_an_object_key_follows_a_redirect(bench):
+    result, received = redirected(bench, 307, "/daily-report", body='{"key": "daily-report"}')
+    assert (result.error, len(received)) == ("", 1)

@@ -22,7 +22,10 @@ PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
 _SYSTEM_ENV_FILES: Final = ("/etc/environment", "/etc/default/locale")
 _SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
-_SHELLS: Final = re.compile(r"[/ ](?:a|ba|da|k|z)?sh(?: |$)")
+_NEEDS_DESCRIPTOR: Final = re.compile(
+    r"[/ ](?:(?:a|ba|da|k|z)?sh|setpriv|runuser|gosu|su-exec)(?: |$)"
+)
+"""Shells, whose scripts may run "$0" after their end, and programs that change the user."""
 _SHEBANG: Final = re.compile(r"#![ \t]*(/\S+)[ \t]*(.*?)[ \t\r]*\n")
 """Matches a shebang line: an interpreter and, as on Linux, at most one argument."""
 
@@ -123,8 +126,7 @@ def host_launch(order: Order, command: Command, settings: CommandSettings) -> La
     )
     if not (interpreter := interpreter_of(command)):
         return launch
-    # With a descriptor, a shell script can run "$0" again as another user, or after its end.
-    if not _SHELLS.search(" ".join(interpreter)):
+    if not _NEEDS_DESCRIPTOR.search(" ".join(interpreter)):
         with contextlib.suppress(OSError):  # most other interpreters can read a descriptor too
             path = _save_script(command.script.encode(), account)
             return launch._replace(

@@ -66,7 +66,7 @@ def next_request(redirected: Redirected) -> Request:
     server, secrets = request.server, _secret_values(request)
     if not is_trusted(spec.webhook.url, webhook.url):
         server = None
-        # A field such as `key` only looks like a secret, so the target may put it in its location.
+        # A field may only be named like a secret, so the target may put it in its location.
         in_body = (*secrets, *_sensitive_fields(spec.webhook))
         for part, text, values in (("URL", webhook.url, secrets), ("body", webhook.body, in_body)):
             if redact_data(text, values) != text:
@@ -127,8 +127,9 @@ def _sensitive_fields(webhook: Webhook) -> tuple[str, ...]:
     """Return the values of the fields in a URL or body that are named like a credential."""
     values: set[str] = set()
 
-    def collect(_name: str, value: str) -> str:
-        values.add(value)
+    def collect(name: str, value: str) -> str:
+        if name.lower() != "key":  # it usually names an object or a cache entry
+            values.add(value)
         return value
 
     map_url_secrets(webhook.url, collect)

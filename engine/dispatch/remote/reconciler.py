@@ -257,6 +257,9 @@ class Reconciler:
     def _not_started(self) -> AttemptResult:
         if self._is_adopted and not self.is_cancelled:
             error = "the leader changed, and the server has no record of this attempt"
+            age_us = self._clock.now_us() - self.request.execution.attempt_started_us
+            if age_us > self._timeout_s * SECOND_US:
+                return self._vanished(f"{error}, which may have been stopped at its timeout")
             return self._progress.finish(EMPTY_REPLY, error, AttemptOutcome.LOST)
         cause = self._error or (self.work.waits_for if self.work else "")
         result = self._interrupted(f"did not start within {self._timeout_s:.1f} s", cause)

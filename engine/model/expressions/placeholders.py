@@ -72,7 +72,7 @@ def for_mysql(statement: str, parameters: Container[str]) -> PositionalStatement
 
 
 def first_keyword(statement: str) -> str:
-    """Return the first word of a PostgreSQL statement, in upper case.
+    """Return the first word of a SQL statement, in upper case.
 
     >>> first_keyword("/* every /* other */ night */ call clean_up()")
     'CALL'

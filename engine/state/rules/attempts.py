@@ -91,7 +91,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         elif result.outcome is _LOST and context.level >= 4:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
         elif result.error and is_stop_unconfirmed(state, execution, result):
-            yield from _end_as_unknown(state, execution, result, context)
+            yield from end_as_unknown(state, execution, result, context)
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
@@ -105,10 +105,10 @@ def _lose_sight(
     The watchdog then finds the attempt untracked, and has it leased to the leader once more.
     """
     if result.retry_after_us is None or is_overdue(state, execution):
-        yield from _end_as_unknown(state, execution, result, context)
+        yield from end_as_unknown(state, execution, result, context)
 
 
-def _end_as_unknown(
+def end_as_unknown(
     state: State, execution: Execution, result: AttemptResult, context: Context
 ) -> Generator[Event, None, ExecutionEnded]:
     """End a run without a retry, because its work may still be running."""
@@ -332,7 +332,7 @@ def lose_attempt(
     at, error = context.at, error or f"the dispatcher on {execution.node} was lost"
     result = reported or interrupted_result(execution, AttemptOutcome.LOST, error, context)
     if is_stop_unconfirmed(state, execution, result):
-        return (yield from _end_as_unknown(state, execution, result, context))
+        return (yield from end_as_unknown(state, execution, result, context))
     if execution.stop_reason:
         return (yield from end_stopped(state, execution, result, context))
     job, sender = state.job_of(execution), state.dispatched_version(execution)

@@ -29,6 +29,7 @@ from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
+from engine.state.remote_attempts import may_still_run
 from engine.state.repairs import supersede_steps
 from engine.state.rules.resumes import prepare_retry, remember_for_retry
 from engine.state.state import State
@@ -181,6 +182,8 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
     status = _STEP_STATUS_BY_RUN_STATUS.get(event.status, StepStatus.FAILED)
     if status is not StepStatus.SUCCESS and state.level >= 4 and part.node not in flow.marks:
         remember_for_retry(state, flow, event)
+        if state.level >= 5 and may_still_run(event):
+            flow.unconfirmed = part.node
         if event.execution.failed_by:
             flow.injected[part.node] = flow.injected.get(part.node, 0) + 1
     result = event.result

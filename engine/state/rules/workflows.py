@@ -18,6 +18,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.model.workflows.checkpoint import entry_keys
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
@@ -34,7 +35,7 @@ from engine.state.messages.workflows import (
     StepSpread,
     StepStart,
 )
-from engine.state.rules.attempts import finish_attempt
+from engine.state.rules.attempts import end_as_unknown, finish_attempt
 from engine.state.rules.cluster import reject_stale_epoch
 from engine.state.rules.deadlocks import resolve_deadlocks
 from engine.state.rules.endings import end_execution, ends_when_disabled
@@ -220,7 +221,11 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
         error=error,
         reached=False,
     )
-    yield from finish_attempt(state, execution, result, context)
+    if flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS:
+        result = structs.replace(result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}")
+        yield from end_as_unknown(state, execution, result, context)
+    else:
+        yield from finish_attempt(state, execution, result, context)
 
 
 def _first_error(flow: Flow, failed: list[str]) -> str:

@@ -107,9 +107,11 @@ def test_a_refusal_to_show_the_work_is_not_its_failure(until, outcome):
     assert reconcile(10, range(1, until), Refusal("403"))[0].outcome == outcome
 
 
-def test_an_adopted_attempt_starts_nothing():
-    result, starts = reconcile(10, range(100), lease=Lease())
-    assert (result.outcome, result.reached, starts) == ("lost", False, 0)
+@pytest.mark.parametrize(("age_s", "outcome"), [(0, "lost"), (400, "failed")])
+def test_an_adopted_attempt_starts_nothing_and_counts_once_it_is_overdue(age_s, outcome):
+    started_us = SystemClock().now_us() - age_s * 1_000_000
+    result, starts = reconcile(10, range(100), lease=Lease(), attempt_started_us=started_us)
+    assert (result.outcome, starts) == (outcome, 0)
 
 
 @pytest.mark.parametrize("seed", range(50))

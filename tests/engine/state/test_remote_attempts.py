@@ -115,3 +115,11 @@ def test_an_interrupted_workflow_waits_for_its_steps_and_starts_no_others(machin
     machine.advance()
     assert (machine.end(step).status, machine.end(run).status) == ("success", status)
     assert not machine.runs
+
+
+def test_a_workflow_is_not_retried_while_a_step_may_still_run(machine):
+    node = {"type": "container", "config": {"image": "etl", "url": "docker://e"}}
+    run = machine.launch({"a": node}, retry_policy={"max_attempts": 2})
+    machine.report(*machine.state.flows[run].executions, "lost", retry_after_us=None)
+    machine.advance()
+    assert machine.end(run).status == "unknown"

@@ -19,8 +19,8 @@ INHERITED: Final = "chronos/inherited"
 _INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
-OUTPUT_TTL_S: Final = 60
-"""The least time that a finished Job is retained if its whole log is needed."""
+RESULT_TTL_S, OUTPUT_TTL_S = 10, 60
+"""The least time that a finished Job is retained, so that its result or whole log can be read."""
 DEADLINE_MARGIN_S: Final = 10
 """Kubernetes ends a Job this long after its timeout, in case Chronos has not done so."""
 EMPTY: Final[Json] = {"spec": {"template": {"spec": {"containers": [{"name": "job"}]}}}}
@@ -62,8 +62,9 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
     if options.keep:
         spec["ttlSecondsAfterFinished"] = _seconds(parse_duration(options.keep))
     spec.setdefault("ttlSecondsAfterFinished", DEFAULT_TTL_S)
-    if execution.captures_output:
-        spec["ttlSecondsAfterFinished"] = max(spec["ttlSecondsAfterFinished"] or 0, OUTPUT_TTL_S)
+    least_s = OUTPUT_TTL_S if execution.captures_output else RESULT_TTL_S
+    if (ttl_s := spec["ttlSecondsAfterFinished"]) is not None:
+        spec["ttlSecondsAfterFinished"] = max(ttl_s, least_s)
     if "activeDeadlineSeconds" not in inherited:
         latest = _seconds(order.timeout_us) + DEADLINE_MARGIN_S
         spec["activeDeadlineSeconds"] = min(spec.get("activeDeadlineSeconds") or latest, latest)

@@ -41,8 +41,7 @@ class PodLogs:
         self._values: dict[Log, StdoutBuffer] = {}
         self._complete: set[Log] = set()
         self.changed = asyncio.Event()
-        self.is_streaming = False
-        self.error = ""
+        self.streamed_pod = self.error = ""
 
     async def follow(self, current_pods: Callable[[], list[Pod]]) -> None:
         """Read the logs as they grow, until cancelled."""
@@ -70,7 +69,8 @@ class PodLogs:
         self.error = ""
         for pod, log in self._unread(pods):
             reader = self._logs.setdefault(log, RemoteLog(partial(self._write, log)))
-            self.is_streaming = follows = is_live and pod.is_active
+            follows = is_live and pod.is_active
+            self.streamed_pod = pod.name if follows else ""
             try:
                 await reader.read(partial(self._open, log, follows=follows), is_live=follows)
                 if not pod.is_active:
@@ -78,7 +78,7 @@ class PodLogs:
             except Refusal as refusal:
                 self.error = str(refusal)
             finally:
-                self.is_streaming = False
+                self.streamed_pod = ""
 
     def step_output(self, pod: Pod | None) -> str:
         """Return the whole log of a pod's main container, which includes standard error."""

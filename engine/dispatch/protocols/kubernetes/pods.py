@@ -33,9 +33,10 @@ class Pod(NamedTuple):
 
     Attributes:
         logs: the log of the main container once it has started, and of any other that failed.
-        error: why the pod failed.
+        error: why the pod failed, or its eviction whatever its exit status.
         waits_for: what keeps the pod from running or ending.
         fatal_error: why the pod can never run.
+        is_terminated: whether its deletion was requested, which may be why it ended.
     """
 
     name: str
@@ -46,6 +47,8 @@ class Pod(NamedTuple):
     error: str = ""
     waits_for: str = ""
     fatal_error: str = ""
+    is_evicted: bool = False
+    is_terminated: bool = False
     is_deleted: bool = False
 
     def deleted(self) -> Pod:
@@ -70,7 +73,7 @@ def pod_of(resource: Json, first: str) -> Pod:
     running = [name for name in states.keys() - sidecars if "running" in states[name]]
     if running and "terminated" in states.get(main, ()):
         pod = pod._replace(waits_for=f"{main} has exited, but {min(running)} is still running")
-    return pod if phase == "Succeeded" else _with_conditions(pod, status)
+    return _with_conditions(pod._replace(is_terminated="deletionTimestamp" in metadata), status)
 
 
 def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> Pod:
@@ -90,11 +93,12 @@ def _with_container(pod: Pod, entry: Json, *, is_main: bool, may_fail: bool) -> 
 
 def _with_conditions(pod: Pod, status: Json) -> Pod:
     """Add why a pod is unschedulable or was evicted, which explains its containers' states."""
-    cause = "" if pod.is_active else describe_condition(status)
+    cause = describe_condition(status) if status.get("phase") == "Failed" else ""
     for entry in status.get("conditions") or ():
         if (entry["type"], entry["status"]) == ("PodScheduled", "False"):
             pod = pod._replace(waits_for=describe_condition(entry))
         elif (entry["type"], entry["status"]) == ("DisruptionTarget", "True"):
+            pod = pod._replace(is_evicted=True)
             cause = cause or describe_condition(entry, "the pod was evicted")
     return pod._replace(error="; ".join(filter(None, (cause, pod.error))))
 

@@ -222,9 +222,9 @@ class KubernetesRun(RemoteWork):
 
     async def stop(self) -> bool:
         if not (self._saw_deletion or self._is_gone):
-            if not self._logs.is_streaming:
-                with suppress(ConnectionError, TimeoutError):
-                    await asyncio.wait_for(self._logs.read(self._sorted_pods()), DIAGNOSIS_S)
+            unseen = [pod for pod in self._sorted_pods() if pod.name != self._logs.streamed_pod]
+            with suppress(ConnectionError, TimeoutError):
+                await asyncio.wait_for(self._logs.read(unseen), DIAGNOSIS_S)
             await self._api.delete(f"{self._batch}/jobs/{self.name}")
             self._saw_deletion = True
         if not (self._is_gone or self._is_watched):
@@ -240,6 +240,23 @@ class KubernetesRun(RemoteWork):
             await self._read_pods()
         await self._logs.read(self._sorted_pods())
         self._is_read = True
+        if self._was_interrupted:  # a retry must not take it for a success
+            await self._api.delete(f"{self._batch}/jobs/{self.name}")
+
+    @property
+    def _was_interrupted(self) -> bool:
+        """Whether the Job is complete only because its evicted pod exited with 0 at once.
+
+        Kubernetes counts a slower one as failed, unless the Job asks to wait for its result.
+        """
+        pods, waits = self._pods.values(), self._job["spec"].get("podReplacementPolicy") == "Failed"
+        is_evicted = bool(pods) and all(pod.is_evicted for pod in pods)
+        return (
+            is_evicted
+            and not waits
+            and _completion(self._job)[0] == "Complete"
+            and not self._job["status"].get("failed")
+        )
 
     async def result(self) -> Reply:
         (end, reason), pods = _completion(self._job), self._sorted_pods()[::-1]
@@ -248,10 +265,12 @@ class KubernetesRun(RemoteWork):
         if not self._is_read:
             self._output.data_received(CUT_MARKER)
         reply = self.current_reply()
-        if end == "Complete":
-            succeeded = next((pod for pod in pods if not pod.error), None)
+        if end == "Complete" and not self._was_interrupted:
+            succeeded = min(pods, key=lambda pod: bool(pod.error), default=None)
             return reply._replace(output=self._logs.step_output(succeeded))
-        failed = next((pod for pod in pods if pod.error), None)
+        failed = min(
+            (pod for pod in pods if pod.error), key=lambda pod: pod.is_terminated, default=None
+        )
         if not end:
             reason = "the Kubernetes Job was deleted before it finished"
         elif failed is None or reason.startswith(DEADLINE_EXCEEDED):

@@ -29,13 +29,19 @@ from engine.dispatch.protocols.sql.rows import RowCollector, json_value
 from engine.dispatch.protocols.sql.session import CANCEL_POLL_S, CANCEL_RESPONSE_S, SqlSession
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
-from engine.model.expressions.placeholders import for_mysql
+from engine.model.expressions.placeholders import first_keyword, for_mysql
 from engine.model.targets.server import hosts_of
 from engine.model.targets.sql import Sql as Options
 from engine.model.targets.sql import driver_options
 
 LATE_KILL_S: Final = 30.0
 """How long an unconfirmed cancellation continues after its attempt has ended."""
+
+_ATOMIC_STATEMENTS: Final = (
+    *("INSERT", "UPDATE", "DELETE", "REPLACE", "LOAD"),
+    *("ALTER", "CREATE", "DROP", "RENAME", "TRUNCATE"),
+)
+"""The statements that always fail if they are interrupted. Others, such as CALL, may not."""
 
 
 async def connect(server: Connection, mode: str, limits: WorkerLimits) -> MysqlClient:
@@ -123,7 +129,7 @@ class MysqlClient(SqlSession):
                 await self._read(result, is_binary, None)
         except Error as error:
             raise sql_refusal(str(error.sqlstate or ""), _error_text(error)) from None
-        if loop.time() >= deadline_s:  # an interrupted statement can report success
+        if loop.time() >= deadline_s and first_keyword(placed.text) not in _ATOMIC_STATEMENTS:
             raise Refusal("the statement reached its timeout at the server")
         notices = Notices(self._output_max)
         if result.warning_count:

@@ -61,6 +61,7 @@ class SqlSession(ABC):
         try:
             async with asyncio.timeout(ROLLBACK_S):
                 await self.cancel(statement)
+            await asyncio.wait([statement], timeout=CANCEL_RESPONSE_S)  # it may have committed
         except Exception as error:
             # The server's own timeout may still end the statement.
             await asyncio.wait([statement], timeout=CANCEL_RESPONSE_S)
