@@ -202,6 +202,7 @@ def test_an_unconfirmed_start_is_not_sent_again(bench: DispatchHarness, cloud, m
     assert (len(starts), result.is_in_doubt, "HTTP 504" in result.error) == (1, True, True)
 
 
+@only_run
 def test_a_retry_does_not_reattach_to_a_cancelled_execution(bench: DispatchHarness, cloud) -> None:
     bench.send("exe_1", cloud.job("endless") | {"timeout": "1s"})
     wait_for(lambda: bench.results)

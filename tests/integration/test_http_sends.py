@@ -1,4 +1,4 @@
-"""What a target receives from both HTTP clients after closed connections and redirects."""
+"""Tests of the requests that both HTTP clients send after closed connections and redirects."""
 
 import socket
 

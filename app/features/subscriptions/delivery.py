@@ -167,10 +167,11 @@ class Delivery:
         events = self.ranges[name]
         if self.is_draining or len(events.waiting) >= READ_AHEAD_MAX:
             return False
+        replay = self.ranges.get(REPLAY)
+        if name == LIVE and self._spec.key and replay and not replay.is_read:
+            return False  # the older events of each key go first
         entries, end = await events.next_page()
-        current = self._view.resource(self._subscription.key)
-        # Events that follow an edit are left to the successor, which may select others.
-        if end == events.read_upto or not current or current.version != self._subscription.version:
+        if end == events.read_upto or self._is_outdated():
             return False
         if name == REPLAY:  # live delivery will send the others, and in the right order
             entries = [entry for entry in entries if self.ranges[LIVE].is_finished(entry.position)]
@@ -187,6 +188,16 @@ class Delivery:
             if len(queue) == 1:
                 self._ready.append(pending)
         return True
+
+    def _is_outdated(self) -> bool:
+        """Return whether an edit or a resend leaves the events after it to a successor."""
+        own = self._subscription
+        current, position = self._view.resource(own.key), self._view.delivery_position(own.key)
+        if current is None or position is None:
+            return True
+        ends = {name: cursor.upto for name, cursor in position.ranges.items()}
+        is_resent = ends != {name: events.upto for name, events in self.ranges.items()}
+        return is_resent or (current.created_us, current.version) != (own.created_us, own.version)
 
     def _select(self, name: str, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
         """Yield the events that the subscription selects, or for which an expression fails."""

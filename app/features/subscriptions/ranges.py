@@ -17,7 +17,7 @@ class EventRange:
 
     def __init__(self, cursor: Cursor, read: ReadEvents):
         self._read = read
-        self._upto = cursor.upto
+        self.upto = cursor.upto
         self._reached = cursor.reached
         self._unread = set(cursor.waiting)
         """The events that the previous delivery task left waiting, until they are read again."""
@@ -28,7 +28,12 @@ class EventRange:
     @property
     def cursor(self) -> Cursor:
         waiting = sorted(at for at in (*self.waiting, *self._unread) if at <= self._reached)
-        return Cursor(reached=self._reached, waiting=tuple(waiting), upto=self._upto)
+        return Cursor(reached=self._reached, waiting=tuple(waiting), upto=self.upto)
+
+    @property
+    def is_read(self) -> bool:
+        """Whether this is a resend whose events have all been read."""
+        return bool(self.upto) and self.read_upto >= (self.upto, END)
 
     def is_finished(self, position: LogPosition) -> bool:
         is_waiting = position in self.waiting or position in self._unread
@@ -36,11 +41,11 @@ class EventRange:
 
     async def next_page(self) -> EventPage:
         """Return the next unfinished events, and the position to pass to `advance`."""
-        if self._upto and self.read_upto >= (self._upto, END):
+        if self.is_read:
             return [], self.read_upto
         entries, end = await self._read(self.read_upto)
-        if self._upto:
-            end = min(end, LogPosition(self._upto, END))
+        if self.upto:
+            end = min(end, LogPosition(self.upto, END))
         in_range = (entry for entry in entries if entry.position <= end)
         return [entry for entry in in_range if not self.is_finished(entry.position)], end
 

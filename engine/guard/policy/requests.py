@@ -52,7 +52,8 @@ def as_equivalent_job(step: Mapping[str, Any], workflow: Mapping[str, Any]) -> d
 def address_path(condition: Condition) -> str:
     """Return where `with_address` puts the real address that a comparison also reads, or ""."""
     is_address = _ADDRESS_FIELD.fullmatch(condition.field)
-    is_comparison = condition.operator not in UNARY_OPERATORS
+    # Every address contains "://", so that comparison is about what the user wrote.
+    is_comparison = condition.operator not in UNARY_OPERATORS and condition.value != "://"
     return f"{_RESOLVED}.{condition.field}" if is_address and is_comparison else ""
 
 

@@ -9,7 +9,7 @@ from urllib.parse import parse_qs
 
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.model.events.event import TEXT_MAX, Event, event_of
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, TEXT_MAX, Event, event_of
 from engine.model.events.incoming import cloud_events, decode_json, only_event
 from engine.model.events.signatures import SCHEMES, Hook, constant_time_equal
 
@@ -136,7 +136,7 @@ def _valid_cloud_event(hook: Hook) -> Event:
     with suppress(InvalidDocument):
         if event := only_event(cloud_events(hook.headers, content_type, hook.body), content_type):
             event_of(event, identity="", now="")
-            return event
+            return {} if event["type"].startswith(CLUSTER_EVENT_PREFIX) else event
     return {}
 
 

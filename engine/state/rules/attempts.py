@@ -102,7 +102,7 @@ def _lose_sight(
 ) -> Generator[Event, None, None]:
     """End a run whose remote work cannot be observed, unless there is time to try again.
 
-    The watchdog then finds the attempt untracked, and has it leased to the leader once more.
+    The watchdog then finds the attempt untracked, and has it leased to the leader again.
     """
     if result.retry_after_us is None or is_overdue(state, execution):
         yield from end_as_unknown(state, execution, result, context)

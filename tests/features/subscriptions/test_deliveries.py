@@ -289,6 +289,20 @@ async def test_a_resend_since_a_time_skips_no_waiting_event(program, tmp_path):
 
 
 @pytest.mark.slow
+async def test_a_resend_since_a_time_keeps_the_order_of_a_key(program, tmp_path):
+    async with scratch_door(tmp_path) as (door, client):
+        await subscribe(client, "crm", program.url, key="'same'")
+        async with run_manager(door):
+            await send(client, (0, {}), (1, {}))
+            await settled(door, client)
+        await send(client, (2, {}))
+        await resend(client, door.clock.now_us() - 60_000_000)
+        async with run_manager(door):
+            await settled(door, client)
+    assert accepted(program) == [0, 1, 0, 1, 2]
+
+
+@pytest.mark.slow
 async def test_nothing_is_repeated_or_blocked_behind_a_waiting_event(
     program, tmp_path, monkeypatch
 ):

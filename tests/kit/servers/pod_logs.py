@@ -12,6 +12,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from urllib.parse import parse_qsl, urlsplit
 
+from engine.core.clock import SystemClock
+
 
 class ContainerLog:
     """One container's log. As in Kubernetes, a new reader sees only what follows a rotation."""
@@ -25,7 +27,8 @@ class ContainerLog:
     def write(self, data: bytes) -> None:
         """Append output. Empty data closes the log."""
         with self._changed:
-            self._pieces += [(datetime.now(UTC), line) for line in data.splitlines(keepends=True)]
+            now = datetime.fromtimestamp(SystemClock().now_us() / 1e6, UTC)
+            self._pieces += [(now, line) for line in data.splitlines(keepends=True)]
             self._is_closed = not data
             self._changed.notify_all()
 
