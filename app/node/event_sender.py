@@ -62,7 +62,7 @@ class EventRequestBuilder:
         server = find(f"{CONNECTION}/{name}") if name else None
         scheme = connection_of(server.body["url"]).scheme if server else "http"
         if scheme in WEB:
-            self._protocol = "http"
+            self.protocol = "http"
             webhook = Webhook(
                 url=spec.url or spec.topic,
                 method="POST",
@@ -72,15 +72,15 @@ class EventRequestBuilder:
             )
             job = structs.replace(job, webhook=webhook)
         else:
-            self._protocol = protocol_of(scheme)
-            options = PROTOCOLS.get(self._protocol)
+            self.protocol = protocol_of(scheme)
+            options = PROTOCOLS.get(self.protocol)
             if options is None or not issubclass(options, Message):
                 raise ValueError(f"a {scheme}:// connection cannot be used to deliver events")
             self._message = options
             target_options = {"connection": name, options.PLACE: spec.topic}
             options.model_validate(target_options)
             job = structs.replace(
-                job, target=Target(protocol=self._protocol, options=target_options)
+                job, target=Target(protocol=self.protocol, options=target_options)
             )
         self._job = Job(
             id=subscription.key,
@@ -101,7 +101,7 @@ class EventRequestBuilder:
             webhook = structs.replace(job.spec.webhook, body=text)
             job = structs.replace(job, spec=structs.replace(job.spec, webhook=webhook))
         else:
-            binding = BINDINGS.get(self._protocol, KAFKA)
+            binding = BINDINGS.get(self.protocol, KAFKA)
             overrides = {"body": text, "headers": {binding.content_type: STRUCTURED}}
             if self._message.KEY and key:
                 overrides[self._message.KEY] = key

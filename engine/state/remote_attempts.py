@@ -8,12 +8,18 @@ A SQL statement or SSH command is stopped in the same way, but no other leader c
 
 from __future__ import annotations
 
+from typing import Final
+
 from msgspec import structs
 
+from engine.core.clock import SECOND_US
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Lease, Status
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.state import State
+
+RETRACKING_US: Final = 60 * SECOND_US
+"""How long after a timeout or cancellation an attempt is tracked again with fresh credentials."""
 
 
 def is_tracked(state: State, run: Execution) -> bool:
@@ -43,7 +49,7 @@ def is_stop_unconfirmed(state: State, run: Execution, result: AttemptResult) -> 
 
 def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Execution:
     """Return the attempt with a lease under which the current leader tracks or stops its work."""
-    lease = Lease(heard_us=state.now, stop_reason=run.stop_reason or stop_reason)
+    lease = run.lease if run.stop_reason else Lease(heard_us=state.now, stop_reason=stop_reason)
     if has_session_work(state, run):  # it stays with the leader that sent it
         return structs.replace(run, lease=lease)
     return structs.replace(run, epoch=state.epoch, node=state.leader, lease=lease)
@@ -51,8 +57,10 @@ def lease_to_leader(state: State, run: Execution, stop_reason: str = "") -> Exec
 
 def is_overdue(state: State, run: Execution) -> bool:
     """Return whether it is too late to try again to track an attempt's work."""
-    timeout_us = state.dispatched_version(run).spec.timeout_us
-    return bool(run.stop_reason) or state.now > run.attempt_started_us + timeout_us
+    end_us = run.attempt_started_us + state.dispatched_version(run).spec.timeout_us
+    if run.lease and run.stop_reason:
+        end_us = run.lease.heard_us
+    return state.now > end_us + RETRACKING_US
 
 
 def is_out_of_sight(state: State, run: Execution, lost: AttemptResult) -> bool:

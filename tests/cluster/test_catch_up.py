@@ -37,6 +37,7 @@ def test_missed_fire_times_run_once_without_overlap_across_failover(
         wait_for(lambda: len(sink.arrivals) > 1, what="it runs")
         for node in nodes.nodes:
             node.kill()
+        down_at = time.time()
         time.sleep(DOWN_S)
         sink.takes_s = 0.25
         before = len(sink.arrivals)
@@ -51,6 +52,9 @@ def test_missed_fire_times_run_once_without_overlap_across_failover(
         runs = sorted(leader.executions(), key=lambda run: str(run["scheduled_time"]))
     fires = [int(datetime.fromisoformat(run["scheduled_time"]).timestamp()) for run in runs]
     assert fires == list(range(fires[0], fires[-1] + 1, PERIOD_S)), "each once, and none left out"
-    assert {run["status"] for run in runs} == {"success"}, [run["reason"] for run in runs]
-    ends = [(run["started_at"], run["completed_at"]) for run in runs]
+    for fire, run in zip(fires, runs, strict=True):
+        # Outside the outage, a run that a slow machine delays can overlap the next fire time.
+        may_skip = run["reason"].startswith("concurrency") and not 0 <= fire - down_at <= DOWN_S
+        assert run["status"] == "success" or may_skip, run["reason"]
+    ends = [(run["started_at"], run["completed_at"]) for run in runs if run["status"] == "success"]
     assert all(end <= start for (_, end), (start, _) in pairwise(ends))

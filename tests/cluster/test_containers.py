@@ -24,15 +24,15 @@ def test_the_next_leader_reattaches_to_a_running_container(tmp_path: Path) -> No
             document = {"name": "a", "schedule": "@yearly", "dispatch": dispatch}
             job = leader.request("POST", "/api/v1/jobs", json=document)["id"]
             run = leader.request("POST", f"/api/v1/jobs/{job}/trigger")["id"]
-            wait_for(podman.containers, what="it runs")
+            path = f"/api/v1/executions/{run}"
+            wait_for(lambda: leader.request("GET", f"{path}/output")["text"], what="it runs")
             leader.kill()
-            leader, path = nodes.leader(), f"/api/v1/executions/{run}"
-            wait_for(lambda: leader.request("GET", path)["attempts"] > 1, what="it is followed")
+            leader = nodes.leader()
+            wait_for(lambda: leader.request("GET", f"{path}/output")["text"], what="it is followed")
             (container,) = podman.containers()
             podman.go_on()
             wait_for(lambda: leader.request("GET", path)["status"] == "success", what="its end")
-            *lost, last = leader.request("GET", path)["attempts_detail"]
-            assert {attempt["outcome"] for attempt in lost} == {"lost"}
+            (last,) = leader.request("GET", path)["attempts_detail"]
             assert (last["outcome"], last["response"]) == ("success", "one\ntwo\n")
             assert [listed["Id"] for listed in podman.containers()] == [container["Id"]]
     finally:

@@ -214,6 +214,9 @@ class Delivery:
                 continue
             mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
             identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
+            if name == REPLAY and self._requests.protocol == "nats":
+                # JetStream would discard the event as a duplicate.
+                identity = started_execution_id(f"{identity} {self.ranges[name].upto}", mark)
             pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
             try:
                 if is_wanted and self._passes_filter(event):

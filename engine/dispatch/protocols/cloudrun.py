@@ -224,10 +224,11 @@ class Execution(RemoteWork):
         return ""
 
     async def stop(self) -> bool:
+        if await self.has_ended(is_cached=False):
+            return True
         if _completion_condition(self._execution).get("executionReason") not in CANCELLED_REASONS:
-            with suppress(Refusal):  # it may have just ended
-                await self._call_api("POST", f"{self.name}:cancel", {})
-        return await self.has_ended(is_cached=False)
+            await self._call_api("POST", f"{self.name}:cancel", {})
+        return False
 
     async def _paginate(self, path: str, field: str) -> AsyncIterator[Json]:
         """Yield the items from all pages of a Cloud Run list request."""

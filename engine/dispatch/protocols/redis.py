@@ -14,6 +14,7 @@ from contextlib import suppress
 from itertools import chain
 from typing import Any, Final
 
+import redis  # noqa: F401  # threads that begin with different submodules can deadlock
 from redis.asyncio import Connection as Plain
 from redis.asyncio import SSLConnection
 from redis.exceptions import NoPermissionError, RedisError, ResponseError

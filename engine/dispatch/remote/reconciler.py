@@ -97,7 +97,7 @@ class Reconciler:
             self._report(self._vanished(str(error)))
         except (Refusal, NotSent) as error:
             if self._may_exist:  # the cluster has it tracked again, with current credentials
-                self._report(self._lost(f"its status cannot be read: {error}"))
+                self._report(self._lost(f"the server refuses to show or stop it: {error}"))
             else:
                 self._report(failure_result(self._progress, error))
         except Exception as error:

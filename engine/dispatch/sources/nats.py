@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
+import nats  # noqa: F401  # threads that begin with different submodules can deadlock
 from nats.aio.msg import Msg
 from nats.errors import TimeoutError as NothingCame
 from nats.js.api import ConsumerConfig, DeliverPolicy, RetentionPolicy

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 import orjson
+import redis  # noqa: F401  # threads that begin with different submodules can deadlock
 from redis.exceptions import ResponseError
 
 from engine.core.clock import rfc3339

@@ -43,7 +43,9 @@ def test_a_new_leader_continues_the_attempt_if_it_can(machine, level, url, leade
 def test_a_cancellation_survives_a_failover_and_waits_for_the_server(machine, outcome, status):
     machine.ok(CancelExecution(id=(run := start(machine))))
     fail_over(machine)
+    machine.report(run, "lost")  # its credentials were rotated
     assert machine.runs[run].stop_reason
+    machine.now += HOUR
     machine.report(run, outcome)
     assert machine.end(run).status == status
 
