@@ -13,7 +13,7 @@ from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.english import counted
 from engine.core.ids import Instant
-from engine.core.system.files import flush_file
+from engine.core.system.files import flush_data, flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
 from engine.model.ownership import SUSPENSION_ALARM
@@ -240,6 +240,7 @@ def _can_write_file(probe: Path) -> bool:
         with probe.open("wb") as file:
             file.write(bytes(PROBE_BYTES))
             file.flush()
+            flush_data(file.fileno())  # as the journal does
             flush_file(file.fileno())
     except OSError:
         return False

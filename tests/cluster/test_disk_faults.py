@@ -85,8 +85,8 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
         )
         wait_for(lambda: len(sink.arrivals) > 2, what="the job fires")
         assert leader.pid is not None
-        path = leader.data_dir / "raft" / "raft.journal"
-        with failing(leader.pid, calls, fault, path=path if calls == "write" else None):
+        paths = leader.data_dir / "raft" / "raft.journal", leader.data_dir / "probe"
+        with failing(leader.pid, calls, fault, paths=paths if calls == "write" else ()):
             wait_for(
                 lambda: words in health_problem(leader), what=f"{leader.name} says what ails it"
             )
@@ -98,7 +98,6 @@ def test_a_leader_with_disk_errors_reports_them_steps_down_and_recovers(
             begun = len(sink.arrivals)
             wait_for(lambda: len(sink.arrivals) > begun + 2, what="the job goes on")
             created |= create(successor, 5, sink.url, "during")
-            # The node restarts every few seconds to try the disk again, so any request may miss it.
             for report in (health_problem, alarms, cli_status, write_error):
                 wait_for(
                     lambda report=report: words in report(leader),

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import subprocess
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from tests.kit.cluster import wait_for
@@ -12,18 +12,18 @@ from tests.kit.programs import require_program
 
 
 @contextlib.contextmanager
-def failing(pid: int, calls: str, fault: str, *, path: Path | None = None) -> Iterator[None]:
+def failing(pid: int, calls: str, fault: str, *, paths: Sequence[Path] = ()) -> Iterator[None]:
     """Inject a fault into system calls of a process while the block runs.
 
     Args:
         pid: a running process, which behaves normally again after the block.
         calls: comma-separated names of system calls.
         fault: in strace syntax, such as `error=EIO` or `delay_enter=900ms`.
-        path: if given, only calls on this file are affected.
+        paths: if given, only calls on these files are affected.
     """
     command = [require_program("strace"), "-f", "-qq", "-o", "/dev/null", "-p", str(pid)]
     command += ["-e", f"trace={calls}", "-e", f"inject={calls}:{fault}"]
-    if path is not None:
+    for path in paths:
         command += ["-P", str(path)]
     tracer = subprocess.Popen(command)
     try:
