@@ -93,7 +93,7 @@ def test_the_invariants_hold_for_features_together(name, make_world, count, expe
     assert [event for event in expected if not seen[event]] == []
 
 
-@pytest.mark.parametrize("seed", range(6))
+@pytest.mark.parametrize("seed", [*range(6), 6625, 7520, 10657])
 def test_an_operator_repairs_failures_without_wrong_or_repeated_work(seed: int) -> None:
     simulation = RepairWorld(seed)
     simulation.run()  # raises an error if an invariant is violated

@@ -11,9 +11,11 @@ chosen AS (
     FROM executions WHERE status = 'success' AND id IN (FROM repeated)
 ),
 {work},
+dated AS (
+    SELECT *, max(completed_at) FILTER (trigger <> 'replay') OVER (PARTITION BY job_id, work) AS lost_at FROM linked
+),
 latest AS (
-    SELECT *, max(completed_at) FILTER (trigger <> 'replay') OVER same_work AS lost_at
-    FROM linked WHERE {outcome} IN ('succeeded', 'failed')
+    FROM dated WHERE {outcome} IN ('succeeded', 'failed')
     WINDOW same_work AS (PARTITION BY job_id, work)
     QUALIFY row_number() OVER (same_work ORDER BY raft_index DESC, raft_pos DESC) = 1
         -- Only a failed backfill overrides a success; see `is_decisive`.
