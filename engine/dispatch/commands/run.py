@@ -85,7 +85,8 @@ async def _wait_for_result(
         except asyncio.CancelledError:
             try:
                 process.terminate()
-                await (box or process).wait()
+                # Before Python 3.11.3, timeouts do not work in a task that is being cancelled.
+                await asyncio.create_task((box or process).wait())
                 output.final_text()  # publishes the last output of its cleanup
             finally:
                 for transport in transports:

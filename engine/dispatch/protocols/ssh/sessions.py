@@ -70,9 +70,8 @@ class Session(SSHClientSession[bytes]):
             if not self._finished.is_set():
                 self._timed_out = True
                 self._channel.write_eof()
-                with suppress(TimeoutError):
-                    async with asyncio.timeout(grace_s + KILL_WAIT_S):
-                        await self._finished.wait()
+                with suppress(TimeoutError):  # `asyncio.timeout` fails here before Python 3.11.3
+                    await asyncio.wait_for(self._finished.wait(), grace_s + KILL_WAIT_S)
                 if self._status is None and not self._signal:
                     self._error = UNCONFIRMED_SUFFIX
             raise
