@@ -21,6 +21,7 @@ from typing import Final, TypeVar
 from msgspec import structs
 
 from engine.core.clock import SECOND_US, Clock, from_datetime
+from engine.core.containment import contained
 from engine.dispatch.carrier import failure_result
 from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import Request, TargetRejection
@@ -154,7 +155,7 @@ class Reconciler:
             began_us = max(created_us, self.request.execution.attempt_started_us)
             self._began_s = self._loop.time() - max(0, self._clock.now_us() - began_us) / SECOND_US
         self._exists = self._progress.reached = True
-        self._follower = asyncio.create_task(work.follow())
+        self._follower = asyncio.create_task(_follow(work))
         self._update_timeout()
         return True
 
@@ -285,6 +286,12 @@ class Reconciler:
         reply = self.work.current_reply() if self.work else EMPTY_REPLY
         self._progress.reached = True
         return self._progress.finish(reply, error, AttemptOutcome.LOST, is_final=is_final)
+
+
+async def _follow(work: RemoteWork) -> None:
+    """Collect live output. An error is reported, and does not affect the result."""
+    with contained("run", work.request.execution.id):
+        await work.follow()
 
 
 def _as_own_failure(work: RemoteWork, result: AttemptResult) -> AttemptResult:

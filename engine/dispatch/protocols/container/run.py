@@ -104,7 +104,9 @@ class ContainerRun(RemoteWork):
         return self._container is None or not self._container.is_running
 
     async def follow(self) -> None:
-        await asyncio.gather(self._wait_for_exit(), self._follow_log(), self._measure())
+        async with asyncio.TaskGroup() as tasks:
+            for follower in (self._wait_for_exit, self._follow_log, self._measure):
+                tasks.create_task(follower())
 
     async def _wait_for_exit(self) -> None:
         with suppress(Refused, OSError):  # a regular check then notices the exit

@@ -200,7 +200,9 @@ class KubernetesRun(RemoteWork):
             self.changed.clear()
 
     async def follow(self) -> None:
-        await asyncio.gather(self._logs.follow(self._sorted_pods), self._explain_missing_pods())
+        async with asyncio.TaskGroup() as tasks:
+            tasks.create_task(self._logs.follow(self._sorted_pods))
+            tasks.create_task(self._explain_missing_pods())
 
     async def _explain_missing_pods(self) -> None:
         """Show why the Job has no pod, such as an exceeded quota or a missing service account."""
