@@ -14,8 +14,12 @@ class RaftConfig:
     """A node's Raft configuration.
 
     Attributes:
-        address: the "host:port" that this node binds, unique in the cluster.
-        peers: the addresses of the other nodes; empty for a single node.
+        address: the "host:port" at which other nodes reach this one, unique in the cluster.
+        listen: the "host:port" that this node binds; by default, `address`.
+        name: the node's ID.
+        peers: the addresses of the other nodes in the settings. They are the members until the
+            log has its own.
+        is_standby: whether the node is only being inspected, and so contacts no other node.
         data_dir: the directory for the journal and the snapshot.
         secret: the cluster's shared secret; required unless all nodes are on loopback.
         previous_secret: the secret being replaced, still accepted from nodes that use it.
@@ -30,7 +34,10 @@ class RaftConfig:
     """
 
     address: str
+    listen: str = ""
+    name: str = ""
     peers: tuple[str, ...] = ()
+    is_standby: bool = False
     data_dir: Path
     secret: str = ""
     previous_secret: str = ""

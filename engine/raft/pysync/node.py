@@ -134,7 +134,7 @@ class RaftNode:
             partial(FaultInjectingTransport, self.links),
             self._time,
             password=config.secrets or None,
-            bindAddress=resolve_bind_address(config.address),
+            bindAddress=resolve_bind_address(config.listen or config.address),
             raftMinTimeout=low,
             raftMaxTimeout=high,
             appendEntriesPeriod=min(0.1, low / 5),

@@ -1,0 +1,142 @@
+"""A cluster's identity and members, and the file in which a node stores them."""
+
+from __future__ import annotations
+
+import secrets
+from pathlib import Path
+from typing import Final
+
+import msgspec
+from msgspec.structs import replace
+
+from engine.core.errors import ChronosError, CorruptData
+from engine.core.files import write_atomically
+
+FILE: Final = "membership.json"
+CONFIRMED_VERSION: Final = 2
+"""The first version that is written after every member has stored the cluster's identity."""
+
+
+class MembershipError(ChronosError):
+    """A change of members, or a start with this data directory, would be unsafe."""
+
+
+class Member(msgspec.Struct, frozen=True):
+    """One node of a cluster.
+
+    Attributes:
+        address: the Raft address at which the other nodes reach it.
+        name: its node ID.
+        is_voter: False for a learner, which receives the log but is not part of the quorum.
+        is_static: whether it came from `cluster.raft.peers`, and so leaves when that list omits it.
+    """
+
+    address: str
+    name: str = ""
+    is_voter: bool = True
+    is_static: bool = True
+
+
+class Membership(msgspec.Struct, frozen=True, kw_only=True):
+    """One version of a cluster's configuration. Each change is a log entry with the next version.
+
+    Attributes:
+        version: 0 while the members come from the settings, because the log has none yet.
+        cluster_id: identifies the cluster to users, backups and cold storage.
+        predecessors: the clusters that this one was restored or recovered from, newest first.
+        log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
+            ID, and when a single node changes its address, because that node may be a copy.
+        parent_log_id: the log that this one continues, if any; "" for one of an older release.
+        former_members: the parent log's addresses, until this log's first leader has checked that
+            they have no leader.
+        known_peers: the leader's `cluster.raft.peers` when it wrote this version.
+    """
+
+    version: int = 0
+    members: tuple[Member, ...] = ()
+    cluster_id: str = ""
+    predecessors: tuple[str, ...] = ()
+    log_id: str = ""
+    parent_log_id: str | None = None
+    former_members: tuple[str, ...] = ()
+    known_peers: tuple[str, ...] = ()
+
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether every member has the identity, so that a node without it is a stranger."""
+        return self.version >= CONFIRMED_VERSION
+
+    @property
+    def addresses(self) -> set[str]:
+        return {member.address for member in self.members}
+
+    @property
+    def voters(self) -> set[str]:
+        return {member.address for member in self.members if member.is_voter}
+
+    def find(self, node: str) -> Member | None:
+        """Return the member with this name or address."""
+        return next((m for m in self.members if node in (m.name, m.address)), None)
+
+    def without(self, address: str) -> Membership:
+        return replace(self, members=tuple(m for m in self.members if m.address != address))
+
+    def with_member(self, member: Member) -> Membership:
+        """Return the membership with a member added, or replacing the one at its address."""
+        return replace(self, members=(*self.without(member.address).members, member))
+
+    def successor(self) -> Membership:
+        """Return the identity of a new cluster that continues this one's data.
+
+        Its only member is the node that starts with it.
+        """
+        return Membership(
+            version=CONFIRMED_VERSION,
+            cluster_id=new_identifier(),
+            predecessors=tuple(filter(None, (self.cluster_id, *self.predecessors))),
+            log_id=new_identifier(),
+            parent_log_id=self.log_id,
+            former_members=tuple(sorted(self.addresses)),
+        )
+
+
+class StoredMembership(msgspec.Struct, frozen=True):
+    """The newest membership that a node knows to be committed.
+
+    Attributes:
+        address: the node that owns the data directory; "" until a restored one is started.
+        is_diverged: whether the node has run alone from an outdated copy of its data.
+    """
+
+    membership: Membership = Membership()
+    address: str = ""
+    is_diverged: bool = False
+
+
+def new_identifier() -> str:
+    return secrets.token_hex(8)
+
+
+def read_membership(folder: Path) -> StoredMembership:
+    """Read the membership in a node's `raft` folder. Its version is 0 if there is none.
+
+    Raises:
+        CorruptData: the file is damaged.
+    """
+    path = folder / FILE
+    try:
+        return msgspec.json.decode(path.read_bytes(), type=StoredMembership)
+    except FileNotFoundError:
+        return StoredMembership()
+    except msgspec.DecodeError as error:
+        raise CorruptData(
+            f"{path} is damaged ({error}); join the cluster again with an empty data directory, "
+            "or delete the file if this is the only node"
+        ) from error
+
+
+def write_membership(folder: Path, stored: StoredMembership) -> None:
+    """Durably replace the membership in a node's `raft` folder."""
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    text = msgspec.json.format(msgspec.json.encode(stored))
+    write_atomically(folder / FILE, text, fsync=True, private=True)
