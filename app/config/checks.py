@@ -7,8 +7,8 @@ from dataclasses import replace
 
 from app.config.auth import AuthSettings
 from app.config.node import Config
-from app.config.sections import TlsSettings
-from app.config.values import SECRET_LENGTH_MIN, is_loopback, split_address
+from app.config.sections import ListenerSettings, TlsSettings
+from app.config.values import SECRET_LENGTH_MIN, split_address
 from engine.core.certificates import (
     accepts_own_certificate,
     certificate_file_problems,
@@ -17,13 +17,11 @@ from engine.core.certificates import (
 from engine.core.errors import Problem
 
 
-def _listeners(config: Config) -> dict[str, str]:
-    addresses = {
-        "server.http.address": config.server.http.address,
-        "cluster.raft.address": config.cluster.raft.address,
-        "server.keda.address": config.server.keda.address,
-    }
-    return {field: address for field, address in addresses.items() if address is not None}
+def _listeners(config: Config) -> dict[str, ListenerSettings]:
+    listeners = {"server.http": config.server.http, "cluster.raft": config.cluster.raft}
+    if config.server.keda.address is not None:
+        listeners["server.keda"] = ListenerSettings(address=config.server.keda.address)
+    return listeners
 
 
 def with_default_auth(config: Config) -> Config:
@@ -33,11 +31,17 @@ def with_default_auth(config: Config) -> Config:
     explicit `auth.type` is left unchanged.
     """
     auth = config.auth
-    is_alone = all(map(is_loopback, _listeners(config).values()))
+    is_alone = not any(listener.exposed_address for listener in _listeners(config).values())
     if "type" in auth.model_fields_set or (is_alone and not _has_provider(auth)):
         return config
     auth = auth.model_copy(update={"type": "api_key"})
     return config.model_copy(update={"auth": auth})
+
+
+def _exposure(section: str, listener: ListenerSettings) -> str:
+    """Return the setting that exposes a listener to other machines, with its value."""
+    key = "listen" if listener.exposed_address == listener.listen else "address"
+    return f"{section}.{key} is {listener.exposed_address}"
 
 
 def _has_provider(auth: AuthSettings) -> bool:
@@ -47,15 +51,18 @@ def _has_provider(auth: AuthSettings) -> bool:
 def find_setting_conflicts(config: Config) -> list[Problem]:
     """Return a problem for each unsafe or conflicting setting, under its dotted key."""
     problems = [*_tls_problems(config)]
-    listeners = _listeners(config)
+    http = config.server.http
     hint = "remove auth.type to require authentication, or listen on 127.0.0.1"
-    for field, address in [*listeners.items()][1:]:
-        if address == config.server.http.address and split_address(address)[1]:
-            reason = f"is {address}, which server.http.address already uses"
+    for section, listener in _listeners(config).items():
+        bound = listener.bind_address
+        if listener is not http and bound == http.bind_address and split_address(bound)[1]:
+            reason = f"is {bound}, which server.http.{http.bind_key} already uses"
+            field = f"{section}.{listener.bind_key}"
             problems.append(Problem(field, reason, "use a different port"))
-    for field, address in listeners.items():
-        if config.auth.type == "none" and not is_loopback(address):
-            reason = f"type none needs every listener on loopback, but {field} is {address}"
+        if config.auth.type == "none" and listener.exposed_address:
+            reason = (
+                f"type none needs every listener on loopback, but {_exposure(section, listener)}"
+            )
             problems.append(Problem("auth.type", reason, hint))
     if config.auth.type == "none" and "*" in config.server.http.cors_origins:
         reason = "'*' would let any web page control this node, because authentication is off"
@@ -69,8 +76,8 @@ def find_setting_conflicts(config: Config) -> list[Problem]:
         problems.append(
             Problem("cluster.standby", reason, "set peers: [], or start the node with --standby")
         )
-    if not is_loopback(raft.address) and len(raft.secret) < SECRET_LENGTH_MIN:
-        reason = f"is required when cluster.raft.address is {raft.address}"
+    if raft.exposed_address and len(raft.secret) < SECRET_LENGTH_MIN:
+        reason = f"is required when {_exposure('cluster.raft', raft)}"
         hint = f"use at least {SECRET_LENGTH_MIN} random characters, the same on every node"
         problems.append(Problem("cluster.raft.secret", reason, hint))
     if raft.previous_secret and len(raft.previous_secret) < SECRET_LENGTH_MIN:

@@ -24,6 +24,7 @@ def raft_config(config: Config) -> RaftConfig:
     raft = config.cluster.raft
     return RaftConfig(
         address=raft.address,
+        listen=raft.bind_address,
         peers=raft.peers,
         data_dir=config.cluster.data_dir / "raft",
         secret=raft.secret,

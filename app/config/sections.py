@@ -28,6 +28,7 @@ from app.config.values import (
     RateText,
     SenderNames,
     WebAddress,
+    is_loopback,
 )
 from engine.core.certificates import TlsFiles
 
@@ -35,7 +36,33 @@ AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
 ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
 
 
-class RaftSettings(Section):
+class ListenerSettings(Section):
+    """A server's advertised `address`, and the address to `listen` on if that differs."""
+
+    address: Address
+    listen: Address | None = None
+
+    @property
+    def bind_address(self) -> str:
+        return self.listen or self.address
+
+    @property
+    def exposed_address(self) -> str | None:
+        """An address at which other machines may reach the server, or None if there is none.
+
+        The advertised address counts even if the server listens on loopback, because a proxy or
+        a tunnel then forwards connections to it.
+        """
+        addresses = (self.bind_address, self.address)
+        return next((address for address in addresses if not is_loopback(address)), None)
+
+    @property
+    def bind_key(self) -> str:
+        """The key that sets `bind_address`, for error messages."""
+        return "listen" if self.listen else "address"
+
+
+class RaftSettings(ListenerSettings):
     """Raft consensus settings.
 
     `secret` is shared by all nodes; if it is empty, traffic between nodes is not encrypted. While
@@ -118,8 +145,8 @@ class LimitSettings(Section):
     per_caller: RateText = "60000/m"
 
 
-class HttpServerSettings(Section):
-    """The REST API's listen address, TLS, rate limits, allowed origins and timeouts."""
+class HttpServerSettings(ListenerSettings):
+    """The REST API's addresses, TLS, rate limits, allowed origins and timeouts."""
 
     address: Address = "127.0.0.1:8080"
     tls: TlsSettings = TlsSettings()

@@ -27,10 +27,12 @@ def check_ports(config: Config) -> None:
         PortUnavailable: an address is unavailable. The message names the port and its setting.
     """
     listeners = {
-        "server.http.address": (config.server.http.address, "--http"),
-        "cluster.raft.address": (config.cluster.raft.address, "--raft"),
+        "server.http": (config.server.http, "--http"),
+        "cluster.raft": (config.cluster.raft, "--raft"),
     }
-    for setting, (address, flag) in listeners.items():
+    for section, (listener, flag) in listeners.items():
+        address = listener.bind_address
+        setting = f"{section}.listen" if listener.listen else f"{flag} or {section}.address"
         end = time.monotonic() + PORT_WAIT_S
         while (refusal := listen_error(address)) == errno.EADDRINUSE and time.monotonic() < end:
             time.sleep(0.1)
@@ -40,8 +42,7 @@ def check_ports(config: Config) -> None:
                 "another program is listening on it" if is_in_use else os.strerror(refusal).lower()
             )
             raise PortUnavailable(
-                f"cannot listen on {address}: {reason}; choose another address with "
-                f"{flag} or {setting}"
+                f"cannot listen on {address}: {reason}; choose another address with {setting}"
             )
 
 

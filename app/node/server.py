@@ -48,7 +48,7 @@ class ApiServer:
         self, services: Services, config: Config, on_over: Callable[[], None], callers_max: int
     ):
         self._on_over = on_over
-        self._address = config.server.http.address
+        self._address = config.server.http.bind_address
         host, port = split_address(self._address)
         files = config.server.http.tls.files
         self._callers_max = callers_max

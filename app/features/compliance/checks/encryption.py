@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import Final
 
 from app.config.component_settings import http_settings
-from app.config.load import is_loopback
 from app.features.assistant.settings import AssistantSettings
 from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
@@ -36,13 +35,13 @@ def encrypted_api(services: Services, findings: Findings) -> None:
     http = services.config.server.http
     if http.tls.files is not None:
         findings.passed(f"This node's API at {http.address} uses TLS")
-    elif is_loopback(http.address):
+    elif not http.exposed_address:
         findings.manual(
             f"This node's API listens at {http.address} without TLS, and Chronos cannot see "
             "whether a proxy in front of it uses TLS"
         )
     else:
-        findings.failed(f"This node's API at {http.address} does not use TLS")
+        findings.failed(f"This node's API at {http.exposed_address} does not use TLS")
 
 
 @check("Set cluster.raft.secret on every node.")

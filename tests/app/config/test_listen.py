@@ -1,0 +1,34 @@
+"""A listener is private only if both its listening and its advertised address are on loopback."""
+
+import pytest
+
+from app.config.load import load_config
+from engine.core.errors import InvalidDocument
+
+EXPOSED = pytest.mark.parametrize(
+    ("listener", "key"),
+    [
+        ({"listen": "0.0.0.0:9000"}, "listen"),
+        ({"listen": "[::]:9000"}, "listen"),
+        ({"listen": "127.0.0.1:9000", "address": "node.example:9000"}, "address"),
+    ],
+)
+
+
+@EXPOSED
+def test_an_exposed_api_needs_authentication(listener: dict[str, str], key: str) -> None:
+    settings = {"server": {"http": listener}}
+    assert load_config(None, settings).auth.type == "api_key"
+    with pytest.raises(InvalidDocument, match=f"server.http.{key} is"):
+        load_config(None, {**settings, "auth": {"type": "none"}})
+
+
+@EXPOSED
+def test_exposed_raft_needs_a_secret(listener: dict[str, str], key: str) -> None:
+    with pytest.raises(InvalidDocument, match=f"required when cluster.raft.{key} is"):
+        load_config(None, {"cluster": {"raft": listener}})
+
+
+def test_two_servers_cannot_listen_on_one_port() -> None:
+    with pytest.raises(InvalidDocument, match=r"server\.http\.listen already uses"):
+        load_config(None, {"server": {"http": {"listen": "127.0.0.1:7000"}}})
