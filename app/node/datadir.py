@@ -22,6 +22,7 @@ import structlog
 
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import open_atomically
+from engine.raft.membership import StoredMembership, read_membership, write_membership
 
 log = structlog.get_logger(__name__)
 
@@ -197,7 +198,7 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
 
 
 def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
-    """Verify a backup archive, restore its files and return its manifest.
+    """Verify a backup archive, restore its files as a new cluster, and return its manifest.
 
     Args:
         archive: an archive that `back_up` wrote.
@@ -210,7 +211,10 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
         DataDirTaken: the directory contains data, and `replace` is false.
     """
     with replacing_data_dir(data_dir, replace=replace) as fresh:
-        return _extract(archive, fresh)
+        manifest = _extract(archive, fresh)
+        original = read_membership(fresh / "raft").membership
+        write_membership(fresh / "raft", StoredMembership(original.successor()))
+    return manifest
 
 
 @contextlib.contextmanager

@@ -9,6 +9,7 @@ from typing import Final
 import msgspec
 from msgspec.structs import replace
 
+from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import write_atomically
 
@@ -44,6 +45,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         version: 0 while the members come from the settings, because the log has none yet.
         cluster_id: identifies the cluster to users, backups and cold storage.
         predecessors: the clusters that this one was restored or recovered from, newest first.
+        restored_us: when it was restored or recovered, or 0. Older resources are inherited.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
             ID, and when a single node changes its address, because that node may be a copy.
         parent_log_id: the log that this one continues, if any; "" for one of an older release.
@@ -56,6 +58,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     members: tuple[Member, ...] = ()
     cluster_id: str = ""
     predecessors: tuple[str, ...] = ()
+    restored_us: int = 0
     log_id: str = ""
     parent_log_id: str | None = None
     former_members: tuple[str, ...] = ()
@@ -94,6 +97,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
             version=CONFIRMED_VERSION,
             cluster_id=new_identifier(),
             predecessors=tuple(filter(None, (self.cluster_id, *self.predecessors))),
+            restored_us=SystemClock().now_us(),
             log_id=new_identifier(),
             parent_log_id=self.log_id,
             former_members=tuple(sorted(self.addresses)),

@@ -4,9 +4,10 @@
                     /rows-000000000000000000-000000000000012000-001766556000000000
                     /log-000000000000012000-000000000000012345-001766556060000000
                     /module-SHA256, one for each plugin
+                    /cluster-LOG_ID, the identity and members of the cluster that wrote the chain
 
 A chain starts with a full copy, and each later piece continues where the previous one ends. A
-backup can therefore be read without the cluster, and no file is ever modified.
+backup can therefore be read without the cluster, and only the list of members is ever modified.
 """
 
 from __future__ import annotations
@@ -36,6 +37,7 @@ _NAME: Final = re.compile(r"(\d{8}T\d{6}Z)/(state|rows|log)-(\d{18})-(\d{18})-(\
 
 
 _MODULE: Final = re.compile(r"(\d{8}T\d{6}Z)/module-([0-9a-f]{64})")
+_IDENTITY: Final = re.compile(r"(\d{8}T\d{6}Z)/cluster-(\w+)")
 _lines = msgspec.msgpack.Decoder(list[Line])
 
 
@@ -71,6 +73,16 @@ class Module(NamedTuple):
         return f"module-{self.digest}"
 
 
+class Identity(NamedTuple):
+    """The file with the `Membership` of the cluster that wrote a chain."""
+
+    log_id: str
+
+    @property
+    def name(self) -> str:
+        return f"cluster-{self.log_id}"
+
+
 @dataclass(slots=True)
 class Chain:
     """A backup chain: its files in order, by kind. `size` is their total in bytes."""
@@ -81,6 +93,8 @@ class Chain:
     log: list[Piece] = field(default_factory=list)
     modules: set[str] = field(default_factory=set)
     size: int = 0
+    log_id: str = ""
+    """Identifies the Raft log that it copies. Chains of older releases have none."""
 
     @property
     def begun_us(self) -> Instant:
@@ -135,6 +149,9 @@ def chains_of(files: Iterable[tuple[str, int]]) -> list[Chain]:
             chain = chains[match[1]]
             chain.name, chain.size = match[1], chain.size + size
             chain.modules.add(match[2])
+        elif match := _IDENTITY.fullmatch(path):
+            chain = chains[match[1]]
+            chain.name, chain.log_id = match.groups()
     return list(chains.values())
 
 

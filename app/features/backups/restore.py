@@ -6,7 +6,10 @@ from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from app.features.backups.pieces import Module, Piece, RestorePlan, chains_of, unpack_entries
+from msgspec import structs
+
+from app.features.backups.lineage import select_chains, writer_of
+from app.features.backups.pieces import Chain, Module, Piece, RestorePlan, unpack_entries
 from app.features.backups.storage import Storage
 from app.features.plugins.catalog import modules_of
 from app.features.plugins.files import ModuleFiles
@@ -16,6 +19,7 @@ from engine.core.ids import Instant, new_request_id
 from engine.federation.register import Register
 from engine.history.store import History
 from engine.model.resource import PLUGIN, REGION
+from engine.raft.membership import StoredMembership, write_membership
 from engine.raft.pysync.bootstrap import write_initial_state
 from engine.raft.pysync.snapshots import SnapshotDamaged, open_snapshot
 from engine.raft.replica import Replica
@@ -42,6 +46,7 @@ def restore(
     until_us: Instant | None = None,
     *,
     is_new_region: bool = False,
+    chain_name: str = "",
 ) -> RestoredPosition:
     """Restore a data directory to a point in time, by default the backup's latest.
 
@@ -50,12 +55,16 @@ def restore(
         data_dir: the node's data directory, which must be empty.
         until_us: the point in time to restore.
         is_new_region: whether the result will be a new cluster alongside the original one.
+        chain_name: selects a cluster by its newest chain, if several have written to the location.
 
     Raises:
         NotInBackup: the backup does not cover that time.
         CorruptData: a piece is damaged.
     """
-    way = RestorePlan.up_to(chains_of(storage.files()), until_us)
+    chains = select_chains(storage, chain_name)
+    way = RestorePlan.up_to(chains, until_us)
+    chain = next(candidate for candidate in chains if candidate.name == way.chain)
+    identity = writer_of(storage, chain).successor()
     history = History(data_dir, node="restored", clock=SystemClock(), export_every_s=0)
     history.start()
     try:
@@ -74,6 +83,7 @@ def restore(
                 history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
         if is_new_region:
             reached = _detach_from_regions(replica, reached)
+            identity = structs.replace(identity, former_members=())  # they keep running
         if not history.wait_for(reached.entry, HISTORY_TIMEOUT_S):
             raise CorruptData(
                 "the restored run history could not be written to disk: "
@@ -81,25 +91,22 @@ def restore(
             )
         if erased := replica.view.erased_names():
             history.forget(erased)  # the backed-up rows may predate the erasure
-        _put_modules(storage, way.chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
+        _put_modules(storage, chain, modules_of(replica.view.resources(PLUGIN)), data_dir)
         write_initial_state(data_dir / "raft", reached.entry, replica.snapshot())
+        write_membership(data_dir / "raft", StoredMembership(identity))
     finally:
         history.stop()
     return reached
 
 
-def _put_modules(storage: Storage, chain: str, named: Iterable[str], data_dir: Path) -> None:
+def _put_modules(storage: Storage, chain: Chain, named: Iterable[str], data_dir: Path) -> None:
     """Restore plugin modules from a backup chain into the data directory."""
     files = ModuleFiles(data_dir / "plugins")
-    stored = next(
-        candidate.modules
-        for candidate in chains_of(storage.files(chain))
-        if candidate.name == chain
-    )
-    for digest in stored.intersection(named):
-        with storage.local(f"{chain}/{Module(digest).name}") as path:
+    for digest in chain.modules.intersection(named):
+        name = f"{chain.name}/{Module(digest).name}"
+        with storage.local(name) as path:
             if files.store(path.read_bytes()) != digest:
-                raise CorruptData(f"the backup file {chain}/{Module(digest).name} is damaged")
+                raise CorruptData(f"the backup file {name} is damaged")
 
 
 def _detach_from_regions(replica: Replica, reached: RestoredPosition) -> RestoredPosition:

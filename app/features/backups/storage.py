@@ -10,9 +10,12 @@ from hashlib import sha256
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
+import msgspec
+
 from app.features.backups.messages import StorageLocation
 from engine.core.errors import ChronosError
 from engine.core.files import open_atomically
+from engine.raft.membership import Membership
 
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
@@ -92,6 +95,19 @@ class Storage:
             copy.open("wb") as out,
         ):
             shutil.copyfileobj(file, out, PIECE_BYTES)
+
+    def read_identity(self, name: str) -> Membership:
+        """Read a file that names a cluster. The result is empty if there is no such file."""
+        with _wrap_os_errors():
+            if not self._fs.get_file_info(self._full_path(name)).is_file:
+                return Membership()
+        try:
+            with self.local(name) as path:
+                return msgspec.json.decode(path.read_bytes(), type=Membership)
+        except msgspec.DecodeError as error:
+            raise StorageAccessError(
+                f"{self._full_path(name)} is damaged ({error}): delete it"
+            ) from error
 
     def discard(self, name: str) -> None:
         """Delete a file from the storage location."""
