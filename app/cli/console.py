@@ -33,7 +33,7 @@ def console(
         typer.Option(
             "--url",
             help=(
-                "URL of the node to connect to. Defaults to CHRONOS_URL, or else an embedded node."
+                "Node URLs, separated by commas. Defaults to CHRONOS_URL, or else an embedded node."
             ),
         ),
     ] = None,

@@ -9,30 +9,28 @@ from pathlib import Path
 from typing import Any, Final
 
 from app.config.environment import user_config_dir
+from app.sdk.chronos_client.urls import split_urls
 
 NAME: Final = "sessions.json"
 
 
-def token_of(url: str) -> str | None:
-    """Return the saved session token for a node, or None if the user is not logged in."""
-    token = _read().get(_normalize_url(url), {}).get("token")
+def token_of(urls: str) -> str | None:
+    """Return the newest session token saved for any of these comma-separated nodes, or None."""
+    sessions = [session for url, session in _read().items() if url in split_urls(urls)]
+    sessions.sort(key=lambda session: str(session.get("expires_at")))
+    token = sessions[-1].get("token") if sessions else None
     return token if isinstance(token, str) else None
 
 
-def save_session(url: str, session: Mapping[str, Any]) -> Path:
-    """Save a session returned by the API, to use for all later calls to a node."""
-    return _write(_read() | {_normalize_url(url): session})
+def save_session(urls: str, session: Mapping[str, Any]) -> Path:
+    """Save a session returned by the API, to use for all later calls to these nodes."""
+    return _write(_read() | dict.fromkeys(split_urls(urls), session))
 
 
-def delete_session(url: str) -> None:
-    """Delete the saved session for a node."""
-    sessions = _read()
-    if sessions.pop(_normalize_url(url), None) is not None:
-        _write(sessions)
-
-
-def _normalize_url(url: str) -> str:
-    return (url if "://" in url else f"http://{url}").rstrip("/")
+def delete_session(urls: str) -> None:
+    """Delete the saved sessions for these nodes."""
+    if token_of(urls):
+        _write({url: session for url, session in _read().items() if url not in split_urls(urls)})
 
 
 def _read() -> dict[str, Mapping[str, Any]]:

@@ -27,7 +27,11 @@ NOT_REACHABLE: Final = 3
 Url = Annotated[
     str | None,
     typer.Option(
-        "--url", help="URL of a node. Defaults to CHRONOS_URL, or else http://127.0.0.1:8080."
+        "--url",
+        help=(
+            "URL of a node, or several separated by commas. Defaults to CHRONOS_URL, or else "
+            "http://127.0.0.1:8080."
+        ),
     ),
 ]
 ApiKey = Annotated[
@@ -74,7 +78,9 @@ def connected(
         patience_s: extra seconds to wait for a response, beyond the usual timeout.
         confirmed: behave as with `--linearizable`.
     """
-    from app.client.api import TIMEOUT_S, ApiClient  # `--help` starts faster without httpx
+    from httpx import InvalidURL  # `--help` starts faster without httpx
+
+    from app.client.api import TIMEOUT_S, ApiClient
 
     url, api_key, is_asked_for = context.find_root().obj
     confirmed = confirmed or is_asked_for
@@ -108,7 +114,7 @@ def connected(
                 " if the file is in another encoding, name it: chronosctl --encoding cp1252 ..."
             )
         raise typer.Exit(WRONG_USAGE) from None
-    except ValueError as error:
+    except (ValueError, InvalidURL) as error:
         # The URL or the document is so malformed that no request can be built.
         print_notice(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
@@ -145,6 +151,12 @@ def remedy(reason: str) -> str:
     >>> remedy("[SSL: CERTIFICATE_VERIFY_FAILED] self-signed certificate")
     'set CHRONOS_CA_FILE to the file of the authority that issued its certificate'
     """
+    if "certificate has expired" in reason or "certificate is not yet valid" in reason:
+        return "renew the node's certificate (server.http.tls.cert_file), or correct this clock"
+    if "ALERT_CERTIFICATE_EXPIRED" in reason:
+        return "renew your own certificate, which CHRONOS_CLIENT_CERT names"
+    if "certificate is not valid for" in reason:
+        return "use a host name or address that the node's certificate lists"
     if "CERTIFICATE_VERIFY_FAILED" in reason:
         return "set CHRONOS_CA_FILE to the file of the authority that issued its certificate"
     if "certificate required" in reason.lower().replace("_", " "):

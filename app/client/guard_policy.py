@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from app.client.connection import connection_options
+from app.client.connection import choose_node, connection_options
 from app.request_guard.exposure import Exposure, fetch_exposure
 from app.request_guard.rules import Policy, Request
 from engine.core.clock import SystemClock
@@ -49,7 +49,7 @@ class FrontendPolicy(Policy):
         now_us = self._clock.monotonic_us()
         if self._last is not None and now_us < self._valid_until_us:
             return self._last
-        url = self._node_url()
+        url = await choose_node(self._node_url())
         reported = await fetch_exposure(url, connection_options(url), local=False)
         if reported is not None:
             self._last = reported

@@ -14,7 +14,7 @@ import httpx
 from starlette.requests import Request
 from starlette.responses import StreamingResponse
 
-from app.client.connection import connection_options
+from app.client.connection import choose_node, connection_options
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
@@ -74,7 +74,7 @@ async def _listen(query: str, token: str, news: asyncio.Event) -> None:
     url, api_key = client_environment()
     credential = api_key or token
     headers = {"Authorization": f"Bearer {credential}"} if credential else {}
-    address = f"{url.rstrip('/')}/api/v1/events?{query}"
+    address = f"{await choose_node(url)}/api/v1/events?{query}"
     try:
         async with (
             httpx.AsyncClient(timeout=_TIMEOUT, **connection_options(address)) as client,

@@ -17,7 +17,7 @@ from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed, InvalidStatus, WebSocketException
 
 from app.api.websocket_limits import FRAME_MAX
-from app.client.connection import connection_options
+from app.client.connection import choose_node, connection_options
 from app.config.environment import client_environment
 from app.console.cookie import session_cookie_name
 
@@ -32,11 +32,12 @@ async def proxy_room(socket: WebSocket) -> None:
     """Forward WebSocket frames between a browser and a co-editing session until one disconnects."""
     url, api_key = client_environment()
     credential = api_key or socket.cookies.get(session_cookie_name(url), "")
+    url = await choose_node(url)
     options = connection_options(url)
     room = quote(socket.path_params["room"])
     try:
         async with connect(
-            f"{url.rstrip('/').replace('http', 'ws', 1)}/api/v1/rooms/{room}",
+            f"{url.replace('http', 'ws', 1)}/api/v1/rooms/{room}",
             additional_headers={"Authorization": f"Bearer {credential}"} if credential else {},
             ssl=options["verify"] if url.startswith("https") else None,
             proxy=True if options["trust_env"] else None,

@@ -120,16 +120,23 @@ class ClusterClient:
         Raises:
             ClusterRequestError: no node responds, or the responding node rejects the request.
         """
+        from app.sdk.chronos_client.course import PASSING
         from app.sdk.chronos_client.errors import Unreachable
         from app.sdk.chronos_client.sending import retry_async
 
         headers = {"Idempotency-Key": key} if key else {}
         options = {"params": params, "headers": headers, "json": document, "timeout": silent_s}
         errors = dict[str, str]()
+        refusals = list[ClusterRequestError]()
 
         async def send(node: str) -> Any:
             try:
                 return await self._request_node(method, node, path, options)
+            except ClusterRequestError as error:
+                if error.status not in PASSING or len(self._nodes.urls) == 1:
+                    raise
+                refusals.append(error)
+                raise httpx.HTTPError(str(error)) from error
             except (httpx.HTTPError, httpx.InvalidURL) as error:
                 is_late = isinstance(error, httpx.TimeoutException)
                 reason = f"no response within {silent_s:g} s" if is_late else str(error)
@@ -140,7 +147,7 @@ class ClusterClient:
             return await retry_async(self._nodes, self._retries, send)
         except Unreachable:
             message = "; ".join(sorted(errors.values()))  # sorted, so the message is stable
-            raise ClusterRequestError(message) from None
+            raise min(refusals, key=str, default=ClusterRequestError(message)) from None
 
     async def _request_node(
         self, method: str, node: str, path: str, options: Mapping[str, Any]

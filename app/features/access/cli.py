@@ -82,7 +82,7 @@ def password(
             refuse(f"no new password: standard input must contain {lines if is_own else 'it'}")
         session = client.users.set_password(user or name, {"password": new, "old_password": old})
         if session["token"]:
-            save_session(client.url, session)
+            save_session(",".join(client.nodes), session)
     write(f"password of {user or name} changed")
 
 

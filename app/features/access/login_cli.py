@@ -53,10 +53,11 @@ def login(
             if by_provider
             else client.auth.log_in({"user": name, "password": read_password()})
         )
-        save_session(client.url, session)
-    write(f"{session['user']} is logged in at {client.url} until {session['expires_at']}")
-    if url and client.url != usual.rstrip("/"):
-        write(f"to use this node in other commands, set CHRONOS_URL={client.url}")
+    urls = ",".join(client.nodes)
+    save_session(urls, session)
+    write(f"{session['user']} is logged in at {urls} until {session['expires_at']}")
+    if url and urls != usual.rstrip("/"):
+        write(f"to use this node in other commands, set CHRONOS_URL={urls}")
 
 
 def logout(
@@ -75,7 +76,7 @@ def logout(
         except ApiError as error:
             if not error.is_of_stranger:  # the session has already ended
                 raise
-        delete_session(client.url)
+        delete_session(",".join(client.nodes))
     write("logged out")
 
 

@@ -20,6 +20,10 @@ import typer
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
 from app.client.connection import connection_options
+from app.client.errors import Unreachable
+from app.sdk.chronos_client.course import Nodes
+from app.sdk.chronos_client.sending import send
+from app.sdk.chronos_client.urls import split_urls
 
 OUTPUT_BYTES_MAX: Final = 10_000
 """Number of bytes from the end of a command's output that are reported."""
@@ -106,23 +110,21 @@ def execute(
     url, api_key, _ = context.find_root().obj
     if "://" not in address and "/" in address.removeprefix("/ping/"):
         new = {"create": "true", "schedule": create, "timezone": timezone} if create else {}
-        prefix = urljoin(
-            url, f"/api/v1/heartbeats/{address}/ping?{urlencode(new | {'signal': ''})}"
-        )
+        prefix = f"/api/v1/heartbeats/{address}/ping?{urlencode(new | {'signal': ''})}"
         headers = {"Authorization": f"Bearer {api_key}"} if api_key else {}
     elif create:
         refuse("--create needs the job as namespace/name", WRONG_USAGE)
     else:
         if "://" not in address:
-            address = urljoin(url, f"/ping/{address.removeprefix('/ping/')}")
+            address = f"/ping/{address.removeprefix('/ping/')}"
         prefix, headers = f"{address}/", {}
-    _send_ping(f"{prefix}start", headers, b"", 1)
+    _send_ping(url, f"{prefix}start", headers, b"", 1)
     try:
         process = subprocess.Popen(
             command, stdout=subprocess.PIPE, stderr=subprocess.PIPE
         )  # runs the command that the user gave
     except OSError as error:
-        _send_ping(f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
+        _send_ping(url, f"{prefix}{NOT_FOUND}", headers, str(error).encode(), tries)
         refuse(str(error), NOT_FOUND)
     tail = bytearray()
     assert process.stdout is not None, "stdout and stderr were opened as pipes"
@@ -137,7 +139,7 @@ def execute(
     status = process.wait()
     # shells report death by a signal as 128 + the signal number
     status = status if status >= 0 else 128 - status
-    _send_ping(f"{prefix}{status}", headers, bytes(tail[-OUTPUT_BYTES_MAX:]), tries)
+    _send_ping(url, f"{prefix}{status}", headers, bytes(tail[-OUTPUT_BYTES_MAX:]), tries)
     raise typer.Exit(status)
 
 
@@ -158,26 +160,29 @@ def _copy(source: IO[bytes], target: IO[bytes], tail: bytearray) -> None:
     tail += line
 
 
-def _send_ping(address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
+def _send_ping(urls: str, address: str, headers: dict[str, str], text: bytes, tries: int) -> None:
     """Send a ping, retrying temporary errors. A failure is printed but is not fatal."""
+    nodes = Nodes([urljoin(url, address).replace(",", "%2C") for url in split_urls(urls)])
+    request = {"content": text, "headers": headers, "timeout": nodes.timeout(TIMEOUT_S)}
     problem = ""
     for number in range(tries):
         if number:
             time.sleep(2 ** (number - 1))
         try:
             # send an API key with the same settings as other commands
-            options = connection_options(address) if headers else {}
-            response = httpx.post(
-                address, content=text, headers=headers, timeout=TIMEOUT_S, **options
-            )
-        except httpx.HTTPError as error:
-            problem = str(error) or type(error).__name__
+            options = connection_options(*nodes.urls) if headers else {}
+            with httpx.Client(**options) as http:
+                response = send(
+                    http, nodes, nodes.each_once(), "POST", "", request, is_repeatable=False
+                )
+        except Unreachable as error:
+            problem = error.reason
         except (httpx.InvalidURL, ValueError) as error:
-            refuse(f"{address} is not a valid URL: {error}", WRONG_USAGE)
+            refuse(f"{nodes.current} is not a valid URL: {error}", WRONG_USAGE)
         else:
             if response.is_success:
                 return
             problem = f"HTTP {response.status_code} {response.text[:300]}"
             if response.is_client_error:
                 break
-    print_notice(f"not reported to {address}: {problem}")
+    print_notice(f"not reported to {nodes.current}: {problem}")

@@ -52,7 +52,9 @@ def debug(
         """
         node_url = url or usual
         node_key = key if node_url == usual else None
-        return ApiClient(node_url, node_key or token_of(node_url), confirmed=confirmed)
+        # A list could pair another server with a node at which the user is logged in.
+        token = token_of(node_url) if node_url == usual or "," not in node_url else None
+        return ApiClient(node_url, node_key or token, confirmed=confirmed)
 
     if port is None:
         if sys.stdin.isatty():

@@ -379,7 +379,7 @@ def listen(
     The first time, it starts with new requests.
     """
     with connected(context, patience_s=30) as client, suppress(KeyboardInterrupt):
-        cursor_key = f"{client.url} {name}"
+        cursor_key = f"{client.nodes[0]} {name}"
         cursor = _load_cursors().get(cursor_key)
         if everything or cursor is None:
             newest = [] if everything else client.bins.list_captures(name, limit=1_000)["captures"]

@@ -32,7 +32,16 @@ Labels = Annotated[
 ]
 Nodes = Annotated[
     list[str] | None,
-    typer.Option("--node", help="URL of a node. Repeat it for each node. Defaults to CHRONOS_URL."),
+    typer.Option(
+        "--node", help="Node URLs, repeated or separated by commas. Defaults to CHRONOS_URL."
+    ),
+]
+DiscoverNodes = Annotated[
+    bool,
+    typer.Option(
+        "--discover-nodes",
+        help="Also use and remember the URLs that the cluster's nodes advertise.",
+    ),
 ]
 Name = Annotated[
     str | None, typer.Option("--name", help="Name of this worker. Defaults to the host name.")
@@ -94,6 +103,7 @@ def worker(
     data_dir: DataDir = DATA,
     grace: Grace = "30s",
     config: ConfigFile = None,
+    discover_nodes: DiscoverNodes = False,
 ) -> None:
     """Run a cluster's commands on this machine until SIGTERM or SIGINT is received.
 
@@ -120,7 +130,8 @@ def worker(
     settings = WorkerOptions(
         name=name or hostname,
         labels=worker_labels,
-        urls=[address if "://" in address else f"http://{address}" for address in node or [url]],
+        urls=node or [url],
+        discovers_nodes=discover_nodes,
         api_key=key,
         slots=concurrency or places,
         grace_s=grace_us / 1e6,

@@ -138,8 +138,12 @@ async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
             "the number of runs to claim (most) or the wait time (wait_s) is out of range",
             hint,
         )
-    service = node_of(request).get(worker_service)
-    claimed = await service.claim(name, claim, actor_of(request), request.is_disconnected)
+    node = node_of(request)
+    claimed = await node.get(worker_service).claim(
+        name, claim, actor_of(request), request.is_disconnected
+    )
+    own = [node.peers.url(member) for member in node.view.nodes() if member.node == node.id]
+    claimed = msgspec.structs.replace(claimed, nodes=tuple(map(str, own + node.peers.urls())))
     body = msgspec.json.encode({"success": True, "data": claimed, "error": None})
     return Reply(body, media_type="application/json")
 

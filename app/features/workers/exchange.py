@@ -52,7 +52,7 @@ class ClaimResponse(msgspec.Struct, frozen=True):
 
     `turn` is the number for the worker's next claim. `fenced` lists the assigned runs, or the
     attempts of a renewal, that another worker could repeat. The cluster does not reassign them
-    until `lease_s` seconds after the request arrived.
+    until `lease_s` seconds after the request arrived. `nodes` has the URLs of the current members.
     """
 
     index: int
@@ -61,6 +61,7 @@ class ClaimResponse(msgspec.Struct, frozen=True):
     stop: tuple[HeldAttempt, ...] = ()
     fenced: tuple[HeldAttempt, ...] = ()
     lease_s: float = 0.0
+    nodes: tuple[str, ...] = ()
 
 
 class FinishedCommand(msgspec.Struct, frozen=True, forbid_unknown_fields=True):

@@ -108,6 +108,8 @@ class HandedOver(ResponseModel):
     """
     lease_s: float
     """Seconds from the request until the lease of the `fenced` attempts expires."""
+    nodes: NotRequired[list[str]]
+    """The advertised URLs of the cluster's current nodes."""
 
 
 class WorkerReport(ApiModel):

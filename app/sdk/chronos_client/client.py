@@ -22,6 +22,7 @@ from .course import Nodes, Patience, data_of, refused
 from .events import Place, follow, follow_async
 from .keys import new_key
 from .sending import retry_async, send, send_async
+from .urls import split_urls
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -56,9 +57,9 @@ class ConnectionSettings:
         *,
         adds_keys: bool = True,
     ):
-        configured = url or os.environ.get("CHRONOS_URL", "").split(",")
+        configured = url or os.environ.get("CHRONOS_URL", "")
         urls = [configured] if isinstance(configured, str) else configured
-        self.nodes = Nodes([address.strip() for address in urls if address.strip()] or [URL])
+        self.nodes = Nodes(split_urls(*urls) or [URL])
         self.timeout_s = timeout_s
         self.patience = patience
         self.adds_keys = adds_keys
@@ -97,7 +98,8 @@ class ConnectionSettings:
             headers["Content-Type"] = "application/octet-stream"
         elif document is not None:
             arguments["json"] = document
-        return arguments | {"timeout": self.timeout_s + _seconds(str(query.get("wait", "")))}
+        timeout_s = self.timeout_s + _seconds(str(query.get("wait", "")))
+        return arguments | {"timeout": self.nodes.timeout(timeout_s)}
 
     def stream_request(self, query: Mapping[str, Any], media_type: str) -> dict[str, Any]:
         """Return the httpx arguments that request a query's whole result in frames."""
@@ -105,7 +107,7 @@ class ConnectionSettings:
 
         arguments = self.request("POST", SQL_PATH, self.consistency, query, None, None)
         arguments["headers"]["Accept"] = f"{MEDIA_TYPE}, {media_type}"
-        return arguments | {"timeout": self.timeout_s + STREAM_WAIT_S}
+        return arguments | {"timeout": self.nodes.timeout(self.timeout_s + STREAM_WAIT_S)}
 
     def place(self, after: str | None, **filters: object) -> Place:
         """Return a cursor that starts reading the event stream after the given event ID."""

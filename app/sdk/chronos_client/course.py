@@ -14,13 +14,17 @@ from typing import Any, Final, NamedTuple
 import httpx
 
 from .errors import Unreachable, refusal
+from .urls import split_urls
 
+CONNECT_TIMEOUT_S: Final = 4.0
 FIRST_WAIT_S: Final = 0.2
 LONGEST_WAIT_S: Final = 5.0
 ASKED_WAIT_S_MAX: Final = 60.0
 """Longest `Retry-After`, in seconds, that the client waits for before it gives up instead."""
 PASSING: Final = frozenset({429, 502, 503, 504})
 """HTTP statuses after which retrying the same request may succeed."""
+UNPROCESSED_HEADER: Final = "X-Chronos-Unprocessed"
+"""Marks the response of a node that refused a request without acting on it."""
 
 
 class Ask(NamedTuple):
@@ -46,7 +50,7 @@ class Nodes:
     """
 
     def __init__(self, urls: Sequence[str]):
-        self.urls = [_full(url) for url in urls]
+        self.urls = split_urls(*urls)
         self._place = 0
 
     @property
@@ -59,9 +63,15 @@ class Nodes:
         if url == self.current:
             self._place = (self._place + 1) % len(self.urls)
 
+    def each_once(self) -> Patience:
+        """Return the retry policy that tries every node once, without waiting."""
+        return Patience(len(self.urls) - 1, backs_off=False)
 
-def _full(url: str) -> str:
-    return (url if "://" in url else f"http://{url}").rstrip("/")
+    def timeout(self, seconds: float) -> float | httpx.Timeout:
+        """Return a request's timeout, with less time to connect if there are other nodes."""
+        if len(self.urls) == 1:
+            return seconds
+        return httpx.Timeout(seconds, connect=min(seconds, CONNECT_TIMEOUT_S))
 
 
 @dataclass(frozen=True)
@@ -88,31 +98,46 @@ def course(
         nodes: the nodes to try.
         patience: the retry policy.
         is_repeatable: whether it is safe to send twice: it is a read, or has an idempotency key.
+            Any other request moves to the next node only if it certainly had no effect.
 
     Raises:
         Unreachable: no node responded.
     """
     failures = 0
+    refusals: dict[str, httpx.Response] = {}
     while True:
         node = nodes.current
         outcome = yield Ask(node)
         assert outcome is not None
         failures += 1
+        if isinstance(outcome, httpx.Response) and outcome.status_code not in PASSING:
+            return outcome
+        nodes.leave(node)
+        is_safe = is_repeatable or (len(nodes.urls) > 1 and _had_no_effect(outcome))
+        is_last = not is_safe or failures > patience.retries
         if isinstance(outcome, httpx.Response):
-            passes = patience.after_answers and is_repeatable and outcome.status_code in PASSING
+            refusals[node] = outcome
             asked_s = asked_wait_s(outcome)
-            if not passes or failures > patience.retries or asked_s > ASKED_WAIT_S_MAX:
+            if is_last or not patience.after_answers or asked_s > ASKED_WAIT_S_MAX:
                 return outcome
         else:
+            refusals.pop(node, None)
             asked_s = 0.0
-            if not is_repeatable or failures > patience.retries:
+            if is_last and is_safe and refusals:  # a node that is up explains more
+                return refusals.popitem()[1]
+            if is_last:
                 raise Unreachable(node, str(outcome) or type(outcome).__name__) from outcome
-        nodes.leave(node)
         if patience.backs_off and (asked_s or failures >= len(nodes.urls)):
             rounds = failures - len(nodes.urls)
             wait_s = min(FIRST_WAIT_S * 2.0 ** max(rounds, 0), LONGEST_WAIT_S)
             # not security-sensitive
             yield Wait(max(asked_s, wait_s * random.uniform(0.5, 1.0)))  # noqa: S311
+
+
+def _had_no_effect(outcome: Outcome) -> bool:
+    if isinstance(outcome, httpx.Response):
+        return UNPROCESSED_HEADER in outcome.headers
+    return isinstance(outcome, (httpx.ConnectError, httpx.ConnectTimeout))
 
 
 def asked_wait_s(answer: httpx.Response) -> float:

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 import httpx
 
-from .course import Nodes, refused
+from .course import PASSING, UNPROCESSED_HEADER, Nodes, refused
 from .errors import Unreachable
 
 SILENCE_S: Final = 30.0
@@ -81,6 +81,13 @@ class Place:
         self._after = parsed[0] or self._after
         return parsed[1]
 
+    def reject(self, response: httpx.Response) -> None:
+        """Raise the error of a response, as a broken connection if reconnecting may help."""
+        can_recover = len(self._nodes.urls) > 1 or UNPROCESSED_HEADER in response.headers
+        if can_recover and response.status_code in PASSING:
+            raise httpx.HTTPError(str(refused(response)))
+        raise refused(response)
+
     def broke(self, error: httpx.HTTPError) -> None:
         """Record that the stream's connection broke, and switch to the next node.
 
@@ -108,7 +115,7 @@ def follow(
             with http.stream(**place.request(headers or {})) as response:
                 if not is_stream(response):
                     response.read()
-                    raise refused(response)
+                    place.reject(response)
                 for line in response.iter_lines():
                     if event := place.take(line):
                         yield event
@@ -128,7 +135,7 @@ async def follow_async(
             async with http.stream(**place.request(headers)) as response:
                 if not is_stream(response):
                     await response.aread()
-                    raise refused(response)
+                    place.reject(response)
                 async for line in response.aiter_lines():
                     if event := place.take(line):
                         yield event

@@ -15,7 +15,7 @@ from typing import Any, Final
 import httpx
 
 from .client import Client
-from .course import Nodes, Patience, data_of
+from .course import Nodes, data_of
 from .errors import ApiError, TooMany, Unreachable
 from .memory import SAID_MAX, Memory
 from .run import Run
@@ -133,13 +133,11 @@ class Reports:
         """
         url = httpx.URL(run.call.callback)
         callback_node = f"{url.scheme}://{url.netloc.decode()}"
-        nodes = Nodes(
-            [callback_node, *(node for node in self._client.nodes if node != callback_node)]
-        )
+        nodes = Nodes([callback_node, *self._client.nodes])
         options: dict[str, Any] = {
             "headers": {"X-Chronos-Token": run.call.token},
             "timeout": TIMEOUT_S,
             "json": document,
         }
-        retry_policy = Patience(len(nodes.urls) - 1, after_answers=False)
+        retry_policy = nodes.each_once()
         data_of(send(self._client.http, nodes, retry_policy, "POST", f"{url.path}/{verb}", options))

@@ -33,10 +33,19 @@ async def test_the_error_names_each_node_that_does_not_respond() -> None:
     assert tries == [("one", "k"), ("two", "k"), ("one", "k")]
 
 
+async def test_an_unavailable_node_is_skipped() -> None:
+    def respond(request: httpx.Request) -> httpx.Response:
+        host = request.url.host
+        return httpx.Response(503 if host == "one" else 200, json={"data": host})
+
+    async with cluster(respond) as client:
+        assert await client.request("GET", "/") == "two"
+
+
 @pytest.mark.parametrize(
     ("status", "body", "message"),
     [
-        (503, {"error": {"message": "no leader"}}, "http://one:1 returned HTTP 503: no leader"),
+        (403, {"error": {"message": "no role"}}, "http://one:1 returned HTTP 403: no role"),
         (307, "moved", "HTTP 307 with a body that is not a Chronos response"),
         (200, {"data": "x" * 100}, "is larger than"),
     ],

@@ -159,7 +159,7 @@ async def test_a_node_that_is_down_is_skipped(door: Door) -> None:
         (307, "a redirect", Denied),
     ],
 )
-async def test_each_node_is_tried_once_without_waiting_unless_one_rejects_the_request(
+async def test_each_node_is_tried_once_without_waiting(
     status: int, body: Any, error: type[Exception], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     requests: list[httpx.Request] = []
@@ -174,7 +174,7 @@ async def test_each_node_is_tried_once_without_waiting_unless_one_rejects_the_re
         with pytest.raises(error):
             await link.call("POST", "/claim?session=s", {}, dict, patience_s=5)
     urls = [f"http://127.0.0.{number}/claim?session=s" for number in (1, 2)]
-    assert [request.url for request in requests] == (urls[:1] if error is Denied else urls)
+    assert [request.url for request in requests] == urls
     assert requests[0].extensions["timeout"]["read"] == 15
     assert "Idempotency-Key" not in requests[0].headers
 

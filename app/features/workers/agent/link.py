@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from copy import copy
+from pathlib import Path
 from typing import Any, Final, TypeVar
 
 import httpx
@@ -11,16 +13,17 @@ import msgspec
 import structlog
 
 from app.client.connection import connection_options
-from app.sdk.chronos_client.course import Nodes, Patience, data_of, refused
+from app.sdk.chronos_client.course import PASSING, Nodes, data_of, refused
 from app.sdk.chronos_client.errors import ApiError, Unreachable
 from app.sdk.chronos_client.sending import retry_async
 from engine.core.errors import ChronosError
+from engine.core.files import write_atomically
 
 log = structlog.get_logger(__name__)
 
 TIMEOUT_S: Final = 10.0
-FAILOVER_STATUSES: Final = frozenset({429, 500, 502, 503, 504})
-"""HTTP statuses after which the request is retried on another node."""
+STATE_CODES: Final = ("CONFLICT", "NOT_FOUND")
+"""Error codes about the worker's registration. Nodes that are not upgraded also return them."""
 T = TypeVar("T")
 
 
@@ -29,7 +32,7 @@ class NoNodeAvailable(ChronosError):
 
 
 class Denied(ChronosError):
-    """A node rejected a request, as any other would. `field` names the offending field."""
+    """The cluster rejected a request. `field` names the offending field."""
 
     def __init__(self, code: str, message: str, field: str = ""):
         super().__init__(message)
@@ -43,18 +46,41 @@ class ClusterClient:
     Args:
         urls: the URLs of the nodes. The first is used for as long as it responds.
         api_key: the worker's API key, if the cluster requires one.
+        members_file: stores the URLs that the cluster reports. Without it, only `urls` are used.
     """
 
-    def __init__(self, urls: Sequence[str], api_key: str | None):
-        headers = {"Content-Type": "application/json"}
+    def __init__(self, urls: Sequence[str], api_key: str | None, members_file: Path | None = None):
+        self._headers = {"Content-Type": "application/json"}
         if api_key:
-            headers["Authorization"] = f"Bearer {api_key}"
+            self._headers["Authorization"] = f"Bearer {api_key}"
+        self._configured = urls
+        self._members_file = members_file
+        self._members: list[str] = []
+        if members_file and members_file.exists():
+            self._members = members_file.read_text(encoding="utf-8", errors="replace").split()
+        self._was_accepted = False
+        self._clients: dict[str, httpx.AsyncClient] = {}
+        self._use([*urls, *self._members])
+
+    def _use(self, urls: Sequence[str]) -> None:
         self._nodes = Nodes(urls)
-        self._each_node_once = Patience(len(urls) - 1, backs_off=False)  # the caller backs off
-        self._clients = {
-            url: httpx.AsyncClient(headers=headers, **connection_options(url))
-            for url in self._nodes.urls
-        }
+        for url in set(self._nodes.urls) - self._clients.keys():
+            self._clients[url] = httpx.AsyncClient(headers=self._headers, **connection_options(url))
+
+    def learn_members(self, urls: Sequence[str]) -> None:
+        """Use and store the URLs of the cluster's current nodes, but never give up TLS."""
+        current = self._nodes.current
+        members = sorted(
+            url for url in urls if url.startswith("https:") or current.startswith("http:")
+        )
+        if not self._members_file or not members or members == self._members:
+            return
+        self._members = members
+        self._use([current, *members, *self._configured])
+        try:
+            write_atomically(self._members_file, "\n".join(members).encode(), fsync=True)
+        except OSError as error:
+            log.warning("cannot store the URLs of the nodes", error=str(error))
 
     async def close(self) -> None:
         """Close the connections to all nodes."""
@@ -74,30 +100,50 @@ class ClusterClient:
             patience_s: seconds to add to the usual timeout.
 
         Raises:
-            Denied: the request was rejected.
+            Denied: no node accepted the request, and a majority rejected it. One node is enough
+                for `STATE_CODES`, because it has recognized the API key.
             NoNodeAvailable: no node responds, or none knows a leader.
         """
         content = b"" if body is None else msgspec.json.encode(body)
+        # A copy, so that concurrent requests cannot make this one skip a node.
+        nodes = copy(self._nodes)
+        timeout = nodes.timeout(TIMEOUT_S + patience_s)
+        denials: list[Denied] = []
 
         async def send(node: str) -> T:
             try:
                 response = await self._clients[node].request(
-                    method, node + path, content=content, timeout=TIMEOUT_S + patience_s
+                    method, node + path, content=content, timeout=timeout
                 )
                 if response.is_success:
-                    return msgspec.convert(data_of(response), answer)
+                    data = msgspec.convert(data_of(response), answer)
+                    self._was_accepted = True
+                    return data
                 denied = _denial(response)
-                if response.status_code not in FAILOVER_STATUSES:
-                    raise denied
+                is_temporary = response.is_server_error or response.status_code in PASSING
+                # A proxy's own error means a wrong URL only if the worker has never got through.
+                if not is_temporary and (denied.code or not self._was_accepted):
+                    denials.append(denied)
                 reason = str(denied)
-            except (httpx.HTTPError, msgspec.ValidationError, Unreachable) as error:
+            except (
+                httpx.HTTPError,
+                httpx.InvalidURL,
+                msgspec.ValidationError,
+                Unreachable,
+            ) as error:
                 reason = str(error) or type(error).__name__
             log.warning("request to a node failed, trying the next one", url=node, reason=reason)
+            self._nodes.leave(node)
             raise httpx.HTTPError(reason)
 
         try:
-            return await retry_async(self._nodes, self._each_node_once, send)
+            return await retry_async(nodes, nodes.each_once(), send)
         except Unreachable as error:
+            for denied in denials:
+                if denied.code in STATE_CODES:
+                    raise denied from None
+            if len(denials) * 2 > len(self._members or nodes.urls):
+                raise denials[0] from None
             raise NoNodeAvailable(error.reason) from None
 
 

@@ -43,6 +43,7 @@ class WorkerOptions:
     grace_s: float
     data_dir: Path
     config: Config
+    discovers_nodes: bool = False
 
 
 def serve(options: WorkerOptions) -> int:
@@ -69,7 +70,8 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         slots=options.slots,
         grace_s=options.grace_s,
     )
-    link = ClusterClient(options.urls, options.api_key)
+    members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None
+    link = ClusterClient(options.urls, options.api_key, members_file)
     program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

@@ -17,7 +17,7 @@ import structlog
 from msgspec import structs
 
 from app.features.workers.agent.journal import Journal
-from app.features.workers.agent.link import ClusterClient, Denied, NoNodeAvailable
+from app.features.workers.agent.link import STATE_CODES, ClusterClient, Denied, NoNodeAvailable
 from app.features.workers.exchange import (
     CLAIM_MAX,
     REPORT_MAX,
@@ -59,8 +59,6 @@ The cluster postpones the reassignment of a command that has a longer grace peri
 OUTPUT_CHARS_MAX: Final = 4_096
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
-_TRANSIENT_CODES: Final = ("CONFLICT", "NOT_FOUND")
-"""Error codes that are retried. Nodes that have not been upgraded also return them."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
 
 
@@ -209,7 +207,7 @@ class WorkerProgram:
                 if isinstance(error, Denied):
                     if error.field in _NAME_CONFLICT_FIELDS:
                         raise NameTaken(str(error)) from error
-                    if error.code not in _TRANSIENT_CODES:
+                    if error.code not in STATE_CODES:
                         raise
                     self._is_registered = False  # the cluster no longer has the registration
                 await self._back_off(failures, str(error))
@@ -276,6 +274,7 @@ class WorkerProgram:
             self._start_command(order)
         ordered = (HeldAttempt(order.execution_id, order.attempt) for order in handed.orders)
         self._set_leases(ordered if most else request.holds, handed, sent_s)
+        self._link.learn_members(handed.nodes)
         return handed
 
     # ---- leases ------------------------------------------------------------------------------
@@ -365,7 +364,7 @@ class WorkerProgram:
                     await self._send_output()
                 failures = 0
             except (NoNodeAvailable, Denied) as error:
-                if isinstance(error, Denied) and error.code not in _TRANSIENT_CODES:
+                if isinstance(error, Denied) and error.code not in STATE_CODES:
                     raise
                 await self._back_off(failures, str(error))
                 failures += 1
