@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import Final, NamedTuple, NoReturn
 
 from engine.core.program import program
+from engine.core.system.memory import cgroup_memory
 
 CYCLE_S: Final = 0.1
 CHUNK_BYTES: Final = 32 << 20
@@ -121,12 +122,8 @@ def read_memory_status(
     lines = (line.split() for line in (proc / "meminfo").read_text().splitlines())
     meminfo = {fields[0]: int(fields[1]) << 10 for fields in lines}
     free, total = meminfo["MemAvailable:"], meminfo["MemTotal:"]
-    cgroup = (proc / "self/cgroup").read_text().strip().rpartition(":")[2].strip("/")
-    for folder in (groups / cgroup, *(groups / cgroup).parents):
-        with contextlib.suppress(OSError, ValueError):  # no such cgroup file, or its value is "max"
-            most = int((folder / "memory.max").read_text())
-            free = min(free, most - int((folder / "memory.current").read_text()))
-            total = min(total, most)
+    for limit, used in cgroup_memory(proc, groups):
+        free, total = min(free, limit - used), min(total, limit)
     return MemoryStatus(free, total, meminfo.get("SwapFree:", 0))
 
 

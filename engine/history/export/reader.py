@@ -12,13 +12,13 @@ import duckdb
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.export.exporter import export_progress
 from engine.history.export.segments import live_paths
+from engine.history.storage.memory_limits import QUERY_MB, memory_limit
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
 
 if TYPE_CHECKING:
     import pyarrow as pa
 
-MEMORY_MB: Final = 512
 FAILURES_MAX: Final = 20_000
 TABLES: Final = ("executions", "injections")
 """The exported tables that the reader opens, in the reverse of their export order."""
@@ -137,7 +137,7 @@ class SegmentReader:
 
     @contextlib.contextmanager
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:
-        with duckdb.connect(config={"threads": "1", "memory_limit": f"{MEMORY_MB}MB"}) as db:
+        with duckdb.connect(config={"threads": "1", "memory_limit": memory_limit(QUERY_MB)}) as db:
             for table in TABLES:
                 paths = [str(path) for path in live_paths(self._export_dir, table)]
                 if paths:

@@ -27,6 +27,7 @@ from engine.history.export.exporter import export_progress
 from engine.history.export.snapshots import snapshot
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, ColdStorageCache
 from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
+from engine.history.storage.memory_limits import QUERY_MB
 from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Column
 from engine.model.jobs.job import Document
 
@@ -184,7 +185,7 @@ class SqlSandbox:
         rows_max: int = 100_000,
         seconds_max: float = 5.0,
         chunk_seconds_max: float = 60.0,
-        memory_mb: int = 512,
+        memory_mb: int = QUERY_MB,
     ) -> None:
         self._export_dir = export_dir.resolve()
         self._cold_storage = cold_storage or ColdStorageCache(self._export_dir)

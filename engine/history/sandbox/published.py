@@ -22,6 +22,7 @@ import pyarrow as pa
 from engine.history.export.snapshots import table_paths
 from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
+from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, DAY, EXECUTIONS, JOBS, STEPS, STORED, Table
 from engine.history.storage.sqlfiles import quote_literal, sql
 
@@ -190,7 +191,7 @@ def _connect(folder: Path, seconds_max: float, memory_mb: int) -> duckdb.DuckDBP
     db = duckdb.connect(
         ":memory:",
         config={
-            "memory_limit": f"{memory_mb}MB",
+            "memory_limit": memory_limit(memory_mb),
             "threads": "1",
             "temp_directory": "",
             "max_temp_directory_size": "0B",

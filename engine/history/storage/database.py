@@ -16,11 +16,11 @@ import duckdb
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData, Incompatible
 from engine.core.quarantine import quarantine_files
+from engine.history.storage.memory_limits import HISTORY_MB, memory_limit
 from engine.history.storage.sqlfiles import migrations, quote_literal
 
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
-MEMORY_LIMIT: Final = "2GB"
 ALLOCATOR_FLUSH_THRESHOLD: Final = "8MB"  # freed memory above this is returned to the OS
 VERIFIED_BYTES_MAX: Final = 64 << 20
 """Largest history file that is verified in full when opened. Larger ones are verified on read."""
@@ -105,7 +105,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
     connection = duckdb.connect(
         ":memory:",
         config={
-            "memory_limit": MEMORY_LIMIT,
+            "memory_limit": memory_limit(HISTORY_MB),
             "threads": "2",
             "allocator_background_threads": "true",
             "allocator_flush_threshold": ALLOCATOR_FLUSH_THRESHOLD,
