@@ -78,6 +78,7 @@ ALARMS: Final = {
         "scheduled runs of shared jobs are overdue",
         "do not run in the regions that their placement requires",
         "is not responding, and no other region has",
+        "different jobs with the same name",
         "cannot be reached",
     ),
     "monitoring/health-checks#background-tasks": (

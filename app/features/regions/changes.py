@@ -4,20 +4,28 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
-from typing import NamedTuple
+from typing import Final, NamedTuple
 
 from app.features.regions.editions import LocalVersion, replica_of
 from app.features.regions.sharing import (
     DEFAULT_PLACING,
+    INTERNAL_FIELDS,
     Sharing,
     generation_of,
     tags_of,
     without_internal_fields,
 )
+from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.federation.merging import Document, Edition, OverruledEdit, apply_edit, merge_editions
 from engine.federation.region_choice import EffectivePlacement
 from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, ReplicationUpdate
+
+NAME_CLASH: Final = "another region has a different job with this name"
+
+
+class NameClash(ChronosError):
+    """Two regions each have their own job with one name, and a user must choose between them."""
 
 
 class RemoteDocument(NamedTuple):
@@ -106,6 +114,9 @@ def change_of(
     """Merge a remote version with the local one, and return the resulting change.
 
     Return None if the remote version is already known, or if this region does not share it.
+
+    Raises:
+        NameClash: the merge would replace a job with a different one.
     """
     key, edition, generation = remote
     tags = edition.body.get("tags") if edition.body else tags_of(present.resource)
@@ -118,11 +129,42 @@ def change_of(
         if is_known and generation <= local_generation:
             return None
         edition, lost = merge_editions(present.edition, edition)
+        if key.startswith(f"{JOB}/") and (
+            job := _displaced(present.edition, remote.edition, edition)
+        ):
+            # The job outlives the deletion of its namesake, through a new edit by its own region.
+            if job is not present.edition or job.stamp.region != sharing.local_region:
+                return None
+            edition, lost = apply_edit(edition, job.body, 0, sharing.local_region), ()
+            generation = local_generation
     rule = rule or DEFAULT_PLACING
     notes = _notes(key, present, edition, rule, lost)
     return IncomingChange(
         key, present, remote.edition, edition, max(generation, local_generation), rule, notes
     )
+
+
+def _displaced(local: Edition, remote: Edition, merged: Edition) -> Edition | None:
+    """Return the job that a merge would delete only because its namesake was deleted or renamed.
+
+    Raises:
+        NameClash: both namesakes exist, and they differ.
+    """
+    for job, other in ((local, remote), (remote, local)):
+        known, other_known = job.stamp.latest_edits.keys(), other.stamp.latest_edits.keys()
+        # A deletion has no job ID, so namesakes are recognized by the regions that edited them.
+        if job.body is None or job.stamp.region in other_known or other_known <= known:
+            continue
+        if merged.body is None:
+            return job
+        if other.body and other.body["id"] != job.body["id"]:
+            fields = (job.body | other.body).keys() - {*INTERNAL_FIELDS, "description"}
+            if differing := sorted(f for f in fields if job.body.get(f) != other.body.get(f)):
+                raise NameClash(
+                    f"{NAME_CLASH} ({remote.stamp.region}, differs in {', '.join(differing)}): "
+                    "rename one to keep both, or delete the one to be replaced"
+                )
+    return None
 
 
 def _notes(
@@ -132,12 +174,15 @@ def _notes(
     rule: EffectivePlacement,
     lost: Iterable[OverruledEdit],
 ) -> ReplicationUpdate:
-    state = OPEN if rule.conflicts == "manual" else SETTLED
+    def state(body: Document | None) -> str:
+        is_replaced = body and edition.body and body.get("id") != edition.body.get("id")
+        return OPEN if rule.conflicts == "manual" or is_replaced else SETTLED
+
     return ReplicationUpdate(
         things={key: replica_of(edition.stamp)},
         before={key: present.mark},
         conflicts=tuple(
-            Conflict(thing=key, region=rank.region, at=rank.at, body=body, state=state)
+            Conflict(thing=key, region=rank.region, at=rank.at, body=body, state=state(body))
             for rank, body in lost
             if without_internal_fields(body) != without_internal_fields(edition.body)
         ),

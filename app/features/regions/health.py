@@ -8,6 +8,7 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.features.regions.changes import NAME_CLASH
 from app.features.regions.locator import JobLocator
 from engine.core.clock import SECOND_US
 from engine.federation.members import AWAY, Member
@@ -19,10 +20,15 @@ SILENT_US: Final = 15 * SECOND_US
 
 
 def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
-    """Yield alarms for regions that are away or do not respond.
+    """Yield alarms for regions that are away or do not respond, and for clashing job names.
 
     `peer` is this region's participant in the membership protocol, which only the leader has.
     """
+    if any(error.startswith(NAME_CLASH) for error in view.replicated.errors().values()):
+        yield (
+            "regions have different jobs with the same name, which are not shared until you choose "
+            "between them: see chronosctl cluster region conflicts"
+        )
     members = view.register.value.members
     for member in members:
         if member.state == AWAY:

@@ -10,7 +10,13 @@ from typing import Any, Final
 from msgspec import structs
 
 from app.features.calendars.writes import CalendarWrites
-from app.features.regions.changes import IncomingChange, RemoteDocument, change_of, merge_notes
+from app.features.regions.changes import (
+    IncomingChange,
+    NameClash,
+    RemoteDocument,
+    change_of,
+    merge_notes,
+)
 from app.features.regions.editions import Editions, replica_of
 from app.features.regions.sharing import (
     HoldsSecret,
@@ -97,7 +103,7 @@ class RemoteEditApplier:
                 change = change_of(remote, present, self._sharing)
                 if change is not None and self._is_wanted(change):
                     changes.append(change)
-            except (HoldsSecret, NotReady) as error:
+            except (HoldsSecret, NameClash, NotReady) as error:
                 self.errors[remote.key] = str(error)
             except Exception as error:
                 self._fail(remote.key, error)
@@ -245,7 +251,8 @@ class RemoteEditApplier:
                 ).notes
             )
             return
-        replica = replica_of(apply_edit(present.edition, None, now, region).stamp)
+        # Date the deletion early, so that it does not outrank another job with the old name.
+        replica = replica_of(apply_edit(present.edition, None, 0, region).stamp)
         old = ReplicationUpdate(things={key: replica}, before={key: present.mark})
         named = replace(change, present=present, notes=merge_notes([change.notes, old]))
         await self._update(named, job)
