@@ -46,7 +46,7 @@ def cluster() -> None:
     To see a failover, stop a node with `kill -9` and watch the Nodes page.
     """
     http, raft = free_ports("127.0.0.1:8080", NODES), free_ports("127.0.0.1:7000", NODES)
-    config = load_config()
+    config = load_config(generated={})  # these nodes do not use the default data directory
     urls = [config.server.http.url(address) for address in http]
     environment = node_environment(config)
     processes = []

@@ -20,6 +20,7 @@ from typer.main import get_command
 from app.cli.cluster import cluster
 from app.cli.console import console
 from app.cli.version import VersionOption
+from app.config.generated import nested
 from app.config.load import FOREVER, Config, load_config
 from app.feature import builtin_features, failed_parts, failure_cause
 from app.node.terminal_libraries import skip_terminal_libraries
@@ -271,26 +272,16 @@ def _flags(
     log_level: str | None,
 ) -> dict[str, Any]:
     """Convert command-line flags to nested settings, omitting flags that were not given."""
-    raft_settings: dict[str, Any] = {}
-    if raft is not None:
-        raft_settings["address"] = raft
-    if peers:
-        raft_settings["peers"] = peers
-    cluster: dict[str, Any] = {}
-    if node_id is not None:
-        cluster["node_id"] = node_id
-    if data_dir is not None:
-        cluster["data_dir"] = str(data_dir)
-    if raft_settings:
-        cluster["raft"] = raft_settings
-    flags: dict[str, Any] = {}
-    if cluster:
-        flags["cluster"] = cluster
-    if http is not None:
-        flags["server"] = {"http": {"address": http}}
-    if log_level is not None:
-        flags["logging"] = {"level": log_level}
-    return flags
+    return nested(
+        {
+            "cluster.node_id": node_id,
+            "cluster.data_dir": data_dir,
+            "cluster.raft.address": raft,
+            "cluster.raft.peers": peers or None,
+            "server.http.address": http,
+            "logging.level": log_level,
+        }
+    )
 
 
 def _load(path: Path | None, flags: Mapping[str, Any]) -> Config:

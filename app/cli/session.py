@@ -149,7 +149,7 @@ def remedy(reason: str) -> str:
     """Return a hint for the user when no node could be reached.
 
     >>> remedy("[SSL: CERTIFICATE_VERIFY_FAILED] self-signed certificate")
-    'set CHRONOS_CA_FILE to the file of the authority that issued its certificate'
+    'run chronosctl cluster trust, or set CHRONOS_CA_FILE to the CA that issued its certificate'
     """
     if "certificate has expired" in reason or "certificate is not yet valid" in reason:
         return "renew the node's certificate (server.http.tls.cert_file), or correct this clock"
@@ -158,7 +158,10 @@ def remedy(reason: str) -> str:
     if "certificate is not valid for" in reason:
         return "use a host name or address that the node's certificate lists"
     if "CERTIFICATE_VERIFY_FAILED" in reason:
-        return "set CHRONOS_CA_FILE to the file of the authority that issued its certificate"
+        return (
+            "run chronosctl cluster trust, or set CHRONOS_CA_FILE to the CA that issued its "
+            "certificate"
+        )
     if "certificate required" in reason.lower().replace("_", " "):
         return "set CHRONOS_CLIENT_CERT and CHRONOS_CLIENT_KEY to the files of your certificate"
     if "disconnected without sending a response" in reason:

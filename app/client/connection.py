@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
+from urllib.parse import urlsplit
 
 import httpx
 
+from app.config.environment import user_config_dir
 from app.sdk.chronos_client.course import CONNECT_TIMEOUT_S, Nodes
 from app.sdk.chronos_client.errors import Unreachable
 from app.sdk.chronos_client.sending import send_async
@@ -15,17 +19,31 @@ from engine.core.authorities import client_context
 from engine.core.hosts import is_this_machine
 
 
-def connection_options(*urls: str) -> dict[str, Any]:
+def connection_options(*urls: str, ca_file: Path | None = None) -> dict[str, Any]:
     """Return the proxy and TLS arguments for an httpx client that connects to `urls`.
 
     Connections to this machine bypass any proxy. CA certificates are loaded only for HTTPS, because
-    loading them takes a tenth of a second.
+    loading them takes a tenth of a second. They include `ca_file` and those saved for the URLs.
     """
-    is_secured = any(url.startswith("https:") for url in urls)
-    return {
-        "trust_env": not all(map(is_this_machine, urls)),
-        "verify": client_context() if is_secured else ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT),
-    }
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    if any(url.startswith("https:") for url in urls):
+        context = client_context()
+        for path in (ca_file, *map(_authority_file, urls)):
+            if path and os.path.exists(path):
+                context.load_verify_locations(path)
+                context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it may be a node's own
+    return {"trust_env": not all(map(is_this_machine, urls)), "verify": context}
+
+
+def save_authority(url: str, certificate: str) -> None:
+    """Let the user's clients trust a CA for one node, so that it cannot vouch for other servers."""
+    from app.config.generated import write_generated
+
+    write_generated(_authority_file(url), certificate)
+
+
+def _authority_file(url: str) -> Path:
+    return user_config_dir() / "authorities" / f"{urlsplit(url).netloc.lower()}.crt"
 
 
 async def choose_node(urls: str) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shlex
 import sys
 from collections.abc import Sequence
@@ -34,6 +35,11 @@ def _client_key() -> str | None:
     except ValueError as error:
         reason, _, hint = str(error).partition("; ")
         raise InvalidDocument([Problem(KEY_FILE, reason, hint)]) from None
+
+
+def machine_name() -> str:
+    """Return the host name in a form that is valid as the name of a node or a worker."""
+    return re.sub(r"[^A-Za-z0-9._-]+", "-", os.uname().nodename).strip("-.") or "worker"
 
 
 def editor_command() -> list[str]:

@@ -1,8 +1,9 @@
 """Loads a node's settings from a YAML file, the environment and command-line flags.
 
-Flags override `CHRONOS_<SECTION>__<KEY>` variables, which override the file. Settings are read
-once, at startup, into immutable sections, and each package receives only its own section. Only this
-module reads the environment.
+Flags override `CHRONOS_<SECTION>__<KEY>` variables, which override the file, which overrides the
+settings that were generated in the data directory. Settings are read once, at startup, into
+immutable sections, and each package receives only its own section. Only this module reads the
+environment.
 """
 
 from __future__ import annotations
@@ -33,6 +34,7 @@ from app.config.auth import (
 )
 from app.config.checks import find_setting_conflicts, with_default_auth
 from app.config.environment import client_environment, has_node_url
+from app.config.generated import generated_settings, nested
 from app.config.node import PREFIX, Config, config_model
 from app.config.section import Section, is_plain_list
 from app.config.sections import (
@@ -153,12 +155,18 @@ class _EnvironmentSource(EnvSettingsSource):
         return super().decode_complex_value(field_name, cast(FieldInfo, field), value)
 
 
-def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None) -> Config:
+def load_config(
+    path: Path | None = None,
+    flags: Mapping[str, Any] | None = None,
+    *,
+    generated: Mapping[str, Any] | None = None,
+) -> Config:
     """Load and validate a node's settings.
 
     Args:
         path: the YAML file, or None to use no file.
         flags: overrides nested like the YAML, such as `{"cluster": {"node_id": "chronos-2"}}`.
+        generated: settings with dotted keys to use instead of those in the data directory.
 
     Raises:
         InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
@@ -178,10 +186,11 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
             dotenv_settings: PydanticBaseSettingsSource,
             file_secret_settings: PydanticBaseSettingsSource,
         ) -> tuple[PydanticBaseSettingsSource, ...]:
+            sources = [init_settings(), _EnvironmentSource(settings_cls)(), document]
             # Rename before merging, so that a source overrides the next under either name.
             return tuple(
                 InitSettingsSource(settings_cls, _with_current_names(model, source))
-                for source in (init_settings(), _EnvironmentSource(settings_cls)(), document)
+                for source in (*sources, _generated_layer(sources, generated))
             )
 
     try:
@@ -202,6 +211,23 @@ def load_config(path: Path | None = None, flags: Mapping[str, Any] | None = None
     if problems:
         raise InvalidDocument(problems)
     return config
+
+
+def _generated_layer(
+    sources: list[dict[str, Any]], settings: Mapping[str, Any] | None
+) -> dict[str, Any]:
+    """Return the generated settings, without the secrets for which a source names a file."""
+    if settings is None:
+        data_dir = _lookup(sources, "cluster.data_dir") or ClusterSettings().data_dir
+        settings = generated_settings(Path(str(data_dir)))
+    return nested({key: settings[key] for key in settings if not _lookup(sources, f"{key}_file")})
+
+
+def _lookup(sources: list[Any], key: str) -> Any:
+    """Return the value of a dotted key in the first source that has one."""
+    for part in key.split("."):
+        sources = [source.get(part) for source in sources if isinstance(source, Mapping)]
+    return next(filter(None, sources), None)
 
 
 def _section_models(model: type[Config]) -> dict[str, type[Section]]:

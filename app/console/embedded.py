@@ -18,9 +18,10 @@ import httpx
 
 from app.client.connection import connection_options
 from app.config.environment import DEFAULT_NODE_URL, node_environment, use_node
+from app.config.generated import generated_settings
 from app.config.load import HttpServerSettings, load_config
 from app.config.sections import ClusterSettings
-from app.node.datadir import running_node_address
+from app.node.datadir import default_backup_folder, running_node_address
 from app.node.ports import free_ports
 from engine.core.errors import InvalidDocument
 from engine.core.extras import missing_extra
@@ -69,7 +70,9 @@ class EmbeddedNode:
     def _supervise(self) -> None:
         """Keep a node running until the console exits. The child process ends with this thread."""
         try:
-            config = load_config()
+            data_dir = self._root / load_config().cluster.data_dir
+            generated = generated_settings(data_dir)
+            config = load_config(generated=generated)
         except InvalidDocument as error:
             self._give_up(f"cannot start a node: {error}")
             return
@@ -81,7 +84,6 @@ class EmbeddedNode:
         self._http = config.server.http
         self._console_url = config.notifications.console_url or self._console_url
         http, raft = self._http.address, config.cluster.raft.address
-        data_dir = self._root / config.cluster.data_dir
         if not data_dir.exists() and is_healthy_node(self._http.url()):
             self._connect_to(self._http.url(), "where it was already running")
             return
@@ -98,7 +100,9 @@ class EmbeddedNode:
         while not self._stopping.is_set():
             running_address = running_node_address(data_dir)
             if running_address is None:
-                worked = self._run(data_dir, *free_ports(http), *free_ports(raft))
+                # After `chronos init`, other machines rely on the addresses.
+                addresses = [http, raft] if generated else free_ports(http) + free_ports(raft)
+                worked = self._run(data_dir, *addresses)
                 pause_s = POLL_INTERVAL_S if worked else min(2 * pause_s, RESTART_DELAY_MAX_S)
             elif running_address != self._address and is_healthy_node(running_address):
                 self._connect_to(running_address, f"which is already running on {data_dir}")
@@ -160,7 +164,7 @@ def backup_folders_for(settings: ClusterSettings, data_dir: Path) -> tuple[Path,
     data_dir = data_dir.resolve()
     if "backup_folders" in settings.model_fields_set or not os.access(data_dir.parent, os.W_OK):
         return settings.backup_folders
-    return (data_dir.parent / f"{data_dir.name}-backups",)
+    return (default_backup_folder(data_dir),)
 
 
 def print_notice(text: str) -> None:

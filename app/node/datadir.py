@@ -20,6 +20,7 @@ from typing import Any, Final
 
 import structlog
 
+from app.config import generated
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import open_atomically
 from engine.raft.membership import StoredMembership, read_membership, write_membership
@@ -42,7 +43,8 @@ REPLACED: Final = ".replaced"
 
 If it exists afterwards, the restore was interrupted.
 """
-NOT_REPLACED: Final = (LOCK, KEYS, STAGING, "lost+found")
+NOT_REPLACED: Final = (LOCK, KEYS, STAGING, generated.FOLDER, ".config", "lost+found")
+"""What belongs to the machine. `.config` exists if the directory is a service user's home."""
 NODE_FILE_PATTERNS: Final = (
     LOCK,
     "raft",
@@ -56,6 +58,7 @@ NODE_FILE_PATTERNS: Final = (
     "file-triggers",
     "retention.json",
     "captures",
+    generated.FOLDER,
     AUDIT_ALARM,
     "*.log",
     KEYS,
@@ -147,6 +150,12 @@ def lock_data_dir(data_dir: Path, address: str = "") -> Iterator[None]:
         yield
 
 
+def default_backup_folder(data_dir: Path) -> Path:
+    """Return the folder beside a data directory in which an embedded node may store backups."""
+    data_dir = data_dir.resolve()
+    return data_dir.parent / f"{data_dir.name}-backups"
+
+
 def running_node_address(data_dir: Path) -> str | None:
     """Return the address of the node that has locked a data directory, or None if unlocked."""
     try:
@@ -188,7 +197,7 @@ def back_up(data_dir: Path, archive: Path, version: str) -> int:
     ):
         for path in sorted(data_dir.rglob("*")):
             name = str(path.relative_to(data_dir))
-            is_left_out = name in (LOCK, KEYS, ADMIN_PASSWORD) or name.startswith(STAGING)
+            is_left_out = name.partition("/")[0] in (*NOT_REPLACED, ADMIN_PASSWORD)
             if path.is_file() and not is_left_out:
                 digests[name] = _digest(path)
                 tar.add(path, name)
@@ -222,7 +231,7 @@ def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
     """Yield a staging folder whose files replace a data directory's if the block succeeds.
 
     Everything happens inside the directory, because it may be a mount point, and the node's user
-    usually cannot write to its parent. The key file is kept.
+    usually cannot write to its parent. The key file and the generated files are kept.
 
     Raises:
         DataDirBusy: a node is running on the directory.

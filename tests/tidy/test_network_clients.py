@@ -17,6 +17,7 @@ OTHER_PROGRAMS = (
     "app/sdk/",
     "app/features/heartbeats/cli.py",
     "app/features/mcp/",
+    "app/features/setup/client.py",
     "app/features/webhook_studio/cli.py",
     "app/features/workers/agent/",
 )

@@ -108,17 +108,6 @@ def _alarms(status: types.ClusterStatus) -> Iterator[str]:
 
 
 @app.command()
-def join(node: Annotated[str, typer.Argument(help="Raft address of the new node.")] = "") -> None:
-    """Print the steps for adding a node safely, then exit with an error.
-
-    Cluster membership can only be changed in the configuration.
-    """
-    before = "start the new node with an empty data_dir; the other nodes ignore it for now"
-    after = "wait until the new node is healthy: it does not vote until then"
-    refuse(f"join {node}: ".replace(" :", ":") + PROCEDURE.format(before=before, after=after))
-
-
-@app.command()
 def leave(node: Annotated[str, typer.Argument(help="The node to remove.")] = "") -> None:
     """Print the steps for removing a node safely, then exit with an error.
 

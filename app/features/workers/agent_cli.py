@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import re
-import socket
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Annotated, Any, Final
+from typing import Annotated, Final
 
 import typer
 
-from app.config.environment import client_environment
+from app.config.environment import client_environment, machine_name
+from app.config.generated import WORKER, generated_settings, nested, read_generated
 from app.config.load import Config, load_config
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, InvalidDocument, Problem
@@ -18,7 +17,6 @@ from engine.core.errors import ChronosError, InvalidDocument, Problem
 DATA: Final = Path("data/var/worker")
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
-_NOT_IN_NAMES: Final = re.compile(r"[^A-Za-z0-9._-]+")
 
 Labels = Annotated[
     list[str] | None,
@@ -108,14 +106,14 @@ def worker(
     """Run a cluster's commands on this machine until SIGTERM or SIGINT is received.
 
     The worker authenticates with CHRONOS_API_KEY, the key in the file CHRONOS_API_KEY_FILE, or its
-    client certificate.
+    client certificate. After chronos join, it needs only the same --data-dir.
     """
     try:
-        allowed = load_config(config, _flags(commands, users))
+        flags = nested({"dispatcher.commands.modes": commands, "dispatcher.commands.users": users})
+        allowed = load_config(config, flags, generated=generated_settings(data_dir))
+        joined = read_generated(data_dir / WORKER)
         url, key = client_environment()
-        host = socket.gethostname()
-        hostname = _NOT_IN_NAMES.sub("-", host).strip("-.") or "worker"
-        worker_labels = _labels(labels or []) or {"host": hostname}
+        worker_labels = parse_labels(labels or joined.get("labels") or [])
         grace_us = parse_duration(grace, "--grace")
         _require_command_mode(allowed)
     except InvalidDocument as error:
@@ -128,11 +126,11 @@ def worker(
 
     set_up_logging(allowed.logging, data_dir)
     settings = WorkerOptions(
-        name=name or hostname,
-        labels=worker_labels,
-        urls=node or [url],
-        discovers_nodes=discover_nodes,
-        api_key=key,
+        name=name or joined.get("name") or machine_name(),
+        labels=worker_labels or {"host": machine_name()},
+        urls=node or joined.get("urls") or [url],
+        discovers_nodes=discover_nodes or (bool(joined) and not node),
+        api_key=joined.get("api_key") or key,
         slots=concurrency or places,
         grace_s=grace_us / 1e6,
         data_dir=data_dir,
@@ -144,12 +142,6 @@ def worker(
         typer.echo(f"chronos: {error}", err=True)
         code = REFUSED
     raise typer.Exit(code)
-
-
-def _flags(commands: str | None, users: str | None) -> dict[str, Any]:
-    options = {"modes": commands, "users": users}
-    overrides = {name: value for name, value in options.items() if value is not None}
-    return {"dispatcher": {"commands": overrides}} if overrides else {}
 
 
 def _require_command_mode(config: Config) -> None:
@@ -171,10 +163,10 @@ def _require_command_mode(config: Config) -> None:
         )
 
 
-def _labels(values: Sequence[str]) -> dict[str, str]:
+def parse_labels(values: Sequence[str]) -> dict[str, str]:
     """Parse worker labels, given as comma-separated name=value pairs.
 
-    >>> _labels(["host=db1,region=eu", "disk=ssd"])
+    >>> parse_labels(["host=db1,region=eu", "disk=ssd"])
     {'host': 'db1', 'region': 'eu', 'disk': 'ssd'}
 
     Raises:

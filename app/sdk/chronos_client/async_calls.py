@@ -783,6 +783,22 @@ class AsyncCluster(AsyncAsking):
         result: types.ClusterStatus = await self._asks("GET", "/api/v1/cluster/status")
         return result
 
+    async def list_join_tokens(self) -> types.JoinTokens:
+        """List the join tokens that have not expired."""
+        result: types.JoinTokens = await self._asks("GET", "/api/v1/cluster/tokens")
+        return result
+
+    async def create_join_token(
+        self, document: types.JoinTokenRequest, *, idempotency_key: str | None = None
+    ) -> types.JoinToken:
+        """Create a join token. A node can read all data, so a node token requires every
+        permission.
+        """
+        result: types.JoinToken = await self._asks(
+            "POST", "/api/v1/cluster/tokens", document=document, key=idempotency_key
+        )
+        return result
+
     async def transfer_leadership(
         self, document: types.Transfer, *, idempotency_key: str | None = None
     ) -> types.Transferred:
@@ -793,6 +809,15 @@ class AsyncCluster(AsyncAsking):
         """
         result: types.Transferred = await self._asks(
             "POST", "/api/v1/cluster/transfer", document=document, key=idempotency_key
+        )
+        return result
+
+    async def revoke_join_token(
+        self, name: str, *, idempotency_key: str | None = None
+    ) -> types.JoinToken:
+        """Revoke a join token. Machines that have already joined with it are not affected."""
+        result: types.JoinToken = await self._asks(
+            "DELETE", f"/api/v1/cluster/tokens/{name}", key=idempotency_key
         )
         return result
 

@@ -773,6 +773,22 @@ class Cluster(Asking):
         result: types.ClusterStatus = self._asks("GET", "/api/v1/cluster/status")
         return result
 
+    def list_join_tokens(self) -> types.JoinTokens:
+        """List the join tokens that have not expired."""
+        result: types.JoinTokens = self._asks("GET", "/api/v1/cluster/tokens")
+        return result
+
+    def create_join_token(
+        self, document: types.JoinTokenRequest, *, idempotency_key: str | None = None
+    ) -> types.JoinToken:
+        """Create a join token. A node can read all data, so a node token requires every
+        permission.
+        """
+        result: types.JoinToken = self._asks(
+            "POST", "/api/v1/cluster/tokens", document=document, key=idempotency_key
+        )
+        return result
+
     def transfer_leadership(
         self, document: types.Transfer, *, idempotency_key: str | None = None
     ) -> types.Transferred:
@@ -783,6 +799,15 @@ class Cluster(Asking):
         """
         result: types.Transferred = self._asks(
             "POST", "/api/v1/cluster/transfer", document=document, key=idempotency_key
+        )
+        return result
+
+    def revoke_join_token(
+        self, name: str, *, idempotency_key: str | None = None
+    ) -> types.JoinToken:
+        """Revoke a join token. Machines that have already joined with it are not affected."""
+        result: types.JoinToken = self._asks(
+            "DELETE", f"/api/v1/cluster/tokens/{name}", key=idempotency_key
         )
         return result
 

@@ -4606,6 +4606,31 @@ class JobsToMove(TypedDict):
     """Job IDs or namespace/name references. If empty, all jobs."""
 
 
+class JoinToken(TypedDict):
+    """A token with which any number of machines can join the cluster until it expires."""
+
+    name: str
+    role: Literal["node", "worker"]
+    expires_at: str
+    token: NotRequired[str]
+    """The argument of `chronos join`. It is returned only when the token is created."""
+
+
+class JoinTokenRequest(TypedDict):
+    """Options for a new join token."""
+
+    role: NotRequired[Literal["node", "worker"]]
+    """What a machine becomes when it joins with the token."""
+    ttl: NotRequired[str]
+    """How long the token is valid, up to 365d."""
+
+
+class JoinTokens(TypedDict):
+    """The valid join tokens."""
+
+    tokens: list[JoinToken]
+
+
 class Kafka(TypedDict):
     """Options for writing a message to a Kafka topic."""
 

@@ -47,9 +47,17 @@ class ClusterClient:
         urls: the URLs of the nodes. The first is used for as long as it responds.
         api_key: the worker's API key, if the cluster requires one.
         members_file: stores the URLs that the cluster reports. Without it, only `urls` are used.
+        ca_file: additional certificates to trust, if the file exists.
     """
 
-    def __init__(self, urls: Sequence[str], api_key: str | None, members_file: Path | None = None):
+    def __init__(
+        self,
+        urls: Sequence[str],
+        api_key: str | None,
+        members_file: Path | None = None,
+        ca_file: Path | None = None,
+    ):
+        self._ca_file = ca_file
         self._headers = {"Content-Type": "application/json"}
         if api_key:
             self._headers["Authorization"] = f"Bearer {api_key}"
@@ -65,7 +73,9 @@ class ClusterClient:
     def _use(self, urls: Sequence[str]) -> None:
         self._nodes = Nodes(urls)
         for url in set(self._nodes.urls) - self._clients.keys():
-            self._clients[url] = httpx.AsyncClient(headers=self._headers, **connection_options(url))
+            self._clients[url] = httpx.AsyncClient(
+                headers=self._headers, **connection_options(url, ca_file=self._ca_file)
+            )
 
     def learn_members(self, urls: Sequence[str]) -> None:
         """Use and store the URLs of the cluster's current nodes, but never give up TLS."""

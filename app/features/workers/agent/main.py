@@ -13,6 +13,7 @@ from typing import Final
 
 import structlog
 
+from app.config.generated import CA_CERTIFICATE
 from app.config.load import Config
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent.link import ClusterClient, Denied
@@ -71,7 +72,9 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         grace_s=options.grace_s,
     )
     members_file = options.data_dir / "nodes.txt" if options.discovers_nodes else None
-    link = ClusterClient(options.urls, options.api_key, members_file)
+    link = ClusterClient(
+        options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
+    )
     program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):

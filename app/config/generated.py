@@ -1,0 +1,74 @@
+"""The files that `chronos init` and `chronos join` generate in a data directory.
+
+They describe the machine rather than the cluster's data, so backups leave them out and a restore
+keeps them.
+"""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any, Final
+
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.files import write_atomically
+
+FOLDER: Final = "setup"
+SETTINGS: Final = f"{FOLDER}/settings.json"
+"""The lowest layer of the settings, with dotted keys."""
+WORKER: Final = f"{FOLDER}/worker.json"
+"""A worker's name, labels, API key and node URLs."""
+CA_CERTIFICATE: Final = f"{FOLDER}/ca.crt"
+CA_KEY: Final = f"{FOLDER}/ca.key"
+NODE_CERTIFICATE: Final = f"{FOLDER}/node.pem"
+"""The node's certificate and key, in one file so that a renewal replaces both atomically."""
+
+
+def read_generated(path: Path) -> dict[str, Any]:
+    """Read a generated JSON file. The result is empty if there is no such file.
+
+    Raises:
+        InvalidDocument: the file is unreadable or damaged.
+    """
+    try:
+        return dict(json.loads(path.read_bytes()))
+    except (OSError, ValueError, TypeError) as error:
+        if not os.path.exists(path):  # an unusable data directory is reported by its user
+            return {}
+        hint = "check that it is valid JSON and belongs to this user"
+        raise InvalidDocument([Problem(str(path), f"cannot be read: {error}", hint)]) from None
+
+
+def write_generated(path: Path, content: str | Mapping[str, Any]) -> None:
+    """Durably write text or JSON to a file that only its owner can read."""
+    text = content if isinstance(content, str) else json.dumps(content, indent=2) + "\n"
+    path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+    write_atomically(path, text.encode(), fsync=True, private=True)
+
+
+def generated_settings(data_dir: Path) -> dict[str, Any]:
+    """Return a data directory's generated settings, with dotted keys."""
+    settings = read_generated(data_dir / SETTINGS)
+    if settings and (data_dir / NODE_CERTIFICATE).exists():  # not stored: the directory may move
+        keys = ("server.http.tls.cert_file", "server.http.tls.key_file")
+        return dict.fromkeys(keys, data_dir / NODE_CERTIFICATE) | settings
+    return settings
+
+
+def nested(settings: Mapping[str, Any]) -> dict[str, Any]:
+    """Convert settings with dotted keys to sections, omitting those whose value is None.
+
+    >>> nested({"cluster.raft.address": "a:1", "logging.level": None})
+    {'cluster': {'raft': {'address': 'a:1'}}}
+    """
+    document: dict[str, Any] = {}
+    for key, value in settings.items():
+        if value is not None:
+            *path, name = key.split(".")
+            section = document
+            for part in path:
+                section = section.setdefault(part, {})
+            section[name] = value
+    return document

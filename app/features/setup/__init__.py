@@ -1,0 +1,37 @@
+"""Creating and joining a cluster: `chronos init`, `chronos join`, tokens and certificates."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from app.feature import Command, Feature, Routes, Service
+
+if TYPE_CHECKING:
+    from app.config.load import Config
+
+
+def _is_generated(config: Config) -> bool:
+    from app.config.generated import SETTINGS
+
+    return (config.cluster.data_dir / SETTINGS).exists()
+
+
+FEATURE = Feature(
+    requires=("cluster", "workers"),
+    routes=(
+        Routes("api:router", under=("/api/v1/cluster/tokens",)),
+        Routes("join_api:router", under=("/internal/join", "/ca.crt")),
+    ),
+    # A join request is signed with its token, and the CA's certificate is public.
+    public_paths=("/internal/join", "/ca.crt"),
+    commands=(
+        Command("cluster token", "cli:app"),
+        Command("cluster join", "cli:join"),
+        Command("cluster trust", "cli:trust"),
+    ),
+    services=(
+        Service("certificate", "certificates:Renewal", "every node", _is_generated),
+        Service("welcome", "welcome:Welcome", "every node", _is_generated, may_return=True),
+    ),
+    server_commands=("server_cli:init", "server_cli:join"),
+)

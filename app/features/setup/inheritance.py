@@ -1,0 +1,55 @@
+"""The settings that a joining node copies, so that it behaves like the others when it leads."""
+
+from __future__ import annotations
+
+import re
+from typing import Any, Final
+
+from app.config.load import FOREVER, Config, Section
+from engine.core.durations import format_duration
+
+_PER_NODE: Final = re.compile(
+    r"cluster\.(node_id|data_dir|standby)|.*\.(address|listen|peers|.*secret_file|.*memory.*)"
+    r"|server\.http\.tls\.(cert|key)_file|logging\..*"
+)
+"""Settings that are expected to differ between nodes."""
+_LOCAL: Final = re.compile(r".*(_file|_folders|\.files|\.socket|\.archive|_users|\.client_auth)")
+"""Settings that should agree, but depend on the files or users of a machine."""
+
+
+def inherited_settings(config: Config) -> tuple[dict[str, Any], list[str]]:
+    """Return the settings to copy, and the keys of those that the operator must set instead.
+
+    The sections of features are not copied, because they may need packages or local services.
+    """
+    inherited, local = {}, []
+    for name, section in config.sections.items():
+        for key, value in explicit_settings(section, f"{name}.").items():
+            if _PER_NODE.fullmatch(key):
+                continue
+            if name in Config.model_fields and not _LOCAL.fullmatch(key):
+                inherited[key] = value
+            elif value:
+                local.append(key)
+    return inherited, local
+
+
+def explicit_settings(section: Section, prefix: str = "") -> dict[str, Any]:
+    """Return the settings that were set in a section, as users write them, with dotted keys."""
+    settings: dict[str, Any] = {}
+    for name in sorted(section.model_fields_set):
+        key = prefix + (type(section).model_fields[name].alias or name)
+        value = getattr(section, name)
+        if isinstance(value, Section):
+            settings |= explicit_settings(value, f"{key}.")
+        elif name.endswith("_us") and isinstance(value, int):
+            settings[key] = format_duration(value)
+        elif name.endswith("_days"):
+            settings[key] = FOREVER if value is None else f"{value}d"
+        elif isinstance(value, tuple):
+            settings[key] = [
+                explicit_settings(item) if isinstance(item, Section) else item for item in value
+            ]
+        elif key != "key_file":  # an entry of `auth.keys` has the file's content in `key`
+            settings[key] = value
+    return settings

@@ -1,0 +1,247 @@
+"""Prepares a node's data directory for `chronos init` and `chronos join`.
+
+Every check comes before the first change to the cluster or the directory. The settings file is
+written last, so that repeating an interrupted command completes it.
+"""
+
+from __future__ import annotations
+
+import secrets
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Final
+
+import msgspec
+import typer
+
+from app.client.connection import save_authority
+from app.config import generated
+from app.config.environment import machine_name
+from app.config.generated import nested, read_generated, write_generated
+from app.config.load import Config, is_loopback, load_config, split_address
+from app.features.setup.certificates import create_ca, renew_certificate
+from app.features.setup.client import request_join
+from app.features.setup.inheritance import explicit_settings, inherited_settings
+from app.features.setup.protocol import JoinResponse, SetupError, Token
+from app.node import datadir
+from app.node.ports import check_ports
+from engine.raft.membership import Membership, StoredMembership, read_membership, write_membership
+
+SECRET: Final = "cluster.raft.secret"  # a setting's name
+NAME: Final = "cluster.node_id"
+HTTP: Final = "server.http.address"
+RAFT: Final = "cluster.raft.address"
+
+
+@dataclass(frozen=True)
+class NodeOptions:
+    """The command-line options that describe a node."""
+
+    config: Path | None
+    data_dir: Path | None
+    node_id: str | None
+    host: str | None
+    http: str | None
+    raft: str | None
+
+    def load(self, settings: dict[str, Any]) -> Config:
+        """Return the configuration that the node would have with these generated settings."""
+        flags = {
+            "cluster.data_dir": self.data_dir,
+            NAME: self.node_id,
+            HTTP: self.http,
+            RAFT: self.raft,
+        }
+        if self.host:
+            config = load_config(self.config, nested(flags), generated=settings)
+            flags[HTTP] = self.http or _with_host(self.host, config.server.http.address)
+            flags[RAFT] = self.raft or _with_host(self.host, config.cluster.raft.address)
+        return load_config(self.config, nested(flags), generated=settings)
+
+    def current_settings(self) -> dict[str, Any]:
+        """Return the directory's generated settings, or else those of a new cluster."""
+        new = {SECRET: secrets.token_urlsafe(), "auth.type": "api_key"}
+        data_dir = self.load(new).cluster.data_dir
+        if (data_dir / generated.WORKER).exists():
+            raise SetupError(f"{data_dir} belongs to a worker; choose another with --data-dir")
+        if datadir.running_node_address(data_dir) is not None:
+            raise SetupError(f"a node is already running on {data_dir}; stop it first")
+        return read_generated(data_dir / generated.SETTINGS) or new
+
+
+def init_node(options: NodeOptions) -> Config:
+    """Generate whatever a new or existing single node lacks, and return its configuration."""
+    settings = options.current_settings()
+    data_dir = options.load(settings).cluster.data_dir
+    stored = read_membership(data_dir / "raft")
+    config = options.load(_identity(stored) | settings)
+    if config.cluster.raft.peers or stored.membership.addresses - {stored.address}:
+        if settings.get(RAFT) == config.cluster.raft.address:
+            return config
+        raise SetupError(
+            "this node is part of a cluster of several nodes; start it at its own address with "
+            "chronos serve, and add nodes with chronosctl cluster token create"
+        )
+    if config.auth.type == "none":
+        raise SetupError("chronos init turns on logins; remove the setting auth.type: none")
+    check_ports(config)
+    if (backups := datadir.default_backup_folder(data_dir)).is_dir():
+        settings.setdefault("cluster.backup_folders", [str(backups)])
+    with datadir.lock_data_dir(data_dir):
+        if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
+            create_ca(data_dir)
+        _save(config, settings, [])
+    return config
+
+
+def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
+    """Add this machine to a cluster unless it is a member, and return its configuration."""
+    current = options.current_settings()
+    data_dir = options.load(current).cluster.data_dir
+    stored = read_membership(data_dir / "raft")
+    config, known = options.load(_identity(stored) | current), stored.membership
+    is_set_up = current.get(RAFT) == config.cluster.raft.address
+    try:
+        offer = request_join(token)
+    except SetupError:
+        # A member restarts without a valid token, and while the other nodes are down.
+        is_removed = stored.address and stored.address not in known.addresses
+        if (
+            is_set_up
+            and token.cluster_id in (known.cluster_id, *known.predecessors)
+            and not is_removed
+        ):
+            return config
+        raise
+    membership = msgspec.convert(offer.membership, Membership)
+    is_member = (
+        known.log_id == membership.log_id
+        and stored.address == config.cluster.raft.address
+        and stored.address in membership.addresses
+        and not stored.is_diverged
+    )
+    if is_member and is_set_up:
+        return config
+    has_log = any(path.suffix != ".tmp" for path in data_dir.glob("raft/*"))
+    has_other_data = not is_member and (has_log or NAME in current)
+    if has_other_data and not replace:
+        is_same = known.cluster_id == membership.cluster_id
+        raise SetupError(
+            f"{data_dir} holds the data of "
+            f"{'a removed or different node' if is_same else 'another cluster'}; choose another "
+            "directory with --data-dir, or set that data aside with --replace"
+        )
+    defaults = {
+        NAME: machine_name(),
+        HTTP: _with_host(offer.caller_host, config.server.http.address),
+        RAFT: _with_host(offer.caller_host, config.cluster.raft.address),
+    }
+    if is_member or known.cluster_id in (membership.cluster_id, *membership.predecessors):
+        defaults |= _identity(stored) | {key: current[key] for key in defaults if key in current}
+    _check_reachability(options.load(current | defaults), membership)
+    config = options.load(offer.settings | defaults)
+    _check_settings(config, offer)
+    check_ports(config)
+    with datadir.lock_data_dir(data_dir):
+        if not is_member:
+            joined = _add_member(config, token, membership, replace=replace)
+            if has_other_data:
+                _notify(f"the previous data is now in {datadir.set_aside(data_dir)}")
+            write_membership(data_dir / "raft", joined)
+        if offer.ca_key:
+            write_generated(data_dir / generated.CA_KEY, offer.ca_key)
+            write_generated(data_dir / generated.CA_CERTIFICATE, offer.ca_certificate)
+        _save(config, offer.settings, offer.urls)
+    _notify(f"{config.cluster.node_id} has joined the cluster {membership.cluster_id}")
+    _report_settings(config, offer)
+    return config
+
+
+def _add_member(
+    config: Config, token: Token, membership: Membership, *, replace: bool
+) -> StoredMembership:
+    name, address = config.cluster.node_id, config.cluster.raft.address
+    taken = membership.find(name) or membership.find(address)
+    if taken and taken.is_voter and not replace:
+        raise SetupError(
+            f"the cluster already has the node {taken.name} at {taken.address}; choose another "
+            "--node-id and address, or use --replace if that machine or its data is gone"
+        )
+    response = request_join(token, name=name, raft_address=address, replace=replace)
+    return StoredMembership(msgspec.convert(response.membership, Membership), address)
+
+
+def _check_reachability(config: Config, membership: Membership) -> None:
+    address, others = config.cluster.raft.address, membership.addresses
+    if is_loopback(address) != all(map(is_loopback, others)):
+        raise SetupError(
+            f"{address} and the cluster at {min(others)} cannot reach each other, because only one "
+            "of them is a loopback address; give chronos init and chronos join an --address that "
+            "other machines can reach"
+        )
+    if is_loopback(config.server.http.address) and not is_loopback(address):
+        raise SetupError("the other nodes cannot reach an API on loopback; change --http")
+
+
+def _check_settings(config: Config, offer: JoinResponse) -> None:
+    raft = config.cluster.raft
+    if raft.peers or config.cluster.standby or raft.secret != offer.settings.get(SECRET, ""):
+        raise SetupError(
+            f"remove cluster.raft.peers, {SECRET} and cluster.standby from this node's settings; "
+            "a joining node receives the members and the secret from the cluster"
+        )
+    if offer.node_certificates and not config.server.http.tls.files:
+        raise SetupError(
+            "the cluster uses its own certificates, so this node needs one too; set "
+            "server.http.tls in a file, and name that file with --config"
+        )
+
+
+def _report_settings(config: Config, offer: JoinResponse) -> None:
+    own, local = inherited_settings(config)
+    own = msgspec.json.decode(msgspec.json.encode(own))
+    different = [key for key, value in offer.settings.items() if own.get(key) != value]
+    different += [key for key in offer.local_settings if key not in local]
+    if copied := [key for key in offer.settings if key not in different]:
+        _notify(f"settings copied from the cluster: {', '.join(copied)}")
+    if different:
+        _notify(
+            "warning: this node may behave differently when it leads, until its configuration "
+            f"has the cluster's values for: {', '.join(different)}"
+        )
+
+
+def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
+    """Write the node's certificate and settings, and let this user's clients trust the CA."""
+    data_dir, http, raft = config.cluster.data_dir, config.server.http, config.cluster.raft
+    if (authority := data_dir / generated.CA_CERTIFICATE).exists():
+        renew_certificate(config)
+        try:
+            for url in (f"https://{http.address}", *urls):
+                save_authority(url, authority.read_text("ascii"))
+        except OSError as error:
+            _notify(f"warning: set CHRONOS_CA_FILE={authority} for chronosctl ({error})")
+    own = {
+        NAME: config.cluster.node_id,
+        HTTP: http.address,
+        RAFT: raft.address,
+        SECRET: raft.secret,
+    }
+    for key, value in explicit_settings(http.tls, "server.http.tls.").items():
+        own[key] = str(value.absolute()) if isinstance(value, Path) else value
+    write_generated(data_dir / generated.SETTINGS, settings | own)
+
+
+def _identity(stored: StoredMembership) -> dict[str, Any]:
+    """Return the name and Raft address under which a data directory was last used."""
+    member = stored.membership.find(stored.address)
+    return {NAME: member.name or None, RAFT: member.address} if member else {}
+
+
+def _with_host(host: str, address: str) -> str:
+    host = f"[{host.strip('[]')}]" if ":" in host else host
+    return f"{host}:{split_address(address)[1]}"
+
+
+def _notify(text: str) -> None:
+    typer.echo(f"chronos: {text}", err=True)

@@ -1,0 +1,129 @@
+"""The `chronos init` and `chronos join` commands."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from app.cli.serve import ConfigFile, DataDir, Http, NodeId, Raft, report_errors, serve
+from app.config.load import Config
+from app.features.setup.protocol import SetupError, Token
+from app.features.workers.agent_cli import DATA, Commands, Labels, worker
+from app.node.terminal_libraries import skip_terminal_libraries
+
+Host = Annotated[
+    str | None,
+    typer.Option(
+        "--address",
+        metavar="HOST",
+        help="Host name or IP address at which other machines reach this node.",
+    ),
+]
+NoStart = Annotated[
+    bool, typer.Option("--no-start", help="Prepare the data directory, and then exit.")
+]
+
+
+def init(
+    address: Host = None,
+    data_dir: DataDir = None,
+    node_id: NodeId = None,
+    http: Http = None,
+    raft: Raft = None,
+    config: ConfigFile = None,
+    no_start: NoStart = False,
+) -> None:
+    """Create a cluster with TLS and logins, run its first node, and print the join commands.
+
+    An existing single node keeps its jobs and history. Repeat the command to restart the node.
+    """
+    skip_terminal_libraries()
+    from app.features.setup.node_setup import NodeOptions, init_node
+    from app.features.setup.welcome import Welcome
+
+    with report_errors():
+        settings = init_node(NodeOptions(config, data_dir, node_id, address, http, raft))
+    Welcome.is_requested = True
+    _start_node(settings, no_start=no_start)
+
+
+def join(
+    token: Annotated[
+        str,
+        typer.Argument(
+            envvar="CHRONOS_JOIN_TOKEN",
+            help="Token from chronos init or chronosctl cluster token create.",
+        ),
+    ],
+    address: Host = None,
+    data_dir: DataDir = None,
+    name: Annotated[
+        str | None,
+        typer.Option(
+            "--node-id", "--name", help="Name of the node or worker. Defaults to the host name."
+        ),
+    ] = None,
+    http: Http = None,
+    raft: Raft = None,
+    labels: Labels = None,
+    commands: Commands = None,
+    config: ConfigFile = None,
+    replace: Annotated[
+        bool,
+        typer.Option(
+            "--replace",
+            help="Set other data in the directory aside, and take a dead member's name or address.",
+        ),
+    ] = False,
+    no_start: NoStart = False,
+) -> None:
+    """Join a cluster as a node or as a worker, depending on the token, and keep running.
+
+    Repeat the command to restart the node or worker, even after the token has expired.
+    """
+    skip_terminal_libraries()
+    with report_errors():
+        parsed = Token.parse(token)
+        if parsed.role == "node":
+            from app.features.setup.node_setup import NodeOptions, join_node
+
+            if labels or commands:
+                raise SetupError("--labels and --commands need a worker token, not a node token")
+            options = NodeOptions(config, data_dir, name, address, http, raft)
+            _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
+            return
+        from app.features.setup.worker_setup import join_worker
+
+        if address or http or raft:
+            raise SetupError("--address, --http and --raft need a node token, not a worker token")
+        data_dir = data_dir or DATA
+        join_worker(
+            parsed,
+            data_dir,
+            config=config,
+            name=name,
+            labels=labels,
+            commands=commands,
+            replace=replace,
+        )
+    if no_start:
+        _print_start_command("worker", data_dir, config)
+    else:
+        worker(commands=commands, data_dir=data_dir, config=config)
+
+
+def _start_node(config: Config, *, no_start: bool) -> None:
+    node = config.cluster
+    if no_start:
+        _print_start_command("serve", node.data_dir, config.file)
+    else:
+        serve(
+            config.file, node.node_id, node.data_dir, config.server.http.address, node.raft.address
+        )
+
+
+def _print_start_command(command: str, data_dir: Path, config: Path | None) -> None:
+    option = f" --config {config}" if config else ""
+    typer.echo(f"To start, run: chronos {command} --data-dir {data_dir}{option}")

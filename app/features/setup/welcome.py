@@ -1,0 +1,70 @@
+"""Prints how to log in and how to add machines, once the node of `chronos init` is up."""
+
+from __future__ import annotations
+
+import asyncio
+import shlex
+import sys
+from typing import TYPE_CHECKING, ClassVar, Final
+
+from app.config.generated import FOLDER, read_generated, write_generated
+from app.features.setup.certificates import generated_ca
+from app.features.setup.protocol import fingerprint
+from app.features.setup.tokens import DEFAULT_TTL, create_token
+from app.node.datadir import ADMIN_PASSWORD
+from engine.core.durations import parse_duration
+from engine.guard.directory import PASSWORD
+
+if TYPE_CHECKING:
+    from app.node.context import NodeContext
+
+PRINTED: Final = f"{FOLDER}/welcome.json"
+"""Names the cluster whose first tokens were printed, so that restarts do not create more."""
+POLL_INTERVAL_S: Final = 0.2
+
+
+class Welcome:
+    """Prints the instructions to standard error, if `chronos init` has set `is_requested`."""
+
+    is_requested: ClassVar[bool] = False
+
+    def __init__(self, node: NodeContext):
+        self._node = node
+
+    async def run(self) -> None:
+        if not self.is_requested:
+            return
+        while not self._can_log_in():  # noqa: ASYNC110  # the state has no event for this
+            await asyncio.sleep(POLL_INTERVAL_S)
+        sys.stderr.write(self._login_text() + await self._join_text() + "\n")
+
+    def _can_log_in(self) -> bool:
+        node = self._node
+        has_user = any(user.own.get(PASSWORD) for user in node.view.resources("user"))
+        return bool(node.control.leader() and (has_user or node.config.auth.keys))
+
+    def _login_text(self) -> str:
+        config = self._node.config
+        url, password = config.server.http.url(), self._node.data_dir.absolute() / ADMIN_PASSWORD
+        user = f" --user admin < {shlex.quote(str(password))}" if password.exists() else ""
+        text = f"\nChronos is running at {url}\n\nTo log in:\n  chronosctl login {url}{user}\n"
+        if authority := generated_ca(config):
+            text += (
+                "As another user or on another machine, first run:\n"
+                f"  chronosctl cluster trust {url} {fingerprint(authority)}\n"
+            )
+        if not config.cluster.raft.exposed_address:
+            text += "\nOther machines cannot reach this node unless you set --address HOST.\n"
+        return text
+
+    async def _join_text(self) -> str:
+        node = self._node
+        cluster = {"cluster_id": node.replication.raft.membership.cluster_id}
+        if read_generated(node.data_dir / PRINTED) == cluster:
+            return "\nTo add a machine, get a token with: chronosctl cluster token create\n"
+        text = ""
+        for role in ("node", "worker"):
+            _, token = await create_token(node, role, parse_duration(DEFAULT_TTL), "first start")
+            text += f"\nTo add {role}s within {DEFAULT_TTL}, run on each:\n  chronos join {token}\n"
+        write_generated(node.data_dir / PRINTED, cluster)
+        return text
