@@ -84,7 +84,9 @@ class Sessions:
             self._unread = [sealed]
             return None
         try:
-            user, began, ends, groups, proof = orjson.loads(self._keyring.open(sealed, _LABEL))
+            user, began, ends, groups, proof = orjson.loads(
+                self._keyring.open_token(sealed, _LABEL)
+            )
         except (KeyringError, ValueError):
             return None
         session = Session(user, began, ends, tuple(groups), proof)

@@ -51,7 +51,7 @@ class SealedCallbacks:
 def attempt_of(token: str, keyring: Keyring) -> AttemptRef | None:
     """Return the attempt that a callback token identifies, or None if it is invalid."""
     try:
-        execution_id, _, number = keyring.open(token, _TOKEN).partition(" ")
+        execution_id, _, number = keyring.open_token(token, _TOKEN).partition(" ")
         return AttemptRef(execution_id, int(number))
     except (KeyringError, ValueError):
         return None

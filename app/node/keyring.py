@@ -3,6 +3,9 @@
 Keys are never written to the Raft log, so a copy of the log or a backup does not reveal the
 secrets. A key reaches a majority of the nodes before it encrypts its first secret. A node that was
 down fetches the key from its peers when it first encounters it.
+
+After a rotation, the log names the active key. The others are retired: they still decrypt stored
+values, but encrypt, sign and authenticate nothing.
 """
 
 from __future__ import annotations
@@ -49,6 +52,7 @@ class Keyring:
     """Encrypts and decrypts secrets, and shares the keys with the other nodes.
 
     Attributes:
+        active_key: returns the name of the key in use, or "" for the first one in the file.
         on_open: called with the label of each decrypted value, from any thread.
 
     Args:
@@ -76,6 +80,7 @@ class Keyring:
         self._keys = _read(path)
         self._is_shared = False
         self._undecryptable = 0
+        self.active_key: Callable[[], str] = str
         self.on_open: Callable[[str], None] = lambda _: None
 
     # ---- encryption ----
@@ -89,9 +94,7 @@ class Keyring:
         Raises:
             KeyringError: this node has no key.
         """
-        if not self._keys:
-            raise KeyringError(f"this node has no key to encrypt {label}: {MISSING_KEY_HINT}")
-        name, key = next(iter(self._keys.items()))
+        name, key = self._key_to(f"encrypt {label}")
         nonce = os.urandom(NONCE_BYTES)
         data = nonce + AESGCM(key).encrypt(nonce, text.encode(), label.encode())
         return f"{name}.{(urlsafe_b64encode if for_urls else b64encode)(data).decode()}"
@@ -102,6 +105,34 @@ class Keyring:
         Raises:
             KeyringError: this node lacks the key, or the value was encrypted with another label.
         """
+        text = self._decrypt(sealed, label)
+        self.on_open(label)
+        return text
+
+    def open_token(self, token: str, label: str) -> str:
+        """Decrypt a token that a caller presents as proof that this cluster issued it.
+
+        Raises:
+            KeyringError: it is invalid, or its key is retired and so may have leaked.
+        """
+        if self.active_key() not in ("", token.partition(".")[0]):
+            raise KeyringError(f"the {label} token was not issued with the active key")
+        return self.open(token, label)
+
+    def reencrypt(self, sealed: str, label: str) -> str:
+        """Encrypt a stored value with the active key. This does not count as a use of it."""
+        return self.seal(self._decrypt(sealed, label), label)
+
+    def _key_to(self, purpose: str) -> tuple[str, bytes]:
+        name = self._active_name()
+        if name not in self._keys:
+            raise KeyringError(f"this node has no key to {purpose}: {MISSING_KEY_HINT}")
+        return name, self._keys[name]
+
+    def _active_name(self) -> str:
+        return self.active_key() or next(iter(self._keys), "")
+
+    def _decrypt(self, sealed: str, label: str) -> str:
         name, _, text = sealed.partition(".")
         key = self._keys.get(name)
         if key is None:
@@ -116,7 +147,6 @@ class Keyring:
                 f"{label} cannot be decrypted: the value is corrupt or was encrypted for "
                 "another purpose"
             ) from None
-        self.on_open(label)
         return opened.decode()
 
     def sign(self, message: bytes) -> tuple[bytes, bytes]:
@@ -128,9 +158,8 @@ class Keyring:
         Raises:
             KeyringError: this node has no key.
         """
-        if not self._keys:
-            raise KeyringError(f"this node has no signing key: {MISSING_KEY_HINT}")
-        seed = hmac.new(next(iter(self._keys.values())), b"chronos audit", hashlib.sha256).digest()
+        _, key = self._key_to("sign the audit log")
+        seed = hmac.new(key, b"chronos audit", hashlib.sha256).digest()
         private = Ed25519PrivateKey.from_private_bytes(seed)
         return private.public_key().public_bytes_raw(), private.sign(message)
 
@@ -144,15 +173,38 @@ class Keyring:
         """Make sure that an encryption key exists and that a majority of the nodes have it.
 
         Raises:
+            NotReady: too few nodes respond, or none of them has the active key.
+        """
+        if self._active_name() not in self._keys:
+            await self.fetch()
+        if not self._active_name():
+            self._generate_key()
+        if self._active_name() not in self._keys:
+            raise NotReady(
+                f"this node lacks the active encryption key: {MISSING_KEY_HINT}; if it is lost, "
+                "run chronosctl config secret rotate-key"
+            )
+        if not self._is_shared:
+            await self._share()
+
+    async def add_key(self) -> str:
+        """Create a key, store it on a majority of the nodes, and return its name.
+
+        Raises:
             NotReady: too few nodes respond.
         """
-        if self._is_shared:
-            return
-        if not self._keys:
-            await self.fetch()
-        if not self._keys:
-            key = os.urandom(32)
-            self._add_keys({f"k{hashlib.sha256(key).hexdigest()[:12]}": key})
+        await self.fetch()  # so that this node's file has every key
+        name = self._generate_key()
+        await self._share()
+        return name
+
+    def _generate_key(self) -> str:
+        key = os.urandom(32)
+        name = f"k{hashlib.sha256(key).hexdigest()[:12]}"
+        self._add_keys({name: key})
+        return name
+
+    async def _share(self) -> None:
         data = self.export_keys()
         took = sum([await self._send_keys(url, data) for url in self._peers()])
         if (took + 1) * 2 <= self._peer_count + 1:
@@ -164,7 +216,7 @@ class Keyring:
 
     async def ensure_key(self) -> None:
         """Make sure that this node has an encryption key, even if too few peers respond."""
-        if not self._keys:
+        if self._active_name() not in self._keys:
             try:
                 await self.ready()
             except (ChronosError, OSError) as error:  # only runs that need the key may fail
@@ -194,6 +246,7 @@ class Keyring:
 
     async def find_missing(self, stored: Sequence[str], presented: Sequence[str] = ()) -> None:
         """Fetch the keys missing to decrypt these values; count stored values still without one."""
+        stored = [*stored, *filter(None, [self.active_key()])]
         if self.is_missing_key([*stored, *presented]):
             await self.fetch()
         count = sum(self.is_missing_key([text]) for text in stored)

@@ -40,7 +40,6 @@ from engine.core.clock import Clock
 from engine.core.extras import missing_extra
 from engine.core.skewed_clock import SkewedClock
 from engine.core.supervisor import Supervisor, spawn
-from engine.guard.directory import PASSWORD
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.run_contexts import contexts_of
@@ -48,6 +47,7 @@ from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
 from engine.scheduler.loop import Scheduler
 from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
+from engine.state.rules.encryption import ciphertexts_of
 
 log = structlog.get_logger(__name__)
 
@@ -334,9 +334,7 @@ class Node:
 
     def _encrypted_values(self) -> list[str]:
         view = self._replication.view
-        sealed = [text for item in view.resources() for text in item.sealed.values()]
-        passwords = [user.own.get(PASSWORD) for user in view.resources("user")]
-        return sealed + [password for password in passwords if password]
+        return [text for item in view.resources() for text in ciphertexts_of(item).values()]
 
     # ---- called in other threads -------------------------------------------------------------
 

@@ -104,6 +104,7 @@ class Replication:
         )
         view.cipher = self.keyring
         self.attempts = AccessAuditor(self.id, self.store, self.clock, self.level)
+        self.keyring.active_key = view.active_key
         self.keyring.on_open = self.attempts.use
 
     def level(self) -> int:

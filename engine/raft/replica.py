@@ -35,6 +35,7 @@ from engine.state.messages import (
 )
 from engine.state.messages.audit import PersonErased
 from engine.state.messages.callers import IdentityRecorded
+from engine.state.messages.encryption import ResourceReencrypted
 from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.snapshot import LEVEL_OF_FORMAT, decode_state, encode_state
@@ -235,7 +236,7 @@ class Replica:
 _LISTS_JOBS = frozenset(event for event in EVENTS.values() if event.LISTS_JOBS)
 _RESOURCES = frozenset(
     {
-        *(ResourceSaved, ResourceDeleted, IdentityRecorded, PersonErased),
+        *(ResourceSaved, ResourceDeleted, ResourceReencrypted, IdentityRecorded, PersonErased),
         *(OwnershipChanged, OwnershipTransferred),
     }
 )

@@ -131,6 +131,7 @@ class State:
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
+        active_key: the name of the encryption key in use; "" until the first rotation.
         repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
             all work in a workflow or step that was marked or repeated, and `KEY/` for some of it.
     """
@@ -199,6 +200,7 @@ class State:
     ownerships: dict[str, Ownership] = field(default_factory=dict)
     repairs: dict[str, Instant] = field(default_factory=dict)
     alerted_index: int = 0
+    active_key: str = ""
 
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.

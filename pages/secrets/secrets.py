@@ -67,6 +67,25 @@ def render(console: Console) -> None:
         _inline_secrets(console)
     if console.may("vault:read"):
         _vaults(console)
+    if console.may("admin:cluster"):
+        confirm_button(
+            "Rotate encryption key",
+            "rotate_key",
+            "All login sessions, including yours, acknowledgement links and callback tokens of "
+            "running attempts become invalid. **Afterwards, copy `secrets.key` again:** "
+            "your old copy cannot decrypt new backups.",
+            lambda: _rotate_key(console),
+            icon=":material/autorenew:",
+        )
+
+
+def _rotate_key(console: Console) -> None:
+    if console.carry_out(
+        "rotate_key",
+        lambda key: console.client.secrets.rotate_encryption_key(idempotency_key=key),
+        "The key was rotated. Copy secrets.key from a node again",
+    ):
+        st.rerun()
 
 
 def _vaults(console: Console) -> None:

@@ -131,6 +131,7 @@ class Door:
         self.is_held = False
         self.keyring = Keyring(data_dir / KEYS)
         self.attempts = AccessAuditor("chronos-1", self.store, self.clock, lambda: LEVEL)
+        self.keyring.active_key = self.store.view.active_key
         self.keyring.on_open = self.attempts.use
         self.hooks = hooks = NodeHooks()
         self.gate = Gate(

@@ -45,6 +45,6 @@ def acknowledgement_path(keyring: Keyring, incident: Incident, channel: str) -> 
 def parse_acknowledgement_token(token: str, keyring: Keyring) -> AcknowledgementToken | None:
     """Decrypt the token of an acknowledgement link, or return None if it is invalid."""
     try:
-        return AcknowledgementToken(*orjson.loads(keyring.open(token, _LABEL)))
+        return AcknowledgementToken(*orjson.loads(keyring.open_token(token, _LABEL)))
     except (KeyringError, ValueError):
         return None

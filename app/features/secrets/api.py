@@ -1,4 +1,4 @@
-"""Moves secrets that are written inline in jobs to the secret store."""
+"""Routes that move inline secrets to the secret store, and rotate the encryption key."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
+from app.api.deps import Key, actor_of, confirm_read, find_job, node_of, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
-from app.api.routing import ApiRouter
-from app.features.secrets.schemas import JobsToMove, MovedSecretList
+from app.api.routing import ApiRouter, needs
+from app.features.secrets.rotation import rotate_key
+from app.features.secrets.schemas import EncryptionKeyRotation, JobsToMove, MovedSecretList
 from app.features.secrets.writes import SecretExtractor
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import Job
@@ -46,6 +47,17 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
         jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
     )
     return answer({"moved": moved, "more": len(jobs) > JOBS_MAX})
+
+
+@router.post("/-/rotate-key", responses=errors(400, 409, 503))
+@needs("admin:cluster", everywhere=True)
+async def rotate_encryption_key(request: Request, key: Key) -> Reply[EncryptionKeyRotation]:
+    """Encrypt all secrets and passwords with a new key, and retire the old one.
+
+    Login sessions, acknowledgement links and callback tokens become invalid. Afterwards, replace
+    your copy of `secrets.key`.
+    """
+    return answer(await rotate_key(node_of(request), actor_of(request), key))
 
 
 def _jobs_with_inline_secrets(view: View) -> list[Job]:

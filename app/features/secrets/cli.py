@@ -112,3 +112,27 @@ def delete(context: typer.Context, ref: Ref) -> None:
     with connected(context) as client:
         client.secrets.delete(ref)
     write(f"{ref} deleted")
+
+
+@app.command("rotate-key")
+def rotate_key(
+    context: typer.Context,
+    yes: Annotated[bool, typer.Option("--yes", "-y", help="Do not ask for confirmation.")] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Encrypt all secrets and passwords with a new key, and retire the old one."""
+    if not yes:
+        typer.confirm(
+            "All login sessions, acknowledgement links and callback tokens of running attempts "
+            "become invalid. Rotate the encryption key?",
+            abort=True,
+            err=True,
+        )
+    with connected(context) as client:
+        result = client.secrets.rotate_encryption_key()
+    lines = [
+        f"key {result['key']} is active; values re-encrypted: {result['reencrypted']}",
+        *(f"{label} cannot be decrypted: set it again" for label in result["unreadable"]),
+        "copy secrets.key from this node again: your old copy cannot decrypt new backups",
+    ]
+    show(result, output, lines)

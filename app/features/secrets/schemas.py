@@ -46,3 +46,14 @@ class VaultAnswers(ResponseModel):
     """The test results of all vaults that the caller may see, sorted by name."""
 
     vaults: list[VaultAnswer]
+
+
+class EncryptionKeyRotation(ResponseModel):
+    """The result of rotating the encryption key."""
+
+    key: str
+    """The name of the active key in `secrets.key`."""
+    reencrypted: int
+    """The number of secrets and passwords that were encrypted with it."""
+    unreadable: list[str]
+    """The values whose key is missing. They were left as they are."""

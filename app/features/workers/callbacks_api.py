@@ -109,7 +109,7 @@ def _authenticate_attempt(request: Request, execution_id: str) -> AttemptRef:
         reason = (
             "is for another execution"
             if attempt
-            else "is missing or was not issued by this cluster"
+            else "is missing or was not issued by this cluster with its current key"
         )
         hint = f"send back the {TOKEN_HEADER} header of the request that started the work"
         raise Refusal("UNAUTHENTICATED", f"the token {reason}", [Problem("token", reason, hint)])

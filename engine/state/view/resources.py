@@ -29,6 +29,10 @@ class ResourceView(ScheduleView, InsightView):
         """Return the sync status of the Git repository with this name."""
         return self._state.repositories.get(repository) or RepositorySyncState()
 
+    def active_key(self) -> str:
+        """Return the name of the encryption key in use, or "" if it was never rotated."""
+        return self._state.active_key
+
     def backup_progress(self, backup: str) -> BackupProgress:
         """Return the progress of the backup with this name."""
         return self._state.backups.get(backup) or BackupProgress()

@@ -33,7 +33,7 @@ UNFILTERED_MEMBERS = frozenset(
             "request_digest",
             "changes",
             "resource_changes",
-            "alerted_index",
+            "active_key",
             "applied_index",
             "record_change",
         ),

@@ -3,6 +3,7 @@
 from tests.kit.routes.requests import Case
 
 CASES = {
+    "rotate_encryption_key": Case("secrets/-/rotate-key"),
     "move_secrets": Case("secrets/-/move", {"jobs": ["$job"]}),
 }
 

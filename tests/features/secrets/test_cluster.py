@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 
 import pytest
@@ -27,3 +28,25 @@ def test_the_next_leader_sends_the_same_secret(tmp_path: Path) -> None:
         assert {arrival.path for arrival in sink.arrivals} == {f"/{VALUE}"}
     files = [path for path in tmp_path.rglob("*") if path.is_file() and path.name != "secrets.key"]
     assert [path for path in files if VALUE.encode() in path.read_bytes()] == []
+
+
+def test_a_node_that_was_down_during_a_rotation_needs_only_the_new_key(tmp_path: Path) -> None:
+    with target() as sink, cluster(tmp_path, 3) as nodes:
+        follower, absent = nodes.followers()
+        follower.request("POST", "/api/v1/secrets", json={"name": "hook", "value": VALUE})
+        document = job("a", f"{sink.url}/${{secret:hook}}", enabled=False)
+        follower.request("POST", "/api/v1/jobs", json=document)
+        wait_for(nodes.settled, what="all nodes have registered")
+        absent.kill()
+        name = follower.request("POST", "/api/v1/secrets/-/rotate-key", json={})["key"]
+        absent.start()
+        file = absent.data_dir / "secrets.key"
+        wait_for(lambda: file.exists() and name in file.read_text(), what="it fetches the key")
+        new_key = json.dumps({name: json.loads(file.read_text())[name]})
+        for node in nodes.nodes:
+            node.kill()
+        for node in (follower, absent):
+            (node.data_dir / "secrets.key").write_text(new_key)
+            node.start()
+        nodes.leader().request("POST", "/api/v1/jobs/default%2Fa/trigger?wait=60s")
+        assert {arrival.path for arrival in sink.arrivals} == {f"/{VALUE}"}
