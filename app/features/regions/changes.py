@@ -150,10 +150,13 @@ def _displaced(local: Edition, remote: Edition, merged: Edition) -> Edition | No
     Raises:
         NameClash: both namesakes exist, and they differ.
     """
+    if local.stamp.includes(remote.stamp) or remote.stamp.includes(local.stamp):
+        return None
     for job, other in ((local, remote), (remote, local)):
-        known, other_known = job.stamp.latest_edits.keys(), other.stamp.latest_edits.keys()
         # A deletion has no job ID, so namesakes are recognized by the regions that edited them.
-        if job.body is None or job.stamp.region in other_known or other_known <= known:
+        editors = other.stamp.latest_edits
+        is_copy = len(editors) == 1 and other.stamp.region in job.stamp.latest_edits
+        if job.body is None or is_copy or job.stamp.region in editors:
             continue
         if merged.body is None:
             return job

@@ -251,8 +251,7 @@ class RemoteEditApplier:
                 ).notes
             )
             return
-        # Date the deletion early, so that it does not outrank another job with the old name.
-        replica = replica_of(apply_edit(present.edition, None, 0, region).stamp)
+        replica = replica_of(apply_edit(present.edition, None, now, region).stamp)
         old = ReplicationUpdate(things={key: replica}, before={key: present.mark})
         named = replace(change, present=present, notes=merge_notes([change.notes, old]))
         await self._update(named, job)
