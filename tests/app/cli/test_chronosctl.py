@@ -255,11 +255,10 @@ def test_an_error_names_a_section_that_can_be_read_without_a_node(run: Run) -> N
     assert "\n#" not in section
 
 
-@pytest.mark.parametrize("word", ["join", "leave"])
-def test_membership_is_refused_with_the_safe_procedure(run: Run, word: str) -> None:
-    result = run("cluster", word, "10.0.0.9:7000")
+def test_cluster_join_leads_to_a_token(run: Run) -> None:
+    result = run("cluster", "join", "10.0.0.9:7000")
     assert result.exit_code == 1
-    assert "one node at a time" in result.output
+    assert "chronosctl cluster token create" in result.output
 
 
 def test_a_crontab_is_reported_and_imported_line_by_line(run: Run) -> None:
