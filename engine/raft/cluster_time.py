@@ -16,6 +16,7 @@ the cluster time, but is marked as off and may not lead. A single node uses its 
 from __future__ import annotations
 
 import logging
+from collections import defaultdict
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Final, NamedTuple
@@ -93,19 +94,24 @@ class ClusterTime:
         self._clock = clock
         self.monotonic_us = clock.monotonic_us
         self._address = address
-        self._peers = {peer: _Peer() for peer in peers}
-        self._majority = (len(self._peers) + 1) // 2 + 1
+        self._peers: dict[str, _Peer] = defaultdict(_Peer)
+        self.set_voters(peers)
         self._lead_us = self._own_us = clock.now_us() - clock.monotonic_us()
         self._set_us = 0
         """When this node's clock last jumped. Earlier readings of other clocks are ignored."""
         self._offset_us = 0
         self._is_disputed = False
-        self.is_known = not self._peers
+        self.is_known = not peers
         """Whether this node knows the offset between its clock and those of its peers."""
         self.is_confirmed = False
         """Whether a majority of clocks have agreed with this node's time since it started."""
         self.is_off = False
         """Whether this node's clock is more than half a second from the cluster time."""
+
+    def set_voters(self, addresses: Collection[str]) -> None:
+        """Set the nodes whose clocks count, in addition to this node's own."""
+        self._voters = [self._peers[peer] for peer in sorted(addresses) if peer != self._address]
+        self._majority = (len(self._voters) + 1) // 2 + 1
 
     # Clock interface
 
@@ -189,12 +195,12 @@ class ClusterTime:
         head = self._peers.get(leader) if leader else None
         if self.is_confirmed:
             return [head] if head is not None and head.is_confirmed else []
-        confirmed = [peer for peer in self._peers.values() if peer.is_confirmed]
+        confirmed = [peer for peer in self._voters if peer.is_confirmed]
         return confirmed if head is None else [*confirmed, head]
 
     def _peer_clock_leads(self, now: int) -> list[tuple[int, int]]:
         """Return the offset and error bound of each peer's clock that is known precisely enough."""
-        leads = (peer.wall.lead(now, self._set_us) for peer in self._peers.values())
+        leads = (peer.wall.lead(now, self._set_us) for peer in self._voters)
         return [lead for lead in leads if lead is not None and lead[1] <= ERROR_US_MAX]
 
     def _majority_lead(self, leads: list[tuple[int, int]]) -> tuple[int, int] | None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import secrets
+from collections.abc import Collection
 from pathlib import Path
 from typing import Final
 
@@ -11,9 +12,10 @@ from msgspec.structs import replace
 
 from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError, CorruptData
-from engine.core.files import write_atomically
+from engine.core.files import fsync_file, write_atomically
 
 FILE: Final = "membership.json"
+JOIN_AGAIN: Final = "join it again with chronos join --replace, or with an empty data directory"
 CONFIRMED_VERSION: Final = 2
 """The first version that is written after every member has stored the cluster's identity."""
 
@@ -51,7 +53,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         parent_log_id: the log that this one continues, if any; "" for one of an older release.
         former_members: the parent log's addresses, until this log's first leader has checked that
             they have no leader.
-        known_peers: the leader's `cluster.raft.peers` when it wrote this version.
+        known_peers: the addresses in `cluster.raft.peers` that the cluster has already acted on.
     """
 
     version: int = 0
@@ -110,11 +112,13 @@ class StoredMembership(msgspec.Struct, frozen=True):
     Attributes:
         address: the node that owns the data directory; "" until a restored one is started.
         is_diverged: whether the node has run alone from an outdated copy of its data.
+        inode: that of the node's `raft` folder, which differs in a copy.
     """
 
     membership: Membership = Membership()
     address: str = ""
     is_diverged: bool = False
+    inode: int = 0
 
 
 def new_identifier() -> str:
@@ -144,3 +148,42 @@ def write_membership(folder: Path, stored: StoredMembership) -> None:
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     text = msgspec.json.format(msgspec.json.encode(stored))
     write_atomically(folder / FILE, text, fsync=True, private=True)
+    fsync_file(folder)
+
+
+def open_membership(
+    folder: Path, node: Member, peers: Collection[str], *, is_standby: bool = False
+) -> StoredMembership:
+    """Return the membership with which a node starts. A node without peers founds a cluster.
+
+    Raises:
+        MembershipError: the data directory must not be started in this way. It is unchanged.
+    """
+    stored = read_membership(folder)
+    membership = stored.membership
+    if not membership.version and peers:
+        members = (node, *(Member(peer, peer) for peer in peers))
+        return StoredMembership(Membership(members=members), node.address)
+    has_moved = stored.address not in ("", node.address)
+    if membership.voters - {stored.address} and (has_moved or is_standby):
+        attempt = f"at {node.address}" if has_moved else "on standby"
+        raise MembershipError(
+            f"{folder.parent} belongs to the node {stored.address} of the cluster "
+            f"{membership.cluster_id}, which has other nodes, so it cannot be started {attempt}. "
+            "Start it as before, or give a new node an empty data directory. If the other nodes "
+            "are lost, run chronos recover."
+        )
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
+    inode = folder.stat().st_ino
+    if not membership.version:
+        membership = replace(membership.successor(), parent_log_id=None)
+    elif has_moved and stored.inode not in (0, inode):
+        membership = membership.successor()
+    elif has_moved and not membership.former_members:
+        membership = replace(membership, log_id=new_identifier(), parent_log_id=membership.log_id)
+    if stored.address != node.address:
+        membership = replace(membership, members=(node,))
+    opened = replace(stored, membership=membership, address=node.address, inode=inode)
+    if opened != stored:
+        write_membership(folder, opened)
+    return opened

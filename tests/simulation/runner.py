@@ -6,12 +6,14 @@ import logging
 import tempfile
 from collections.abc import Callable, Iterator
 from concurrent.futures import ProcessPoolExecutor
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
 from tests.simulation import handoffs, merging, owning, placing, world
 from tests.simulation.mixes import world as mixes
 from tests.simulation.raft_sim import world as raft_world
+from tests.simulation.raft_sim.membership import ChangingWorld
 from tests.simulation.repairs import world as repairs
 
 CHUNK = 50
@@ -24,7 +26,7 @@ class Broken(NamedTuple):
     fault: str
 
 
-def raft_broken_by(seed: int) -> str | None:
+def raft_broken_by(seed: int, kind=raft_world.World) -> str | None:
     """Return the Raft invariant violation that a seed finds, or None."""
     before = logging.root.manager.disable
     logging.disable(logging.CRITICAL)  # torn writes and forced elections are expected
@@ -40,6 +42,7 @@ WORLDS: dict[str, Callable[[int], str | None]] = {
     "mixes": mixes.broken_by,
     "repairs": repairs.broken_by,
     "raft": raft_broken_by,
+    "membership": partial(raft_broken_by, kind=ChangingWorld),
     "placing": placing.broken_by,
     "owning": owning.broken_by,
     "merging": merging.broken_by,

@@ -23,6 +23,8 @@ class Apply(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
         self._has_replayed = False
+        self.progress_at = now()
+        """When this node last applied an entry, or had none to wait for."""
         super().__init__(*args, **kwargs)
 
     @property
@@ -42,7 +44,10 @@ class Apply(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._apply_next()
             if now() >= until:
                 break
-        return bool(self.raftLastApplied > before)
+        has_applied = bool(self.raftLastApplied > before)
+        if has_applied or before == self.journal[-1][1]:
+            self.progress_at = now()
+        return has_applied
 
     def _apply_next(self) -> None:
         ((command, index, term),) = self._SyncObj__getEntries(self.raftLastApplied + 1, 1)

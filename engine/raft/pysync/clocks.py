@@ -70,7 +70,7 @@ class Clocks(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _best_successor(self) -> Any:
         """Return the connected peer with the most complete log among those whose clock agrees."""
         match = self._SyncObj__raftMatchIndex
-        fit = [node for node in self._SyncObj__connectedNodes if self.time.agrees(node.id)]
+        fit = [node for node in self.connected_voters if self.time.agrees(node.id)]
         return max(fit, key=lambda node: (match.get(node, 0), node.id), default=None)
 
     def transferLeadership(self, node: Any = None, callback: Any = None) -> None:  # noqa: N802  # the library's name

@@ -19,7 +19,7 @@ class RaftConfig:
         name: the node's ID.
         peers: the addresses of the other nodes in the settings. They are the members until the
             log has its own.
-        is_standby: whether the node is only being inspected, and so contacts no other node.
+        is_standby: whether the node is only being inspected, and so replaces no cluster.
         data_dir: the directory for the journal and the snapshot.
         secret: the cluster's shared secret; required unless all nodes are on loopback.
         previous_secret: the secret being replaced, still accepted from nodes that use it.

@@ -46,7 +46,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._owed = True
             return
         self._SyncObj__newAppendEntriesTime = now() + self.conf.appendEntriesPeriod
-        for node in self._SyncObj__otherNodes:
+        for node in self.followers:
             if node not in self._SyncObj__connectedNodes:
                 self._SyncObj__serializer.cancelTransmisstion(node)
             elif self._SyncObj__raftNextIndex[node] <= self.journal[0][1]:
@@ -56,7 +56,7 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def idle_s(self, most: float) -> float:
         """Return how long a tick may wait for messages without delaying heartbeats or timeouts."""
-        if not self._SyncObj__otherNodes:
+        if not self.followers:
             return most
         most = min(most, self.conf.raftMinTimeout / 5)
         if not self._isLeader():

@@ -27,7 +27,7 @@ import pysyncobj.syncobj
 from pysyncobj.journal import Journal as LibraryJournal
 
 from engine.raft.pysync import disk
-from engine.raft.pysync.library import Damaged, DiskFault, Entry, log
+from engine.raft.pysync.library import MEMBERSHIP, Damaged, DiskFault, Entry, log
 
 _FRAME = struct.Struct("<II")  # length and CRC of the body
 _ENTRY, _CUT, _MARK, _COMMIT, _VOTE, _REJOIN = 1, 2, 3, 4, 5, 6
@@ -65,6 +65,8 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         self.path = Path(path)
         self.flushes = disk.FlushTimer()
         self.rejoining = False
+        self.last_membership = b""
+        """The command of the last membership entry, if the journal has one."""
         self._entries: list[Entry] = []
         self._waiting: list[bytes] = []
         self._term, self._vote, self._commit, self._commit_written = 0, "", 1, 1
@@ -156,12 +158,19 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         """Append an entry to the journal. It is durable after `sync`."""
         self._entries.append((command, idx, term))
         self._buffer_record(_ENTRY_HEAD.pack(_ENTRY, idx, term) + command)
+        if command[:1] == MEMBERSHIP:
+            self.last_membership = command
+
+    def _find_last_membership(self) -> None:
+        commands = (entry[0] for entry in reversed(self._entries) if entry[0][:1] == MEMBERSHIP)
+        self.last_membership = next(commands, b"")
 
     def deleteEntriesFrom(self, entryFrom: int) -> None:  # noqa: N802, N803  # the library's name
         """Delete the journal entries from position `entryFrom` onward."""
         if entryFrom < len(self._entries):
             self._buffer_record(_NUMBER.pack(_CUT, self._entries[entryFrom][1]))
             del self._entries[entryFrom:]
+            self._find_last_membership()
 
     def deleteEntriesTo(self, entryTo: int) -> None:  # noqa: N802, N803  # the library's name
         """Atomically delete the journal entries before position `entryTo`."""
@@ -190,6 +199,7 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         if self._file is not None:
             self._file.close()
         self._file, self._entries, self._flushed = file, retained, file.tell()
+        self._find_last_membership()
         self._commit_written = self._commit
         self._waiting.clear()
 
@@ -260,9 +270,14 @@ class Journal(LibraryJournal):  # type: ignore[misc]  # the library has no type 
         self.sync()
 
     @property
+    def is_empty(self) -> bool:
+        """Whether the journal has no entry after the one that every log starts with."""
+        return not self._entries or self._entries[-1][1] <= 1
+
+    @property
     def blank(self) -> bool:
-        """Whether the journal has no history: no term, and no entry after the first."""
-        return not self._term and (not self._entries or self._entries[-1][1] <= 1)
+        """Whether the journal has no history: no term, and no entries."""
+        return not self._term and self.is_empty
 
     def _destroy(self) -> None:
         if self._file is None:

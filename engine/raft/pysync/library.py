@@ -29,7 +29,7 @@ if pysyncobj.version.VERSION != PINNED:
 
 FOLLOWER, CANDIDATE, LEADER = 0, 1, 2
 ROLES: Final = {FOLLOWER: "follower", CANDIDATE: "candidate", LEADER: "leader"}
-REGULAR, NO_OP = b"\x00", b"\x01"  # first byte of a log entry
+REGULAR, NO_OP, MEMBERSHIP = b"\x00", b"\x01", b"\x02"  # first byte of a log entry
 
 SyncObj = pysyncobj.syncobj.SyncObj
 Node = TCPNode

@@ -14,7 +14,7 @@ from pysyncobj.tcp_connection import CONNECTION_STATE
 
 from engine.core.expiring import ExpiringValue
 from engine.raft.pysync.library import now
-from engine.raft.pysync.wire import PeerTransport
+from engine.raft.pysync.visits import VisitingTransport
 
 
 class LinkFault(NamedTuple):
@@ -27,8 +27,8 @@ class LinkFault(NamedTuple):
 Links = ExpiringValue[LinkFault]
 
 
-class FaultInjectingTransport(PeerTransport):
-    """A `PeerTransport` whose links can be cut or slowed by chaos experiments."""
+class FaultInjectingTransport(VisitingTransport):
+    """A transport whose links can be cut or slowed by chaos experiments."""
 
     def __init__(self, links: Links, *args: Any) -> None:
         self._links = links
@@ -52,7 +52,7 @@ class FaultInjectingTransport(PeerTransport):
         if link_fault is None and not self._delayed:
             return False
         is_slow = link_fault is not None and node.id in link_fault.peers
-        if not is_slow and not any(late[1] is node for late in self._delayed):
+        if not is_slow and not any(late[1] == node for late in self._delayed):
             return False
         delay_s = (link_fault.delay_s or 0.0) if link_fault is not None and is_slow else 0.0
         self._links.hits += delay_s > 0
@@ -83,12 +83,16 @@ class FaultInjectingTransport(PeerTransport):
 
     def _onNodeDisconnected(self, node: Any) -> None:  # noqa: N802  # the library's name
         self._delayed = deque(
-            late for late in self._delayed if late[1] is not node
+            late for late in self._delayed if late[1] != node
         )  # lost with the link
         super()._onNodeDisconnected(node)
 
     def _connectIfNecessarySingle(self, node: Any) -> bool:  # noqa: N802  # the library's name
         return not self._is_cut(node) and super()._connectIfNecessarySingle(node)
+
+    def _visit(self, node: Any) -> None:
+        if not self._is_cut(node):
+            super()._visit(node)
 
     def _onIncomingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
         if self._nodes and all(map(self._is_cut, self._nodes)):

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from typing import Any, Final
 
+import msgspec
+
 from engine.raft.cluster_time import Stamp
+from engine.raft.hello import Hello
 
 _Type = type | tuple[type, ...]
 _VOTE: Final[dict[str, _Type]] = {"term": int, "last_log_index": int, "last_log_term": int}
@@ -30,8 +33,16 @@ _FIELDS: Final[dict[str, dict[str, _Type]]] = {
 }
 
 
+def hello_message(hello: Hello) -> dict[str, Any]:
+    """Wrap a hello in a vote for term 0, which older releases ignore."""
+    return {"type": "pre_vote_ok", "term": 0, "hello": hello}
+
+
 def well_formed(message: Any) -> bool:
-    """Return whether a Raft message has a known type and correctly typed fields."""
+    """Return whether a Raft message has a known type and correctly typed fields.
+
+    A hello in it is converted to its class.
+    """
     if not isinstance(message, dict):
         return False
     kind = message.get("type")
@@ -40,6 +51,11 @@ def well_formed(message: Any) -> bool:
         return False
     if "clock" in message and not _is_valid_stamp(message["clock"]):
         return False
+    if "hello" in message:
+        try:
+            message["hello"] = msgspec.convert(message["hello"], Hello)
+        except msgspec.ValidationError:
+            return False
     if kind == "append_entries":
         return _has_valid_entries(message) and _is_valid_chunk(message.get("serialized"))
     if kind == "apply_command_response" and message.get("error") is None:

@@ -11,6 +11,7 @@ import itertools
 import threading
 from collections import deque
 from collections.abc import Callable
+from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
 
@@ -18,6 +19,7 @@ from engine.core.expiring import ExpiringValue
 from engine.core.quarantine import quarantine_files
 from engine.core.supervisor import critical_thread
 from engine.raft.cluster_time import ClusterTime
+from engine.raft.membership import Membership, MembershipError, read_membership
 from engine.raft.pysync.config import RaftConfig
 from engine.raft.pysync.library import ROLES, Damaged, DiskFault, Fatal, Node, log, now
 from engine.raft.pysync.links import FaultInjectingTransport, Links
@@ -56,6 +58,7 @@ class RaftNode:
             changes. "leader" comes before the state machine is current, so propose something and
             wait for it.
         on_fatal: called last of all, in the tick thread, with the reason if the node stops itself.
+        on_membership: called in the tick thread with each newly committed membership.
 
     Attributes:
         quarantine_files: the new names of damaged files that were quarantined; peers restore their
@@ -64,6 +67,8 @@ class RaftNode:
         disk_failed: whether a disk error stopped the node, so that it can restart once the disk
             recovers.
         links: the faults that chaos experiments inject into the links to peers.
+        is_ready: returns whether the node has the data that is not in the log. A learner becomes a
+            voter only then. Called in the tick thread.
 
     Raises:
         Damaged: a file is damaged, and there are no peers to restore its content.
@@ -77,6 +82,7 @@ class RaftNode:
         *,
         on_role: Callable[[str], None],
         on_fatal: Callable[[str], None],
+        on_membership: Callable[[Membership], None] = lambda _: None,
     ) -> None:
         self.config = config
         self._machine, self._time = machine, cluster_time
@@ -85,6 +91,8 @@ class RaftNode:
         self.error = ""
         self.disk_failed = False
         self._on_role, self._on_fatal = on_role, on_fatal
+        self._on_membership = on_membership
+        self.is_ready: Callable[[], bool] = lambda: True
         self._inbox: deque[Proposal] = deque()
         self._pending_calls: deque[Callable[[], None]] = deque()
         self._awaiting_leader: deque[Proposal] = deque()  # waiting for a leader
@@ -105,13 +113,14 @@ class RaftNode:
 
     def _quarantine_and_rejoin(self, damage: Damaged) -> Replica:
         """Quarantine damaged Raft files and start with an empty log, which peers will refill."""
-        if not self.config.peers:
+        folder = self.config.data_dir
+        voters = read_membership(folder).membership.voters or set(self.config.peers)
+        if voters <= {self.config.address}:
             raise type(damage)(
                 f"{damage}. This node has no peers to recover the data from. Restore a "
                 "backup (chronos restore), or remove the damaged files to start with "
                 "what is left"
             ) from damage
-        folder = self.config.data_dir
         self.quarantined_files += quarantine_files(folder, "raft.*", self._time.now_us())
         log.critical("%s. Quarantined files: %s", damage, ", ".join(self.quarantined_files))
         replica = self._create_replica()
@@ -133,6 +142,10 @@ class RaftNode:
             self._machine,
             partial(FaultInjectingTransport, self.links),
             self._time,
+            name=config.name,
+            is_standby=config.is_standby,
+            is_ready=lambda: self.is_ready(),  # noqa: PLW0108  # the attribute is set later
+            on_membership=self._on_membership,
             password=config.secrets or None,
             bindAddress=resolve_bind_address(config.listen or config.address),
             raftMinTimeout=low,
@@ -157,12 +170,13 @@ class RaftNode:
 
     # Methods for any thread
 
-    def start(self, *, least: int = 0) -> None:
+    def start(self, *, least: int = 0, check: Callable[[], None] | None = None) -> None:
         """Restore the state machine from the snapshot in this thread, then start the tick thread.
 
         Args:
             least: the index of an entry known to have been applied on this node. A log that ends
                 before it has lost entries.
+            check: called once the log is applied, before any peer is contacted. It may raise.
 
         Raises:
             RuntimeError: the node was already started.
@@ -179,6 +193,9 @@ class RaftNode:
             self._set_replica(self._quarantine_and_rejoin(damage))
             self._stopped = False
             self._replica.load(0)
+        if check is not None:
+            self._replica._SyncObj__applyLogEntries()
+            check()
         self._thread = critical_thread("raft", self._run)
         self._thread.start()
 
@@ -231,6 +248,37 @@ class RaftNode:
         self._run_in_tick_thread(
             lambda: self._replica.transferLeadership(None if to is None else Node(to))
         )
+
+    @property
+    def membership(self) -> Membership:
+        """The cluster's identity and members, as last committed."""
+        return self._replica.committed
+
+    @property
+    def has_rival(self) -> bool:
+        """Whether this node would run a cluster alone, but a peer already runs one."""
+        return bool(self._replica.rival)
+
+    def change_members(self, change: Callable[[Membership], Membership]) -> Future[None]:
+        """Try to change the members; see `Members.change_members`."""
+        outcome: Future[None] = Future()
+
+        def attempt() -> None:
+            if not outcome.set_running_or_notify_cancel():
+                return
+            try:
+                self._replica.change_members(change)
+            except MembershipError as error:
+                outcome.set_exception(error)
+            else:
+                outcome.set_result(None)
+
+        self._run_in_tick_thread(attempt)
+        return outcome
+
+    def release(self) -> None:
+        """End standby, so that this node acts as a cluster towards other nodes."""
+        self._run_in_tick_thread(self._replica.release)
 
     def force_snapshot(self) -> None:
         """Take a Raft snapshot soon, regardless of the thresholds."""

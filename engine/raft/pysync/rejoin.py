@@ -20,6 +20,9 @@ rejoins.
 
 In a cluster of two, the node does vote after the first step, or no leader could ever be elected.
 That is safe because a majority of two is both nodes, so the peer has every committed entry.
+
+A learner has made no promises. It needs responses only from a majority of the voters, none of which
+counts it as a voter, so a dead node does not block its own replacement.
 """
 
 from __future__ import annotations
@@ -38,9 +41,11 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
     """Raft mixin that filters messages while a node recovers from losing its state."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        self._terms: dict[Any, int] = {}
+        self._responders: set[Any] = set()
         self._next_term_query_at = 0.0
-        self._leader_commit = (0, 0)  # term and commit index of the last leader heard
+        self.has_caught_up = False
+        """Whether this process has once applied everything that a leader had committed."""
+        self._leader_commit = (0, 0)  # the leader's term, and the commit index to reach
         super().__init__(*args, **kwargs)
 
     @property
@@ -53,18 +58,29 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
         """The peers that must still report their term before this node takes part again."""
         if not self.rejoining:
             return []
-        return sorted(node.id for node in self._SyncObj__otherNodes if node not in self._terms)
+        voters = self._possible_voters()
+        pending = voters - {self.selfNode.id, *(node.id for node in self._responders)}
+        is_new = self.selfNode.id not in voters and 2 * len(pending) < len(voters)
+        return [] if is_new else sorted(pending)
+
+    def _possible_voters(self) -> set[str]:
+        """Return the voters, with any that a peer has appended but this node has not."""
+        voters: set[str] = self.committed.voters | self.latest.voters
+        for hello in self.heard.values():
+            if hello.log_id == self.latest.log_id and hello.latest.version > self.committed.version:
+                voters |= hello.latest.voters
+        return voters
 
     @property
     def _has_one_peer(self) -> bool:
-        return len(self._SyncObj__otherNodes) == 1
+        return len(self._possible_voters()) == 2
 
     def begin_rejoin(self, reason: str) -> None:
         """Durably mark this node as having lost its Raft state, and start rejoining."""
-        log.error(
+        log.warning(
             "this node has no raft state and will not vote until it has caught up: %s", reason
         )
-        self._terms.clear()
+        self._responders.clear()
         self.journal.set_rejoining(True)
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
@@ -72,34 +88,45 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
             # The node must not stand for election, even if it restarted while rejoining.
             self._stand_at(now() + self.conf.raftMaxTimeout)
             self._query_terms()
-            self._finish_rejoin_if_current()
         super()._onTick(timeToWait)
+
+    def _SyncObj__applyLogEntries(self) -> bool:  # noqa: N802  # the library's name
+        has_applied: bool = super()._SyncObj__applyLogEntries()
+        if not self.has_caught_up:
+            self._check_caught_up()
+        return has_applied
 
     def _query_terms(self) -> None:
         if not self.pending_peers or now() < self._next_term_query_at:
             return
         self._next_term_query_at = now() + self.conf.raftMinTimeout / 2
-        for node in self._SyncObj__otherNodes:
-            if node not in self._terms:
+        for node in self._SyncObj__connectedNodes.copy():
+            if node not in self._responders:
                 self._SyncObj__transport.send(node, dict(_TERM_QUERY))
 
-    def _finish_rejoin_if_current(self) -> None:
-        """Finish rejoining if this node has every entry that was ever acknowledged."""
-        term, commit = self._leader_commit
-        committed_entries = self._SyncObj__getEntries(self.raftCommitIndex, 1)
-        if self.pending_peers or term != self.raftCurrentTerm or not committed_entries:
+    def _check_caught_up(self) -> None:
+        """Note when this node has every entry that was ever acknowledged, and finish rejoining."""
+        term, commit = (self.raftCurrentTerm, 0) if self._isLeader() else self._leader_commit
+        applied = self._SyncObj__getEntries(self.raftLastApplied, 1)
+        if self.pending_peers or not term or term != self.raftCurrentTerm or not applied:
             return
-        if self.raftCommitIndex >= commit and committed_entries[0][2] == term:
+        self.has_caught_up = self.raftLastApplied >= commit and applied[0][2] == term
+        if self.has_caught_up and self.rejoining:
             self.journal.set_rejoining(False)
-            log.warning("this node has caught up to entry %d and votes again", commit)
+            log.warning("this node has caught up to entry %d", commit)
 
     def _SyncObj__onMessageReceived(self, node: Any, message: Message) -> None:  # noqa: N802  # the library's name
         if self.journal.blank and not self.rejoining and _shows_existing_log(message):
             self.begin_rejoin(f"{node} reports an existing log")
+        kind = message["type"]
+        if kind == "append_entries" and not self.has_caught_up:
+            position = message["term"], message["commit_index"]
+            # A busy node may never reach the very latest index, but a rejoining one has to.
+            if self.rejoining or position[0] > self._leader_commit[0]:
+                self._leader_commit = max(self._leader_commit, position)
         if not self.rejoining:
             super()._SyncObj__onMessageReceived(node, message)
             return
-        kind = message["type"]
         if kind == "pre_vote" and message["term"] == 0:
             # Another rejoining node is asking; respond, or the two would wait for each other
             # forever. What this node forgot does not matter: any node that remembers a promise
@@ -108,19 +135,17 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
         elif self.pending_peers:
             if kind == "pre_vote_no":
                 self._note_term(node, message["cur"])
-        elif kind == "append_entries" and message["term"] >= self.raftCurrentTerm:
-            self._leader_commit = (message["term"], message["commit_index"])
-            super()._SyncObj__onMessageReceived(node, message)
-        elif kind == "apply_command_response" or (kind in _VOTE_REQUESTS and self._has_one_peer):
+        elif (
+            (kind == "append_entries" and message["term"] >= self.raftCurrentTerm)
+            or kind == "apply_command_response"
+            or (kind in _VOTE_REQUESTS and self._has_one_peer)
+        ):
             super()._SyncObj__onMessageReceived(node, message)
 
     def _note_term(self, node: Any, term: int) -> None:
-        self._terms[node] = term
-        if not self.pending_peers:
-            latest = max(self._terms.values())
-            log.warning("all peers reported their term; the latest is %d", latest)
-            # Treat the vote in that term as cast, because it may have been.
-            self._SyncObj__setCurrentTerm(max(latest, self.raftCurrentTerm), self.selfNode.id)
+        self._responders.add(node)
+        # Treat the vote in that term as cast, because it may have been.
+        self._SyncObj__setCurrentTerm(max(term, self.raftCurrentTerm), self.selfNode.id)
 
 
 def _shows_existing_log(message: Message) -> bool:

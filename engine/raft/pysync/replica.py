@@ -21,6 +21,10 @@ from engine.raft.pysync.votes import Votes
 
 # Imported for their side effects: they replace the library's poller and encryptor.
 from engine.raft.pysync import poller, seal  # isort: skip  # noqa: F401
+from engine.raft.membership import Member, Membership, open_membership
+from engine.raft.pysync.handshake import Handshake
+from engine.raft.pysync.library import MEMBERSHIP
+from engine.raft.pysync.members import Members
 
 
 class Machine(Protocol):
@@ -54,13 +58,13 @@ class _Snapshotter(SyncObjConsumer):  # type: ignore[misc]  # untyped library
         return self._take
 
 
-class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
+class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
     """PySyncObj with all hardening mixins applied.
 
     Its only kind of command is bytes for the state machine (R10: no method numbers).
 
-    Attributes:
-        peers_in_order: the other members, sorted by address.
+    Raises:
+        MembershipError: the folder belongs to another node.
     """
 
     def __init__(
@@ -72,11 +76,21 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
         transport: Callable[..., Any],
         cluster_time: ClusterTime,
         *,
+        name: str = "",
+        is_standby: bool = False,
+        is_ready: Callable[[], bool] = lambda: True,
+        on_membership: Callable[[Membership], None] = lambda _: None,
         fork: bool = True,
         node_class: type = Node,
         **settings: Any,
     ) -> None:
         folder.mkdir(parents=True, exist_ok=True)
+        self.folder, self.name = folder, name or address
+        self.configured_peers = frozenset({address, *peers})
+        self.is_standby, self.is_ready, self.on_membership = is_standby, is_ready, on_membership
+        self.stored = open_membership(
+            folder, Member(address, self.name), peers, is_standby=is_standby
+        )
         self.time = cluster_time
         self._machine = machine
         self.restore = machine.restore
@@ -92,14 +106,13 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
         self._store = store
         super().__init__(
             node_class(address),
-            [node_class(peer) for peer in peers],
+            [],
             conf,
             consumers=[_Snapshotter(machine.snapshot)],
             nodeClass=node_class,
             transportClass=transport,
         )
         self._SyncObj__serializer = store
-        self.peers_in_order = tuple(sorted(self.otherNodes, key=str))
         self.journal.flushes.slow_s = self.conf.raftMinTimeout
         store.applied = lambda: int(self.raftLastApplied)
         store.shipping = lambda: bool(self._isLeader())
@@ -119,6 +132,11 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
                 f"at entry {first}"
             )
         self._poller.urgent = lambda: self.journal.dirty or self.has_unapplied
+        self._configure()
+        if not self._SyncObj__otherNodes:
+            self._stand_at(0.0)  # a single node need not wait
+        elif self.committed.version and self.journal.is_empty:
+            self.begin_rejoin("it is a member of an existing cluster")
 
     def load(self, least: int) -> None:
         """Load the snapshot, if there is one. Call this before the first tick.
@@ -140,6 +158,7 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
                 f"the Raft journal {self.journal.path} has lost entries: it ends at entry {end}, "
                 f"but previously reached entry {least}"
             )
+        self._configure()
 
     @property
     def snapshot_error(self) -> str:
@@ -149,7 +168,9 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
     def unknown_nodes(self) -> list[str]:
         """Return the unknown nodes that recently claimed to be members; needs a real transport."""
         addresses: list[str] = self._SyncObj__transport.recent_strangers()
-        return addresses
+        if not self.committed.is_confirmed:
+            return addresses
+        return [address for address in addresses if address not in self.heard]  # those know why
 
     def submit(self, raw: bytes, done: Callable[[object, int], None]) -> None:
         """Queue a command; `done(result, FAIL_REASON)` is called later. Tick thread only."""
@@ -158,6 +179,8 @@ class Replica(Clocks, Rejoin, Flow, Votes, Append, Apply, Snapshots):
     def _SyncObj__doApplyCommand(self, command: bytes) -> object:  # noqa: N802  # the library's name
         # R4: the library retries a failing entry forever, on every node, even after restarts.
         if command[:1] != REGULAR:
+            if command[:1] == MEMBERSHIP and (membership := self._newer_membership(command)):
+                self._commit_membership(membership)
             return None
         index = self.raftLastApplied + 1
         try:

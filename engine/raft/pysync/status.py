@@ -21,6 +21,8 @@ class PeerStatus(Record, frozen=True, kw_only=True):
     connected: bool
     match_index: int | None
     clock_offset_us: int | None
+    name: str = ""
+    is_voter: bool = True
 
 
 class RaftStatus(Record, frozen=True, kw_only=True):
@@ -34,6 +36,10 @@ class RaftStatus(Record, frozen=True, kw_only=True):
         unheard: the peers that must report their term before the node can rejoin.
         silence_s: the seconds since the last message from the leader; 0 on the leader.
         strangers: nodes that recently claimed to be members but are not in this node's peer list.
+        conflicts: alarms about nodes of other clusters, and about duplicate names.
+        obstacle: why the node takes no part in a cluster, if it does not; see `find_obstacle`.
+        has_caught_up: whether this process has once applied all that a leader had committed.
+        stalled_s: the seconds for which entries have been waiting, with none committed.
     """
 
     role: Role
@@ -54,6 +60,11 @@ class RaftStatus(Record, frozen=True, kw_only=True):
     unheard: tuple[str, ...]
     strangers: tuple[str, ...]
     silence_s: float = 0.0
+    conflicts: tuple[str, ...] = ()
+    obstacle: str = ""
+    has_caught_up: bool = True
+    stalled_s: float = 0.0
+    is_voter: bool = True
 
 
 def observe(replica: Replica) -> RaftStatus:
@@ -61,14 +72,18 @@ def observe(replica: Replica) -> RaftStatus:
     state = replica._SyncObj__raftState  # the library has no thread-safe status
     match = replica._SyncObj__raftMatchIndex  # as above
     leader = replica.recent_leader()
+    members = {member.address: member for member in replica.latest.members}
+    own = members.get(replica.selfNode.id)
     peers = tuple(
         PeerStatus(
             address=node.id,
             connected=replica.isNodeConnected(node),
             match_index=match.get(node) if state == LEADER else None,
             clock_offset_us=replica.time.offset_us(node.id),
+            name=members[node.id].name,
+            is_voter=members[node.id].is_voter,
         )
-        for node in replica.peers_in_order
+        for node in sorted(replica.followers, key=str)
     )
     return RaftStatus(
         role=ROLES[state],  # type: ignore[arg-type]  # the table's values are the roles
@@ -87,6 +102,11 @@ def observe(replica: Replica) -> RaftStatus:
         snapshot_fault=replica.snapshot_error,
         rejoining=replica.rejoining,
         unheard=tuple(replica.pending_peers),
+        conflicts=replica.conflicts,
+        obstacle=replica.obstacle,
+        has_caught_up=replica.has_caught_up,
+        stalled_s=now() - replica.progress_at,
+        is_voter=own is not None and own.is_voter,
         strangers=tuple(replica.unknown_nodes()),
         silence_s=0.0 if state == LEADER else max(0.0, now() - replica._last_contact),
     )

@@ -23,7 +23,7 @@ from __future__ import annotations
 from typing import Any
 
 from engine.raft.pysync.append import Message
-from engine.raft.pysync.library import FOLLOWER, LEADER, SyncObj, log, now
+from engine.raft.pysync.library import LEADER, SyncObj, log, now
 
 LEASE_SHARE = 0.8  # of the minimum timeout; the rest allows for clock drift
 SLOW_DISK_HANDOVER_INTERVAL_S = 10.0  # between handover attempts by a leader with a slow disk
@@ -49,8 +49,6 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self._no_lease_before = self._give_way_at = 0.0
         self.lease_until = 0.0  # seconds on the library's clock; read by other threads
         super().__init__(*args, **kwargs)
-        if not self._SyncObj__otherNodes:
-            self._stand_at(0.0)  # a single node need not wait
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
         tick_time = now()
@@ -112,6 +110,10 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _stand_at(self, deadline: float) -> None:
         setattr(self, "_SyncObj__raftElectionDeadline", deadline)  # noqa: B010  # keeps it untyped
 
+    @property
+    def connected_voters(self) -> list[Any]:
+        return [node for node in self._SyncObj__otherNodes if self.isNodeConnected(node)]
+
     def _majority(self, count: int) -> bool:
         return count > (len(self._SyncObj__otherNodes) + 1) / 2
 
@@ -165,8 +167,7 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
         if message["term"] - 1 > term and self._SyncObj__raftState == LEADER:
             # The peer has a higher term from a lost election and ignores us, so step down.
             self._SyncObj__setCurrentTerm(message["term"] - 1, None)
-            self._SyncObj__setState(FOLLOWER)
-            self._SyncObj__raftLeader = None
+            self.step_down()
             return
         own_position = (self._SyncObj__getCurrentLogTerm(), self._SyncObj__getCurrentLogIndex())
         current = (message["last_log_term"], message["last_log_index"]) >= own_position
@@ -227,7 +228,7 @@ class Votes(SyncObj):  # type: ignore[misc]  # the library has no type hints
             self._handover = None
             return
         match_indexes, last = self._SyncObj__raftMatchIndex, self._SyncObj__getCurrentLogIndex()
-        ready = [n for n in self._SyncObj__connectedNodes if match_indexes.get(n, 0) == last]
+        ready = [n for n in self.connected_voters if match_indexes.get(n, 0) == last]
         if not is_requested and (successor in ready or (successor is None and ready)):
             # End the lease first, because the successor skips the pre-vote.
             self._no_lease_before = now() + 2 * self.conf.raftMaxTimeout

@@ -11,9 +11,8 @@ This fixes the following defects in PySyncObj:
   open.
 - A restarted peer's old socket is closed; the library lets it keep delivering.
 - The remainder of a partial send goes out when the socket is writable, not at the next heartbeat.
-- S5: the library sends as soon as TCP connects. A message sent between the two hellos, such as a
-  pre-vote, cannot be decrypted, and the peer drops the link. Here nothing is sent before both
-  hellos.
+- S5: the library sends as soon as TCP connects. A message sent during the key exchange, such as a
+  pre-vote, cannot be decrypted, and the peer drops the link. Here nothing is sent before it ends.
 - A dial to a dead address, such as that of a removed container, blocks its link for minutes, and
   one that is accepted but gets no response blocks it forever. Here both time out.
 - The library assumes that the node that responds is the one dialed, but addresses, such as those of
@@ -45,11 +44,12 @@ from engine.raft.pysync.seal import Session
 FRAME_BYTES_MAX = 64 << 20
 STRANGER_BYTES_MAX = 4096
 READ_BYTES_MAX = 4 << 20  # per event, so that one peer cannot starve the others
+RANDOM_BYTES = 32  # each side of an encrypted link sends these first
 COMPRESS_FROM = 1024
 # The type stub wrongly declares this class as an instance.
 _DECOMPRESSION_ERROR: Final = cast("type[Exception]", isal_zlib.error)
 HANDSHAKE_TIMEOUT_FACTOR = 4  # handshake timeout, in connection timeouts
-STRANGERS_MAX, STRANGER_CHARS_MAX = 16, 100
+STRANGERS_MAX, ADDRESS_CHARS_MAX = 16, 260
 STRANGER_S = 30.0  # how long an unknown node is remembered after its last connection
 _LENGTH = struct.Struct("<I")
 _ALL_EVENTS: Final = POLL_EVENT_TYPE.READ | POLL_EVENT_TYPE.WRITE | POLL_EVENT_TYPE.ERROR
@@ -88,7 +88,7 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
     """One TCP link between Raft peers, with size limits, encryption and zero-copy buffers."""
 
     def __init__(self, *args: Any, **kwargs: Any) -> None:
-        self._dialled = False
+        self.is_outgoing = False
         self._secret_index = 0
         self._reset()
         super().__init__(*args, **kwargs)
@@ -103,12 +103,12 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
     def connect(self, host: str, port: int) -> bool:
         """Dial a peer, starting with empty buffers and a new encryption session."""
         self._reset()
-        self._dialled = True
+        self.is_outgoing = True
         return bool(super().connect(host, port))
 
     def disconnect(self) -> None:
         """Close the link and discard all buffered data."""
-        if self._dialled and self._session is not None and not self._proven:
+        if self.is_outgoing and self._session is not None and not self._proven:
             self._secret_index += 1  # the peer may know another of our secrets, so try the next
         self._reset()
         super().disconnect()
@@ -119,11 +119,15 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
 
     def _seal(self) -> Session | None:
         if self.encryptor and self._session is None:
-            self._session = self.encryptor.session(dialled=self._dialled, turn=self._secret_index)
+            self._session = self.encryptor.session(
+                dialled=self.is_outgoing, turn=self._secret_index
+            )
         return self._session
 
     def send(self, message: Any) -> None:
         """Queue a message and send as much as the socket accepts now."""
+        if self.state == CONNECTION_STATE.DISCONNECTED:
+            return
         data = pack(message)
         session = self._seal()
         if session is not None:
@@ -213,6 +217,8 @@ class Connection(pysyncobj.tcp_connection.TcpConnection):  # type: ignore[misc] 
     def trust(self) -> None:
         """Mark the peer as authenticated, which allows it to send large frames."""
         self._proven = True
+        if self.state == CONNECTION_STATE.CONNECTING:  # the library sets this after its callback
+            self._TcpConnection__state = CONNECTION_STATE.CONNECTED
 
     def _refuse(self, reason: str) -> None:
         log.warning("peer link dropped: %s", reason)
@@ -279,7 +285,7 @@ class Server(pysyncobj.tcp_server.TcpServer):  # type: ignore[misc]  # untyped l
 
 
 class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
-    """A TCP transport that connects only the configured Raft peers.
+    """A TCP transport that connects only the Raft peers that were added to it.
 
     Attributes:
         unknown_nodes: unknown nodes that claimed to be members, with the time of their last
@@ -333,17 +339,19 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
 
     def _onIncomingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
         if self._syncObj.encryptor and not conn.sendRandKey:
-            if not isinstance(message, bytes) or len(message) != 32:  # the hello
+            if not isinstance(message, bytes) or len(message) != RANDOM_BYTES:
                 conn.disconnect()
                 return
             super()._onIncomingMessageReceived(conn, message)
             return
-        node = self._nodeAddrToNode.get(message) if isinstance(message, str) else None
-        if node is None and isinstance(message, str):
+        if not isinstance(message, str) or not _is_address(message):
+            conn.disconnect()  # reject observers and admins
+            return
+        node = self._nodeAddrToNode.get(message)
+        if node is None:
             self._note_stranger(message)
         if node is None or self._shouldConnect(node):
-            conn.disconnect()  # reject observers, admins, unknown nodes and nodes that we dial
-            self._unknownConnections.discard(conn)
+            self._on_visitor(conn)
             return
         old = self._connections.get(node)
         conn.trust()
@@ -351,24 +359,27 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
             old.disconnect()
         super()._onIncomingMessageReceived(conn, message)
 
+    def _on_visitor(self, connection: Connection) -> None:
+        """Handle a connection from an unknown node, or from one that this node dials."""
+        connection.disconnect()
+
     def recent_strangers(self) -> list[str]:
         """Return the unknown nodes that recently claimed to be members of the cluster."""
         if not self.unknown_nodes:
             return []
         current_time = now()
         self.unknown_nodes = {
-            k: t for k, t in self.unknown_nodes.items() if current_time - t < STRANGER_S
+            address: seen_at
+            for address, seen_at in self.unknown_nodes.items()
+            if current_time - seen_at < STRANGER_S and address not in self._nodeAddrToNode
         }
         return sorted(self.unknown_nodes)
 
     def _note_stranger(self, name: str) -> None:
         """Record a node that knows the secret but is not a peer, so some peer list is outdated."""
-        host, _, port = name.rpartition(":")
         recent = self.recent_strangers()
-        if not (host and port.isdigit() and name.isprintable() and len(name) < STRANGER_CHARS_MAX):
-            return
         if name not in recent and len(recent) < STRANGERS_MAX:
-            log.error("%s claims to be a cluster member but is not a configured peer", name)
+            log.warning("%s connected, but is not known as a member", name)
         if name in recent or len(recent) < STRANGERS_MAX:
             self.unknown_nodes[name] = now()
 
@@ -397,10 +408,15 @@ class PeerTransport(TCPTransport):  # type: ignore[misc]  # untyped library
         super()._onMessageReceived(node, message)
 
     def _onOutgoingMessageReceived(self, conn: Any, message: Any) -> None:  # noqa: N802  # the library's name
-        if not isinstance(message, bytes) or len(message) != 32:  # the hello
+        if not isinstance(message, bytes) or len(message) != RANDOM_BYTES:
             conn.disconnect()
             return
         super()._onOutgoingMessageReceived(conn, message)
+
+
+def _is_address(text: str) -> bool:
+    host, _, port = text.rpartition(":")
+    return bool(host) and port.isdigit() and text.isprintable() and len(text) <= ADDRESS_CHARS_MAX
 
 
 # The library refers to these classes by name, in both modules.

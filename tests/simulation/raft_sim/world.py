@@ -21,6 +21,7 @@ import pysyncobj.syncobj
 from pysyncobj.node import Node
 from pysyncobj.transport import Transport
 
+from engine.core import files
 from engine.core.ids import Instant
 from engine.raft.cluster_time import ERROR_US_MAX, OFFSET_US_MAX, ClusterTime
 from engine.raft.pysync import disk
@@ -87,6 +88,11 @@ class Links:
     def connect(self, a: str, b: str) -> None:
         if (a, b) in self.up or a not in self.ends or b not in self.ends:
             return
+        knows = [b in self.ends[a].contacts, a in self.ends[b].contacts]
+        if not all(knows):
+            for sender, receiver in ((a, b), (b, a)) if any(knows) else ():
+                self.ends[receiver].replica.receive_visit(self.ends[sender].replica.hello())
+            return
         self.up |= {(a, b), (b, a)}
         self.ends[a]._onNodeConnected(Node(b))
         self.ends[b]._onNodeConnected(Node(a))
@@ -116,7 +122,16 @@ class SimTransport(Transport):
     def __init__(self, replica: Any, me: Node, others: Any) -> None:
         super().__init__(replica, me, others)
         self.me = me.id
+        self.replica = replica
+        self.contacts: set[str] = set()
         self.links.ends[self.me] = self
+
+    def addNode(self, node: Node) -> None:  # noqa: N802  # the library's name
+        self.contacts.add(node.id)
+
+    def dropNode(self, node: Node) -> None:  # noqa: N802  # the library's name
+        self.contacts.discard(node.id)
+        self.links.cut(self.me, node.id)
 
     def send(self, node: Node, message: Any) -> bool:
         if (self.me, node.id) not in self.links.up:
@@ -184,6 +199,7 @@ class World:
         self.acked: dict[int, bytes] = {}
         self.blocked: set[frozenset[str]] = set()
         self.stalled: dict[str, float] = {}  # time until which each replica is paused
+        self.leaders: dict[int, str] = {}
         self.sent = self.crashes = self.leases = self.lost_disks = 0
         for name in self.names:
             self.start(name)
@@ -191,16 +207,19 @@ class World:
     def pairs(self) -> list[tuple[str, str]]:
         return [(a, b) for a in self.names for b in self.names if a < b]
 
+    def peers_of(self, name: str) -> tuple[str, ...]:
+        return tuple(other for other in self.names if other != name)
+
     def start(self, name: str) -> None:
         machine = Machine(self, name)
         self.machines[name] = machine
         self.replicas[name] = Replica(
             name,
-            tuple(n for n in self.names if n != name),
+            self.peers_of(name),
             self.folder / name,
             machine,
             self.transport,
-            ClusterTime(self.wall_clocks[name], name, [n for n in self.names if n != name]),
+            ClusterTime(self.wall_clocks[name], name, self.peers_of(name)),
             fork=False,
             node_class=Node,
             raftMinTimeout=0.5,
@@ -282,6 +301,9 @@ class World:
         if len(holders) > 1:
             raise Broken(f"two leases at once: {holders}")
         for name, replica in self.replicas.items():
+            term = replica.raftCurrentTerm
+            if replica._isLeader() and self.leaders.setdefault(term, name) != name:
+                raise Broken(f"two leaders in term {term}: {self.leaders[term]} and {name}")
             if replica.journal[-1][1] < replica.raftLastApplied:
                 raise Broken(f"{name} cut entries that it had applied")
             if len(self.wrong_clocks) < 2 and replica.time.is_confirmed:
@@ -413,7 +435,9 @@ class World:
 
 
 @contextmanager
-def simulated(seed: int, folder: Path, names: str = "") -> Iterator[World]:
+def simulated(
+    seed: int, folder: Path, names: str = "", kind: type[World] = World
+) -> Iterator[World]:
     """Yield a world, with the library's clock, randomness and disk flush patched.
 
     `names` has one letter per replica. If it is empty, the seed determines their number.
@@ -427,8 +451,9 @@ def simulated(seed: int, folder: Path, names: str = "") -> Iterator[World]:
     library.monotonicTime = lambda: clock[0]
     library.random = random.Random(seed + 1)
     disk.flush, disk.flush_folder = disks.flush, lambda _folder: None
+    flush_file, files.flush_file = files.flush_file, lambda _descriptor: None
     try:
-        world = World(seed, folder, clock, disks, names)
+        world = kind(seed, folder, clock, disks, names)
         try:
             yield world
         finally:
@@ -436,12 +461,13 @@ def simulated(seed: int, folder: Path, names: str = "") -> Iterator[World]:
     finally:
         library.monotonicTime, library.random, disk.flush, disk.flush_folder = saved
         Node.__hash__ = text_hash
+        files.flush_file = flush_file
 
 
-def broken_by(seed: int, folder: Path) -> str | None:
+def broken_by(seed: int, folder: Path, kind: type[World] = World) -> str | None:
     """Return the invariant violation that a seed finds, or None."""
     try:
-        with simulated(seed, folder) as world:
+        with simulated(seed, folder, kind=kind) as world:
             world.run()
     except Exception as error:
         return f"{type(error).__name__}: {error}"

@@ -1,0 +1,153 @@
+"""What nodes report to each other about their cluster, and what a node concludes from it."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+from typing import Final
+
+import msgspec
+
+from engine.raft.membership import JOIN_AGAIN, Membership
+
+DIVERGED: Final = (
+    f"has run alone from an outdated copy of its data, while the cluster has grown: {JOIN_AGAIN}"
+)
+
+
+class Hello(msgspec.Struct, frozen=True, kw_only=True):
+    """A node's description of itself. It precedes all other messages on a link.
+
+    Attributes:
+        committed: the newest membership that the node knows to be committed.
+        latest: the membership in effect on the node, which may not be committed yet.
+        peers: its `cluster.raft.peers`, with its own address.
+        is_empty: whether its log has no entries.
+        is_ready: whether it has all of the cluster's data.
+        is_tentative: whether it is a cluster's only voter, but may yet give way to a rival.
+    """
+
+    address: str
+    name: str
+    term: int
+    committed: Membership
+    latest: Membership
+    peers: frozenset[str]
+    is_empty: bool
+    is_ready: bool
+    is_tentative: bool
+    has_leader: bool
+
+    @property
+    def log_id(self) -> str:
+        return self.latest.log_id
+
+    @property
+    def cluster(self) -> str:
+        """The node's cluster, for use in messages."""
+        identifier = self.committed.cluster_id
+        return f"the cluster {identifier}" if identifier else "a cluster without an ID"
+
+    @property
+    def new_peers(self) -> frozenset[str]:
+        """The addresses in the node's settings that its cluster has not acted on."""
+        return self.peers.difference(self.committed.known_peers, self.committed.addresses)
+
+    def shares_log(self, other: Hello) -> bool:
+        """Return whether the two nodes may replicate to each other."""
+        is_enforced = self.committed.is_confirmed or other.committed.is_confirmed
+        return self.log_id == other.log_id or not is_enforced
+
+    def succeeds(self, other: Hello) -> bool:
+        """Return whether this node's cluster was restored or recovered from the other's."""
+        return self.committed.parent_log_id == other.log_id
+
+
+def should_adopt(own: Hello, peer: Hello) -> bool:
+    """Return whether a node should store a peer's committed membership as its own.
+
+    This is how a node that was down, or lost its disk, finds the current members.
+    """
+    offered = peer.committed
+    if offered.voters == {own.address}:
+        return False  # no other node could give it the log
+    is_newer = offered.version > own.committed.version
+    if offered.log_id == own.log_id:
+        return is_newer
+    if own.address not in offered.addresses:
+        return False
+    if own.is_empty:
+        return peer.succeeds(own) or (is_newer and not own.committed.version)
+    return is_newer and own.shares_log(peer)
+
+
+def has_diverged(own: Hello, peer: Hello) -> bool:
+    """Return whether a peer has a change that the only voter made but does not remember."""
+    return (
+        own.latest.voters == {own.address}
+        and own.log_id == peer.log_id
+        and peer.committed.version >= own.committed.version
+        and peer.committed not in (own.committed, own.latest)
+    )
+
+
+def find_rival(own: Hello, peers: Collection[Hello]) -> str:
+    """Return why a tentative node must not lead, or "" if no peer has a better claim."""
+    for peer in _foreign(own, peers):
+        if own.succeeds(peer):
+            is_rival = peer.has_leader
+        elif peer.is_tentative and not peer.has_leader:
+            is_restored = own.committed.parent_log_id is not None
+            is_twin = is_restored and own.committed.parent_log_id == peer.committed.parent_log_id
+            is_rival = not is_twin or peer.address < own.address
+        else:
+            is_rival = True
+        if is_rival:
+            return (
+                f"has the data of {own.cluster}, but its peer {peer.address} runs {peer.cluster}: "
+                "to keep this node's data, stop the nodes of that cluster and restart this one; "
+                f"otherwise {JOIN_AGAIN}"
+            )
+    return ""
+
+
+def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
+    """Return why a node must not stand for election and cannot serve, or "".
+
+    The text follows the node's name, and has a remedy after its first colon.
+    """
+    if own.address not in own.committed.addresses:
+        return f"was removed from {own.cluster}: stop it, or {JOIN_AGAIN}"
+    for peer in _foreign(own, peers):
+        if own.is_empty and not own.committed.version:
+            return (
+                f"is waiting to be added to {peer.cluster} at {peer.address}: list it in "
+                "cluster.raft.peers on all of that cluster's nodes, or use chronos join"
+            )
+        is_replaced = peer.succeeds(own) and peer.address in own.latest.addresses
+        if is_replaced and not peer.is_tentative and not own.has_leader:
+            return (
+                f"has the data of {own.cluster}, which a restore or recovery has replaced with "
+                f"{peer.cluster}: {JOIN_AGAIN}"
+            )
+    return ""
+
+
+def find_conflicts(own: Hello, peers: Collection[Hello]) -> Iterator[str]:
+    """Yield an alarm for each peer that belongs to another cluster or has this node's name."""
+    for peer in _foreign(own, peers):
+        yield (
+            f"{peer.address} belongs to another cluster, and is ignored: it has the data of "
+            f"{peer.cluster}, not of {own.cluster}; stop the node that is wrong, or {JOIN_AGAIN}"
+        )
+    for peer in peers:
+        member = own.latest.find(peer.name)
+        is_candidate = peer.is_empty or peer.address in own.latest.addresses
+        if is_candidate and member is not None and member.address != peer.address:
+            yield (
+                f"{peer.address} has the same node ID as {member.address}: give each node its own "
+                "cluster.node_id"
+            )
+
+
+def _foreign(own: Hello, peers: Collection[Hello]) -> list[Hello]:
+    return [peer for peer in peers if not peer.is_empty and not own.shares_log(peer)]

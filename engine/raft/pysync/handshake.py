@@ -1,0 +1,222 @@
+"""Exchanges hellos, and keeps Raft messages from crossing between clusters.
+
+The rules are in `engine/raft/hello.py`. A hello travels as a field of a message that older releases
+ignore, and a peer that sends none is accepted only while the cluster has no confirmed identity.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Final
+
+from msgspec.structs import replace
+
+from engine.raft.hello import (
+    DIVERGED,
+    Hello,
+    find_conflicts,
+    find_obstacle,
+    find_rival,
+    has_diverged,
+    should_adopt,
+)
+from engine.raft.pysync.append import Message
+from engine.raft.pysync.library import SyncObj, log, now
+from engine.raft.pysync.messages import hello_message
+
+RIVAL_WAIT_TIMEOUTS: Final = 4
+"""Election timeouts for which a tentative node looks for a leader among its peers."""
+HELLO_TIMEOUTS: Final = 10
+"""Election timeouts for which the hello of a silent peer is remembered."""
+HELLOS_MAX: Final = 64
+
+
+class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
+    """Raft mixin that decides which peers this node works with, and whether it may lead.
+
+    Attributes:
+        greetings: the hello on each open link, or None if it has had none.
+        heard: the recent hello of each address, also of visitors.
+        obstacle: why this node takes no part in a cluster, if it does not.
+        rival: the obstacle of a tentative node that has given way. It lasts until a restart.
+    """
+
+    name: str
+    configured_peers: frozenset[str]
+    is_standby: bool
+    is_ready: Callable[[], bool]
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        self.greetings: dict[Any, Hello | None] = {}
+        self.heard: dict[str, Hello] = {}
+        self.heard_at: dict[str, float] = {}
+        self.obstacle = self.rival = ""
+        self.conflicts: tuple[str, ...] = ()
+        self._contacts: set[Any] = set()
+        self._sent_hello: Hello | None = None
+        self._review_at = self._repeat_at = self._first_review_at = 0.0
+        self._may_lead = self._has_checked_rivals = False
+        super().__init__(*args, **kwargs)
+
+    @property
+    def is_tentative(self) -> bool:
+        return self.is_standby or not self._has_checked_rivals
+
+    def hello(self) -> Hello:
+        return Hello(
+            address=self.selfNode.id,
+            name=self.name,
+            term=self.raftCurrentTerm,
+            committed=self.committed,
+            latest=self.latest,
+            peers=self.configured_peers,
+            is_empty=self.journal.is_empty and self.latest.voters != {self.selfNode.id},
+            is_ready=self.has_caught_up and not self.obstacle and self.is_ready(),
+            is_tentative=self.is_tentative,
+            has_leader=self.recent_leader() is not None,
+        )
+
+    def release(self) -> None:
+        self.is_standby = False
+        self._review()
+
+    # Links
+
+    def _update_links(self) -> None:
+        """Connect to every node that is, or might be, a member."""
+        addresses = self.latest.addresses | self.committed.addresses | self.configured_peers
+        if self.selfNode.id in self.committed.former_members:
+            addresses.update(self.committed.former_members)
+        before, self._contacts = self._contacts, self.nodes_at(addresses)
+        self._send_hellos()  # first, so that a removed node learns of its removal
+        for node in before - self._contacts:
+            self._SyncObj__transport.dropNode(node)
+            self._SyncObj__onNodeDisconnected(node)
+        for node in self._contacts - before:
+            self._SyncObj__transport.addNode(node)
+        self._admit_peers()
+
+    def _admit_peers(self) -> None:
+        """Let the library see only the links to members of this cluster."""
+        own, members = self.hello(), self.latest.addresses | self.committed.addresses
+        self._review_at = 0.0
+        self._SyncObj__connectedNodes = {
+            node
+            for node, hello in self.greetings.items()
+            if node.id in members
+            and not self.stored.is_diverged
+            and (own.shares_log(hello) if hello else not self.committed.is_confirmed)
+        }
+
+    def _SyncObj__onNodeConnected(self, node: Any) -> None:  # noqa: N802  # the library's name
+        if node in self._contacts:
+            self.greetings[node] = None
+            self._admit_peers()
+            self._SyncObj__transport.send(node, hello_message(self.hello()))
+
+    def _SyncObj__onNodeDisconnected(self, node: Any) -> None:  # noqa: N802  # the library's name
+        self.greetings.pop(node, None)
+        super()._SyncObj__onNodeDisconnected(node)
+
+    def _send_hellos(self) -> None:
+        """Send this node's hello if it has changed, and regularly as a sign of life."""
+        own = self.hello()
+        has_changed, self._sent_hello = own != self._sent_hello, own
+        if has_changed or now() >= self._repeat_at:
+            self._repeat_at = now() + self.conf.raftMinTimeout
+            for node, hello in list(self.greetings.items()):
+                if has_changed or hello is not None:
+                    self._SyncObj__transport.send(node, hello_message(own))
+
+    # Receiving
+
+    def _SyncObj__onMessageReceived(self, node: Any, message: Message) -> None:  # noqa: N802  # the library's name
+        if "hello" not in message:
+            if node in self._SyncObj__connectedNodes:
+                super()._SyncObj__onMessageReceived(node, message)
+        elif node in self.greetings and message["hello"].address == node.id:
+            self.greetings[node] = message["hello"]
+            self.receive_hello(message["hello"])
+
+    def receive_hello(self, peer: Hello) -> None:
+        """Act on the hello of a peer or a visitor."""
+        self.heard[peer.address], self.heard_at[peer.address] = peer, now()
+        own = self.hello()
+        if has_diverged(own, peer):
+            self.step_down()
+            if not self.stored.is_diverged:
+                self._store_membership(replace(self.stored, is_diverged=True))
+        elif should_adopt(own, peer):
+            if own.is_empty and own.log_id != peer.log_id:
+                self.begin_rejoin(f"{peer.address} lists it as a member")
+            self._commit_membership(peer.committed)
+        is_follower = peer.address in self.latest.addresses and peer.log_id == own.log_id
+        if self._isLeader() and is_follower and peer.term > own.term and peer.latest == own.latest:
+            # It ignores this leader, and as a learner it would never stand for election.
+            self._SyncObj__setCurrentTerm(peer.term, None)
+            self.step_down()
+        self._admit_peers()
+
+    def receive_visit(self, peer: Hello) -> None:
+        """Act on a hello that arrived outside of a link.
+
+        Without a secret, any local user could send one, so a single node then ignores it.
+        """
+        has_room = peer.address in self.heard or len(self.heard) < HELLOS_MAX
+        if has_room and (self.encryptor or self._contacts) and peer.address != self.selfNode.id:
+            self.receive_hello(peer)
+
+    # Deciding
+
+    def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
+        if now() >= self._review_at:
+            self._review()
+        if not self._may_lead:
+            self._stand_at(now() + self.conf.raftMinTimeout)
+        super()._onTick(timeToWait)
+
+    def _review(self) -> None:
+        """Draw the conclusions from the recent hellos."""
+        self._review_at = now() + self.conf.raftMinTimeout / 2
+        self._first_review_at = self._first_review_at or now()
+        own = self.hello()
+        if not own.is_empty:  # an empty node must not found a cluster while its peer restarts
+            since = now() - HELLO_TIMEOUTS * self.conf.raftMaxTimeout
+            self.heard = {a: hello for a, hello in self.heard.items() if self.heard_at[a] > since}
+        peers = [self.heard[node.id] for node in self._contacts if node.id in self.heard]
+        obstacle = DIVERGED if self.stored.is_diverged else find_obstacle(own, peers)
+        if not self._has_checked_rivals and not self.is_standby:
+            obstacle = self._check_rivals(own, peers) or obstacle
+        if obstacle and obstacle != self.obstacle:
+            log.error("this node %s", obstacle)
+            self.step_down()
+        self.obstacle = obstacle
+        self.conflicts = tuple(find_conflicts(own, self.heard.values()))
+        is_cleared = self._has_checked_rivals or self.is_standby
+        self._may_lead = is_cleared and not obstacle and own.address in self.latest.voters
+        self._send_hellos()
+        self._make_automatic_change()
+
+    def _check_rivals(self, own: Hello, peers: list[Hello]) -> str:
+        """Hold back a sole voter whose new or former peers may be running a cluster without it.
+
+        Return its obstacle, if it has one.
+        """
+        has_unmet_peers = own.new_peers or own.address in own.committed.former_members
+        if own.latest.voters == {own.address} and has_unmet_peers:
+            self.rival = self.rival or find_rival(own, peers)
+            if self.rival:
+                return self.rival
+            is_early = (
+                now() - self._first_review_at < RIVAL_WAIT_TIMEOUTS * self.conf.raftMaxTimeout
+            )
+            if is_early and sum(peer.is_empty for peer in peers) < len(self._contacts):
+                return ""
+            silent = own.peers - self.heard.keys() - {own.address}
+            if own.new_peers and 2 * len(silent) >= len(own.peers):
+                return (
+                    f"has not reached its new peers {', '.join(sorted(silent))}: start them with "
+                    "empty data directories, or remove them from cluster.raft.peers"
+                )
+        self._has_checked_rivals = True
+        return ""

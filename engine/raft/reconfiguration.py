@@ -1,0 +1,108 @@
+"""Decides which membership a leader writes next, and whether a change is safe.
+
+Every function takes the hellos of the nodes that currently respond, including the leader's own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from msgspec.structs import replace
+
+from engine.raft.hello import Hello
+from engine.raft.membership import Member, Membership, new_identifier
+
+Hellos = Mapping[str, Hello]
+
+
+def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
+    """Return why a leader must not write a membership now, or "" if it may."""
+    current = leader.committed
+    same_log = {address for address, hello in hellos.items() if hello.log_id == leader.log_id}
+    if not wanted.log_id or (current.version == 1 and not wanted.voters <= same_log):
+        return (
+            "the cluster has no ID yet; it gets one once all nodes in cluster.raft.peers are "
+            "upgraded, connected and have the same list"
+        )
+    if wanted.voters == current.voters:
+        return ""
+    if len(wanted.voters ^ current.voters) > 1:
+        return "only one voter can be added or removed at a time"
+    if not wanted.voters:
+        return "a cluster's last node cannot be removed"
+    absent = [
+        member.name
+        for member in wanted.members
+        if member.is_voter and not (member.address in same_log and hellos[member.address].is_ready)
+    ]
+    if 2 * len(absent) >= len(wanted.voters):
+        return (
+            "the cluster would lose its quorum, because these nodes are down or catching up: "
+            f"{', '.join(absent)}; start or remove them first"
+        )
+    return ""
+
+
+def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
+    """Yield the memberships that a leader should write without a request, most urgent first."""
+    current = leader.committed
+    if not current.version:
+        yield from _first_membership(leader, hellos)
+        return
+    if not current.is_confirmed:
+        yield current
+    for member in current.members:
+        hello = hellos.get(member.address)
+        if hello is None or hello.log_id != leader.log_id:
+            continue
+        if hello.is_ready and not member.is_voter:
+            yield current.with_member(replace(member, is_voter=True))
+        if hello.name != member.name and current.find(hello.name) is None:
+            yield current.with_member(replace(member, name=hello.name))
+    yield from _changes_in_settings(leader, hellos)
+    if current.former_members or (len(current.voters) == 1 and leader.new_peers):
+        yield replace(current, former_members=(), known_peers=tuple(sorted(leader.peers)))
+
+
+def _first_membership(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
+    """Yield an identity for the cluster, once all of its nodes can store one and agree on peers."""
+    addresses = tuple(sorted(leader.peers))
+    nodes = [hellos.get(address) for address in addresses]
+    if all(node and node.peers == leader.peers and node.shares_log(leader) for node in nodes):
+        yield Membership(
+            members=tuple(Member(address, hellos[address].name) for address in addresses),
+            cluster_id=new_identifier(),
+            log_id=new_identifier(),
+            known_peers=addresses,
+        )
+
+
+def _changes_in_settings(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
+    """Yield the changes that follow from `cluster.raft.peers`. One node's typo causes none."""
+    current = leader.committed
+    static = {member.address for member in current.members if member.is_static}
+    voters = static & current.voters
+    lists = {
+        address: hellos[address].peers
+        for address in sorted(voters & hellos.keys())
+        if hellos[address].log_id == leader.log_id
+    }
+    if not lists:
+        return
+    for peers in lists.values():
+        agrees = [lists[address] == peers for address in peers if address in lists]
+        if all(agrees) and (2 * len(agrees) > len(voters) or len(voters) == 2):
+            yield from map(current.without, sorted(static - peers))
+
+    listed_by_all = frozenset.intersection(*lists.values())
+    for address in sorted((listed_by_all - current.addresses) & hellos.keys()):
+        hello = hellos[address]
+        # A node that was removed by a command is still listed, and must stay removed.
+        is_listed_again = hello.log_id == leader.log_id and address not in current.known_peers
+        if (hello.is_empty or is_listed_again) and current.find(hello.name) is None:
+            added = current.with_member(Member(address, hello.name, is_voter=False))
+            yield replace(added, known_peers=tuple(sorted({*current.known_peers, address})))
+
+    in_use = current.addresses.union(*lists.values())
+    if not in_use.issuperset(current.known_peers):
+        yield replace(current, known_peers=tuple(sorted(in_use.intersection(current.known_peers))))
