@@ -36,6 +36,7 @@ ALARMS: Final = {
     f"{_TROUBLESHOOTING}#nodes-and-clocks": (
         "lost its data and is copying it from the leader",
         "lists this node as a peer",
+        "has seen no log entry committed for",
         "has not processed the Raft log for",
         "check the node's log, then restart it",
         "this node is held",
@@ -96,6 +97,14 @@ ALARMS: Final = {
         "is slow: the last flush took",
         "cannot write its history and keeps retrying",
     ),
+    "operations/membership#refused-nodes": (
+        "belongs to another cluster, and is ignored",
+        "has the same node ID as",
+        "join it again with chronos join",
+        "is waiting to be added to",
+        "has not reached its new peers",
+    ),
+    "operations/membership#add-a-node": ("is joining the cluster",),
     "operations/recovery#replace-a-lost-disk": ("lost its data and must first reach",),
     "security/audit-log#resolve-an-alarm": ("was altered",),
 }

@@ -12,7 +12,7 @@ from starlette.responses import Response
 
 from app.api.middleware.authenticate import is_open
 from app.api.problems import failure
-from app.node.peers import Peers, peer_client_options
+from app.node.peers import peer_client_options
 from app.request_guard import exposure
 from app.request_guard.exposure import Exposure, fetch_exposure
 from app.request_guard.rules import Policy, Rejection, Request
@@ -43,9 +43,7 @@ class ApiPolicy(Policy):
         config = services.config
         self._config = config
         self._view = services.view
-        self._peers = Peers(
-            self._view.nodes, config.cluster.raft.peers, config.server.http.tls.files
-        )
+        self._peers = services.context.peers
         self._authenticates = config.auth.type != "none"
         self._trusted_uids = (os.geteuid(), *config.auth.trusted_uids())
         self.allowed_origins = config.server.http.cors_origins + config.server.http.event_origins

@@ -14,6 +14,7 @@ import typer
 from app.config.load import Config, load_config
 from app.node.ports import free_ports
 from engine.core.program import program
+from engine.raft.membership import read_membership
 
 DATA: Final = Path("data/var")
 NODES: Final = 3
@@ -46,6 +47,8 @@ def cluster() -> None:
     To see a failover, stop a node with `kill -9` and watch the Nodes page.
     """
     http, raft = free_ports("127.0.0.1:8080", NODES), free_ports("127.0.0.1:7000", NODES)
+    stored = [read_membership(_folder(number) / "raft").address for number in range(NODES)]
+    raft = stored if all(stored) else raft  # members are known by their addresses
     config = load_config(generated={})  # these nodes do not use the default data directory
     urls = [config.server.http.url(address) for address in http]
     environment = node_environment(config)

@@ -25,7 +25,9 @@ def raft_config(config: Config) -> RaftConfig:
     return RaftConfig(
         address=raft.address,
         listen=raft.bind_address,
+        name=config.cluster.node_id,
         peers=raft.peers,
+        is_standby=config.cluster.standby,
         data_dir=config.cluster.data_dir / "raft",
         secret=raft.secret,
         previous_secret=raft.previous_secret,
@@ -125,13 +127,8 @@ def registration(config: Config) -> RegisterNode:
 
 
 def peer_tokens(config: Config) -> tuple[str, ...]:
-    """Return the tokens that authenticate nodes to each other, newest first.
-
-    A node without peers has none.
-    """
+    """Return the tokens that authenticate nodes to each other, newest first."""
     raft = config.cluster.raft
-    if not raft.peers:
-        return ()
     secrets = [raft.secret, *filter(None, [raft.previous_secret])]
     return tuple(
         hmac.new(secret.encode(), b"chronos history", hashlib.sha256).hexdigest()

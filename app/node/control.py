@@ -70,7 +70,7 @@ class Control:
     def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         cluster = self.config.cluster
         wait_alarm_us = self.config.scheduler.wait_alarm_us
-        address, peers = cluster.raft.address, cluster.raft.peers
+        address = cluster.raft.address
         status = describe(
             raft=self.raft.status(),
             view=self.view,
@@ -89,7 +89,8 @@ class Control:
             "uptime_s": round(self.uptime_s(), 1),
             "version": VERSION,
             "level": LEVEL,
-            "cluster_level": self.view.level((address, *peers)),
+            "cluster_level": self.view.level(),
+            "cluster_id": self.raft.membership.cluster_id,
             "dispatch": describe_dispatch(
                 self.worker,
                 self.outbox,
@@ -143,6 +144,7 @@ class Control:
         await self.hand_over.transfer(to, forward=forward)
 
     def release(self) -> None:
+        self.raft.release()
         self.hold.release()
 
     def storage_metrics(self) -> dict[str, float]:

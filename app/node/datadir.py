@@ -13,7 +13,7 @@ import stat
 import tarfile
 import tempfile
 import zlib
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any, Final
@@ -43,7 +43,11 @@ REPLACED: Final = ".replaced"
 
 If it exists afterwards, the restore was interrupted.
 """
-NOT_REPLACED: Final = (LOCK, KEYS, STAGING, generated.FOLDER, ".config", "lost+found")
+PREVIOUS: Final = "previous"
+"""Folder with the data that a node had before it joined a cluster again."""
+FROM_ARCHIVE: Final = "raft/from-archive"
+"""File that exists while a node's data is nothing but the contents of a backup archive."""
+NOT_REPLACED: Final = (LOCK, KEYS, STAGING, PREVIOUS, generated.FOLDER, ".config", "lost+found")
 """What belongs to the machine. `.config` exists if the directory is a service user's home."""
 NODE_FILE_PATTERNS: Final = (
     LOCK,
@@ -58,6 +62,10 @@ NODE_FILE_PATTERNS: Final = (
     "file-triggers",
     "retention.json",
     "captures",
+    "depots.json",
+    "moving",
+    "search",
+    PREVIOUS,
     generated.FOLDER,
     AUDIT_ALARM,
     "*.log",
@@ -223,6 +231,7 @@ def restore(archive: Path, data_dir: Path, *, replace: bool) -> dict[str, Any]:
         manifest = _extract(archive, fresh)
         original = read_membership(fresh / "raft").membership
         write_membership(fresh / "raft", StoredMembership(original.successor()))
+        (fresh / FROM_ARCHIVE).touch()
     return manifest
 
 
@@ -262,6 +271,18 @@ def replacing_data_dir(data_dir: Path, *, replace: bool) -> Iterator[Path]:
             old.rename(fresh / REPLACED)
         finally:
             shutil.rmtree(fresh, ignore_errors=True)
+
+
+def set_aside(data_dir: Path, *, keep: Collection[str] = ()) -> Path:
+    """Move a stopped node's files, except `keep` and logs, to a new subfolder, and return it."""
+    (data_dir / PREVIOUS).mkdir(mode=0o700, exist_ok=True)
+    folder = Path(tempfile.mkdtemp(prefix="data-", dir=data_dir / PREVIOUS))
+    patterns = set(NODE_FILE_PATTERNS) - {LOCK, PREVIOUS, "*.log", *keep}
+    # The log goes last, so that a node cannot start as empty after an interruption.
+    for pattern in sorted(patterns, key=lambda name: name == "raft"):
+        for path in data_dir.glob(pattern):
+            path.rename(folder / path.name)
+    return folder
 
 
 def check_restore_finished(data_dir: Path) -> None:

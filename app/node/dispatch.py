@@ -39,11 +39,10 @@ class Dispatch:
 
     def __init__(self, replication: Replication, hooks: NodeHooks, targets_max: int):
         config, view = replication.config, replication.view
-        alone = not config.cluster.raft.peers
         if config.dispatcher.runs_commands and config.auth.type == "none":
             if config.auth.trusts_everyone:
                 log.warning("every local user can run commands, as auth.trusted_users contains *")
-            if not alone and not config.cluster.raft.secret:
+            if replication.tokens and not config.cluster.raft.secret:
                 log.warning("every local user can reach the Raft port; set cluster.raft.secret")
         self._replication = replication
         self._hooks = hooks
@@ -71,9 +70,9 @@ class Dispatch:
             report_rejection=self.vaults.report_rejection,
             protect_result=partial(protected_result, view),
         )
-        leases = CommandLeases(expire=not alone)
+        leases = CommandLeases(expire=lambda: not replication.is_alone())
         hooks.protocols |= node_dispatcher_factories(
-            config, self.outputs, alone=alone, leases=leases
+            config, self.outputs, alone=replication.is_alone, leases=leases
         )
         self.worker = Worker(
             limits=worker_limits(config, targets_max),

@@ -29,6 +29,7 @@ STALL_THRESHOLD_S: Final = 5.0
 Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
 """
 
+COMMIT_STALL_S: Final = 10.0
 PROBE_INTERVAL_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
 REQUIRED_DISK_PROBES: Final = 3
@@ -75,12 +76,19 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
         return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
+    if status.obstacle:
+        reason, _, hint = status.obstacle.partition(": ")
+        return HealthProblem("NO_LEADER", f"{node_id} {reason}", hint)
+    if status.rejoining and not status.is_voter:
+        reason = f"{node_id} is joining the cluster"
+        hint = "wait for it to catch up, and check that the nodes reach each other's Raft address"
+        return HealthProblem("NO_LEADER", reason, hint)
     if status.unheard:
         reason = f"{node_id} lost its data and must first reach {', '.join(status.unheard)}"
         return HealthProblem(
             "NO_LEADER",
             reason,
-            "start those nodes: this node rejoins once all others have responded",
+            "start or remove those nodes: this node rejoins once all others have responded",
         )
     if status.rejoining:
         reason = f"{node_id} lost its data and is copying it from the leader"
@@ -90,6 +98,9 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
     if status.leader is None:
         hint = "try another node, or wait until a majority of the nodes is up"
         return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint)
+    if status.stalled_s > COMMIT_STALL_S:
+        reason = f"{node_id} has seen no log entry committed for {status.stalled_s:.0f} s"
+        return HealthProblem("NO_LEADER", reason, "check the disks and logs of the other nodes")
     return None
 
 
@@ -103,10 +114,11 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
         yield f"{problem.reason}: {problem.hint}"
     if raft.status().snapshot_fault:
         yield f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}"
+    yield from raft.status().conflicts
     for stranger in raft.status().strangers:
         yield (
-            f"{stranger} lists this node as a peer, but is not in this node's peer list: "
-            "make cluster.raft.peers consistent on all nodes"
+            f"{stranger} lists this node as a peer, but is not a member of this cluster: stop it, "
+            "or make cluster.raft.peers and the release the same on all nodes"
         )
     for path in (*raft.quarantined_files, *history.quarantined_files):
         yield f"a damaged file was quarantined, and its data is restored from peers: {path}"

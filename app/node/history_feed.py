@@ -37,8 +37,6 @@ class HistoryFeed:
     Args:
         peers: returns the base URLs of the other nodes' REST APIs, as far as they are known.
         tokens: the peer tokens to try. A peer requires one of them before it returns rows.
-        is_single_node: whether this node has no peers and never will, so that a gap cannot be
-            filled.
         erased: returns the recently erased names, like `View.erased_names`.
 
     Attributes:
@@ -51,12 +49,10 @@ class HistoryFeed:
         *,
         peers: PeerUrls,
         tokens: Sequence[str] = ("",),
-        is_single_node: bool = False,
         erased: Callable[[], Mapping[str, str]] = dict,
     ):
         self._erased = erased
         self._history = history
-        self._is_single_node = is_single_node
         self.lost = ""
         self._peers = peers
         self._tokens = tokens
@@ -82,7 +78,7 @@ class HistoryFeed:
 
     def gap(self, held: int, through: int) -> None:
         """Fetch from a peer the history of the log entries (held, through], which were skipped."""
-        if self._is_single_node:
+        if self._history.is_single_node:
             self.lost = f"{held + 1} to {through}"
             log.critical("the history lacks entries, and no other node has them", lost=self.lost)
             return

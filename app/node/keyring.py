@@ -58,7 +58,7 @@ class Keyring:
     Args:
         path: the key file, created with the first secret.
         peers: returns the known base URLs of the other nodes' REST APIs.
-        others: the number of other nodes in the cluster.
+        others: returns the number of other voters in the cluster.
         secrets: the cluster's shared secrets, newest first, which encrypt keys in transit.
         tokens: the tokens to try when authenticating to a peer.
     """
@@ -68,7 +68,7 @@ class Keyring:
         path: Path,
         *,
         peers: Callable[[], list[str]] = list,
-        others: int = 0,
+        others: Callable[[], int] = lambda: 0,
         secrets: Sequence[str] = ("",),
         tokens: Sequence[str] = ("",),
     ):
@@ -207,12 +207,12 @@ class Keyring:
     async def _share(self) -> None:
         data = self.export_keys()
         took = sum([await self._send_keys(url, data) for url in self._peers()])
-        if (took + 1) * 2 <= self._peer_count + 1:
+        if (took + 1) * 2 <= self._peer_count() + 1:
             raise NotReady(
                 "a majority of the nodes must have the encryption key first, but too many are "
                 "down or still run a release without secrets"
             )
-        self._is_shared = took >= self._peer_count
+        self._is_shared = took >= self._peer_count()
 
     async def ensure_key(self) -> None:
         """Make sure that this node has an encryption key, even if too few peers respond."""

@@ -40,10 +40,12 @@ class LeadershipTransfer:
             await self._leader.request("POST", "/internal/transfer", {"to": to})
             return
         address = to
-        for node in self._view.nodes():
+        for node in self._view.members():
             if node.node == to:
                 address = node.raft_address
         for peer in self._raft.status().peers:
+            if peer.address == address and not peer.is_voter:
+                raise Refused("CONFLICT", f"{to} is still joining: it cannot become leader")
             offset_us = peer.clock_offset_us
             if peer.address == address and offset_us is not None and not agree(offset_us):
                 message = f"the clock of {to} is {offset_us / 1e6:+.1f} s off the cluster's time"
@@ -61,7 +63,7 @@ class LeadershipTransfer:
     def _leads(self) -> bool:
         """Return whether this node is a healthy Raft leader with a connected peer."""
         status = self._raft.status()
-        followed = any(peer.connected for peer in status.peers)
+        followed = any(peer.connected and peer.is_voter for peer in status.peers)
         return status.role == "leader" and followed and not self._raft.error
 
 

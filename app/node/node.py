@@ -118,7 +118,7 @@ class Node:
             replication.replica.subscribe(subscriber.on_committed, contain_errors=True)
         if config.analytics.enabled and (reason := missing_extra("analytics")) is not None:
             log.warning("anomaly detection and model training are disabled", reason=reason)
-        if config.cluster.raft.peers or config.notifications.watcher_url:
+        if replication.tokens or config.notifications.watcher_url:
             load_http_client()  # otherwise the first call would import it in the scheduler's loop
         set_up_features(self._context)
         self._features: FeatureHost = FeatureHost(self._context)
@@ -192,7 +192,6 @@ class Node:
             find_imported=queries.find_imported,
             keyring=replication.keyring,
             defaults=job_defaults(replication.config),
-            members=replication.members,
             is_held=lambda: self._standby.is_held,
             on_forbidden=on_forbidden(replication.attempts.note),
             check_jobs=self._hooks.check_jobs,
@@ -217,7 +216,7 @@ class Node:
             self.history.start()
             self._dispatch.start()
             replication.live.start()
-            await asyncio.to_thread(self.raft.start, least=self.history.watermark)
+            await asyncio.to_thread(replication.start_raft)
             self._tasks += self._start_tasks()
             self._features.enter_lifespans()
             self._api.start()
@@ -274,7 +273,6 @@ class Node:
             report_start,
             replication.store,
             replication.id,
-            node_count=len(replication.members),
             uptime_us=lambda: replication.clock.monotonic_us() - self._created_us,
             joined=joined,
         )
@@ -303,7 +301,7 @@ class Node:
             spawn("access-attempts", replication.attempts.run),
             *self._features.start_node_services(),
         ]
-        if replication.config.cluster.raft.peers:
+        if replication.tokens:
             tasks.append(spawn("peer-monitor", self._context.tasks.run))
         if replication.config.dispatcher.commands.modes:
             tasks.append(spawn("command-monitor", dispatch.commands.run, is_urgent=True))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Final
 
@@ -19,14 +19,14 @@ PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "kubernetes", "lam
 
 
 def node_dispatcher_factories(
-    config: Config, outputs: LiveOutput, *, alone: bool, leases: CommandLeases
+    config: Config, outputs: LiveOutput, *, alone: Callable[[], bool], leases: CommandLeases
 ) -> Mapping[str, MakeDispatcher]:
     """Return the dispatcher factories that depend on this node, by protocol name.
 
     Args:
         config: this node's settings.
         outputs: receives the output of running commands.
-        alone: whether the node has no peers.
+        alone: returns whether the node has no peers.
         leases: the leases of the commands that run on this node.
     """
     http, on_live = http_settings(config), outputs.put

@@ -8,7 +8,7 @@ authority.
 from __future__ import annotations
 
 import ssl
-from collections.abc import Callable, Collection, Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final
 
 from engine.core.certificates import TlsFiles, accepts_own_certificate, pinned_client_context
@@ -58,12 +58,9 @@ async def request_peer(
 class Peers:
     """The other members of the cluster, and how to reach their REST APIs.
 
-    The address book also lists nodes that were removed, or that belonged to the cluster from whose
-    backup this one was restored. Only the configuration determines who is a member now.
-
     Args:
-        nodes: returns the address book.
-        addresses: the Raft addresses of the other members, `cluster.raft.peers`.
+        nodes: returns the registrations of the current members.
+        own_address: this node's Raft address.
         files: the TLS files of this node's listener, used as a client certificate if a peer wants
             one.
     """
@@ -71,17 +68,17 @@ class Peers:
     def __init__(
         self,
         nodes: Callable[[], Iterable[NodeRegistered]],
-        addresses: Collection[str],
+        own_address: str,
         files: TlsFiles | None = None,
     ):
         self._nodes = nodes
-        self._addresses = addresses
+        self._own_address = own_address
         self._files = files if files is not None and accepts_own_certificate(files) else None
         self._tls_contexts: dict[str, ssl.SSLContext] = {}
 
     def members(self) -> list[tuple[NodeRegistered, str]]:
         """Return the other members that have registered, each with the base URL of its API."""
-        nodes = (node for node in self._nodes() if node.raft_address in self._addresses)
+        nodes = (node for node in self._nodes() if node.raft_address != self._own_address)
         return [(node, self.url(node)) for node in nodes]
 
     def urls(self) -> list[str]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import gc
 import signal
 import sys
@@ -12,7 +13,14 @@ from typing import Any, Final
 import structlog
 
 from app.config.load import Config
-from app.node.datadir import check_restore_finished, lock_data_dir, set_private_umask
+from app.node.datadir import (
+    FROM_ARCHIVE,
+    NOT_REPLACED,
+    check_restore_finished,
+    lock_data_dir,
+    set_aside,
+    set_private_umask,
+)
 from app.node.features import check_required_features, load_extensions
 from app.node.health import wait_for_writable_disk
 from app.node.logs import reopen_logs
@@ -29,6 +37,7 @@ log = structlog.get_logger(__name__)
 RESTART_CODE: Final = -1
 """Returned instead of an exit code to restart the node from its files in a fresh process."""
 
+POLL_INTERVAL_S: Final = 0.1
 GC_THRESHOLDS: Final = (50_000, 20, 100)
 """Garbage collector thresholds for the three generations, set high to collect rarely.
 
@@ -97,16 +106,37 @@ async def _run(config: Config) -> int:
     at_terminal = sys.stdin is not None and sys.stdin.isatty()
     loop.add_signal_handler(signal.SIGHUP, stop.set if at_terminal else reopen_logs)
     async with node.running():
-        await _first_of(stop.wait(), node.failed.wait())
+        await _first_of(stop.wait(), node.failed.wait(), _until_redundant(node, config))
+        is_redundant = not (stop.is_set() or node.failed.is_set())
         if node.raft.error:
             node.end_tasks()  # their commands would be refused until the node restarts
         should_restart = node.raft.disk_failed or (node.history.over and not node.raft.error)
         if should_restart:
             await _first_of(stop.wait(), wait_for_writable_disk(config.cluster.data_dir))
+    if is_redundant:
+        folder = set_aside(config.cluster.data_dir, keep=NOT_REPLACED)
+        log.critical("restored archive is not used; joining the running peers", data=str(folder))
+        return RESTART_CODE
     if should_restart and not stop.is_set():
         log.warning("disk is writable; restarting node from its files", node=node.id)
         return RESTART_CODE
     return 1 if node.failed.is_set() else 0
+
+
+async def _until_redundant(node: Node, config: Config) -> None:
+    """Return if a node was restored from an archive, but its peers already run the cluster.
+
+    That happens if an archive moves one member to a new disk, or is restored on every member.
+    """
+    marker = config.cluster.data_dir / FROM_ARCHIVE
+    while marker.exists():
+        if node.raft.status().has_caught_up:
+            with contextlib.suppress(OSError):
+                marker.unlink()
+        elif config.cluster.raft.peers and node.raft.is_redundant_restore:
+            return
+        await asyncio.sleep(POLL_INTERVAL_S)
+    await asyncio.Event().wait()
 
 
 async def _first_of(*events: Coroutine[Any, Any, object]) -> None:

@@ -45,7 +45,7 @@ async def keep_registered(
 
 
 async def report_start(
-    store: Store, node: str, *, node_count: int, uptime_us: Callable[[], int], joined: asyncio.Event
+    store: Store, node: str, *, uptime_us: Callable[[], int], joined: asyncio.Event
 ) -> None:
     """Report this node's start once it has joined the cluster, if there are `@reboot` jobs."""
     await joined.wait()
@@ -54,7 +54,7 @@ async def report_start(
         return
     # From the uptime, because the wall clock is often corrected soon after a machine boots.
     started_us = store.now_us() - uptime_us()
-    quorum = node_count // 2 + 1
+    quorum = store.view.voter_count() // 2 + 1
     command = ReportNodeStart(node=node, started_us=started_us, quorum=quorum, jobs=jobs)
     while True:
         try:

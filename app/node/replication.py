@@ -20,10 +20,12 @@ from engine.history.queries.history import Queries
 from engine.history.store import History
 from engine.model.jobs.job import Job
 from engine.raft.cluster_time import ClusterTime
+from engine.raft.membership import Member, Membership, MembershipError, open_membership
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.state.messages.cluster import NodeRegistered
+from engine.state.view.cluster import MEMBERSHIP_LEVEL, Roster
 
 
 class Replication:
@@ -49,22 +51,27 @@ class Replication:
         on_over: Callable[[], None],
     ):
         cluster, raft = config.cluster, config.cluster.raft
-        others, alone = raft.peers, not raft.peers
+        membership = open_membership(
+            cluster.data_dir / "raft",
+            Member(raft.address, cluster.node_id),
+            raft.peers,
+            is_standby=cluster.standby,
+        ).membership
+        others = membership.voters - {raft.address}
         self.config = config
         self.machine_clock = clock
         self.epoch = epoch
         self.id = cluster.node_id
-        self.members = (raft.address, *others)
-        self.tokens = tokens = peer_tokens(config)
+        self.tokens = tokens = peer_tokens(config) if others or raft.peers or raft.secret else ()
         self.export_dir = cluster.data_dir / "export"
         self.clock = ClusterTime(clock, raft.address, others)
 
-        self.peers = Peers(self._nodes, others, config.server.http.tls.files)
+        self.peers = Peers(self._nodes, raft.address, config.server.http.tls.files)
         self.history = History(
             cluster.data_dir,
             node=self.id,
             clock=self.clock,
-            is_single_node=alone,
+            is_single_node=not others,
             retention=retention(config),
         )
         self.history.on_over = on_over
@@ -73,7 +80,6 @@ class Replication:
             self.history,
             peers=self.peers.urls,
             tokens=tokens,
-            is_single_node=alone,
             erased=self._erased_names,
         )
         self.live = LiveHub(self._job)
@@ -81,13 +87,18 @@ class Replication:
             watermark=lambda: self.history.watermark,
             on_gap=self.feed.gap,
             on_restore=self._on_restore,
-            members=self.members,
         )
         self.view = view = self.replica.view
+        self._on_membership(membership)
         self.preloader = Preloader(view)
         self.history.bytes_max = view.history_quotas
         self.raft = RaftNode(
-            raft_config(config), self.replica, self.clock, on_role=on_role, on_fatal=on_fatal
+            raft_config(config),
+            self.replica,
+            self.clock,
+            on_role=on_role,
+            on_fatal=on_fatal,
+            on_membership=self._on_membership,
         )
         self.store = RaftStore(self.raft, self.replica, self.clock)
         self.leader_calls = LeaderClient(
@@ -98,7 +109,7 @@ class Replication:
         self.keyring = Keyring(
             cluster.data_dir / KEYS,
             peers=self.peers.urls,
-            others=len(others),
+            others=self.peer_count,
             secrets=(raft.secret, *filter(None, [raft.previous_secret])),
             tokens=tokens,
         )
@@ -109,7 +120,35 @@ class Replication:
 
     def level(self) -> int:
         """Return the newest Raft log format version that every node understands."""
-        return self.view.level(self.members)
+        return self.view.level()
+
+    def peer_count(self) -> int:
+        """Return the number of other voters."""
+        return self.view.voter_count() - 1
+
+    def is_alone(self) -> bool:
+        """Return whether the cluster has no other member, not even one that is joining."""
+        return not self.raft.status().peers
+
+    def start_raft(self) -> None:
+        """Load the log, and start taking part in the cluster. Blocks."""
+        may_merge = not self.raft.membership.version and self.peer_count() > 1
+        check = self._refuse_older_single_node if may_merge else None
+        self.raft.start(least=self.history.watermark, check=check)
+
+    def _refuse_older_single_node(self) -> None:
+        """Protect data without a cluster ID, which two or more empty peers could outvote."""
+        nodes = self.view.nodes()
+        if len(nodes) == 1 and nodes[0].level < MEMBERSHIP_LEVEL and self.view.count_jobs()[0]:
+            raise MembershipError(
+                f"{self.config.cluster.data_dir} has the data of a single node of an older "
+                "release; start it once without cluster.raft.peers, and then add the other nodes"
+            )
+
+    def _on_membership(self, membership: Membership) -> None:
+        names = {member.address: member.name for member in membership.members}
+        self.view.roster = Roster(membership.voters, names if membership.version else {})
+        self.history.is_single_node = membership.voters == {self.config.cluster.raft.address}
 
     def note_use(self, name: str) -> None:
         """Record in the audit log that a secret stored on this machine was used."""
@@ -122,7 +161,7 @@ class Replication:
         self.preloader.on_restore()
 
     def _nodes(self) -> list[NodeRegistered]:
-        return self.view.nodes()
+        return self.view.members()
 
     def _job(self, ref: str) -> Job | None:
         return self.view.job(ref)

@@ -12,7 +12,7 @@ from engine.dispatch.worker import Worker
 from engine.history.retention.policy import describe_retention
 from engine.history.store import History
 from engine.raft.cluster_time import agree
-from engine.raft.pysync.node import RaftStatus
+from engine.raft.pysync.node import PeerStatus, RaftStatus
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view import View
 
@@ -82,49 +82,33 @@ def _node_statuses(
     raft: RaftStatus, view: View, own_address: str, node_id: str
 ) -> list[dict[str, Any]]:
     """Return the status of each cluster member, with this node first."""
-    book = {node.raft_address: node for node in view.nodes()}
-    last = raft.last_log_index
-    this_node = _node_status(
-        book.get(own_address),
-        own_address,
-        raft,
+    book = {node.raft_address: node for node in view.members()}
+    own = PeerStatus(
+        address=own_address,
         connected=True,
-        match_index=last,
+        match_index=raft.last_log_index,
         clock_offset_us=raft.clock_offset_us,
+        is_voter=raft.is_voter,
     )
-    peers = [
-        _node_status(
-            book.get(peer.address),
-            peer.address,
-            raft,
-            connected=peer.connected,
-            match_index=peer.match_index,
-            clock_offset_us=peer.clock_offset_us,
-        )
-        for peer in raft.peers
-    ]
+    this_node, *peers = (_node_status(book.get(p.address), p, raft) for p in (own, *raft.peers))
     # Just after an upgrade, the log still holds the version that this node ran before.
     this_node |= {"node_id": node_id, "version": VERSION, "applied_index": raft.applied_index}
     return [this_node, *peers]
 
 
 def _node_status(
-    registration: NodeRegistered | None,
-    address: str,
-    raft: RaftStatus,
-    *,
-    connected: bool,
-    match_index: int | None,
-    clock_offset_us: int | None,
+    registration: NodeRegistered | None, peer: PeerStatus, raft: RaftStatus
 ) -> dict[str, Any]:
-    role = "follower" if connected else "unreachable"
+    address, match_index, clock_offset_us = peer.address, peer.match_index, peer.clock_offset_us
+    role = ("follower" if peer.is_voter else "learner") if peer.connected else "unreachable"
     return {
-        "node_id": registration.node if registration else address,
+        "node_id": registration.node if registration else peer.name or address,
         "address": address,
         "http_address": registration.http_address if registration else None,
         "version": registration.version if registration else None,
         "role": "leader" if address == raft.leader else role,
-        "connected": connected,
+        "connected": peer.connected,
+        "voter": peer.is_voter,
         "match_index": match_index,
         "applied_index": None,
         "lag": None if match_index is None else max(0, raft.last_log_index - match_index),

@@ -39,7 +39,6 @@ class Gate:
         find_imported: finds the runs that have been imported already.
         keyring: encrypts secrets.
         defaults: the values for fields that a job's document leaves out.
-        members: the Raft addresses of the cluster.
         found_upto: waits for the history, and returns the last log index that it covers; 0 if that
             is unknown.
         find_contexts: finds the contexts of finished runs.
@@ -61,7 +60,6 @@ class Gate:
         find_imported: FindImported,
         keyring: Keyring,
         defaults: Defaults | None = None,
-        members: Collection[str] = (),
         found_upto: Callable[[int], int] = lambda _: 0,
         find_contexts: FindContexts = lambda _: {},
         find_taken: FindTaken = lambda _: {},
@@ -77,7 +75,7 @@ class Gate:
         self.find_taken = find_taken
         self.found_upto = found_upto
         self.view = view = store.view
-        self.level = level = ClusterLevel(view, members)
+        self.level = level = ClusterLevel(view)
         self.fires = FireTimes(store, level)
         self.proposer = proposer = Proposer(store, level, is_held, on_forbidden, keyring.ready)
         self.policies = policies = Policies(view, clock)

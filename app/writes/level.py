@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection
 from typing import Final
 
 from app.writes.refused import Refused
@@ -15,16 +14,10 @@ REGISTRATION_POLLS_MAX: Final = 100
 
 
 class ClusterLevel:
-    """The cluster's current log format level: the lowest level among its nodes.
+    """The cluster's current log format level: the lowest level among its nodes."""
 
-    Args:
-        view: the state with the cluster's members.
-        members: the Raft addresses of the cluster, as for `View.level`.
-    """
-
-    def __init__(self, view: View, members: Collection[str]):
+    def __init__(self, view: View):
         self._view = view
-        self._members = members
 
     @property
     def is_exact(self) -> bool:
@@ -75,7 +68,7 @@ class ClusterLevel:
         level, feature = command.required_level()
         polls = 0
         while level > self._level:
-            older = self._view.older_than(level, self._members)
+            older = self._view.older_than(level)
             if any(node.node in older for node in self._view.nodes()):
                 raise Refused("CONFLICT", f"{feature}: {', '.join(older)} must be upgraded first")
             if (polls := polls + 1) > REGISTRATION_POLLS_MAX:
@@ -85,4 +78,4 @@ class ClusterLevel:
 
     @property
     def _level(self) -> int:
-        return self._view.level(self._members)
+        return self._view.level()

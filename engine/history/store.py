@@ -118,7 +118,7 @@ class History:
         self.cold_storage = ColdStorageCache(self.export_dir)
         self._node = node
         self._clock = clock
-        self._is_single_node = is_single_node
+        self.is_single_node = is_single_node
         self.retention = retention
         self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
         self.retention_error = ""
@@ -167,7 +167,7 @@ class History:
             Incompatible: a newer build wrote the file.
             duckdb.Error: another process holds the file, or there is a disk error.
         """
-        opened = open_database(self.data_dir, self._clock, alone=self._is_single_node)
+        opened = open_database(self.data_dir, self._clock, alone=self.is_single_node)
         self._connection, self.quarantined_files = opened
         with self.cursor() as cursor:
             self._load_counters(cursor)
@@ -533,7 +533,7 @@ class History:
         """Mark the history as unusable if an error shows that it is corrupt or invalidated."""
         if self.over or not (is_corruption_error(error) or is_fatal_error(error)):
             return
-        if is_corruption_error(error) and not self._is_single_node:
+        if is_corruption_error(error) and not self.is_single_node:
             mark_history_damaged(self.data_dir, str(error))
         self.over = str(error)
         _log.critical("%s: the history is no longer usable: %s", self._node, error)

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import threading
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from hashlib import blake2b
 from itertools import chain
 
@@ -89,7 +89,6 @@ class Replica:
         on_restore: called in the tick thread with the last index that a restored snapshot covers.
             Subscribers do not receive those entries, apart from the events that the snapshot
             carries.
-        members: the Raft addresses of the cluster, as for `View.level`.
 
     Attributes:
         tail: the latest log entries in their raw form.
@@ -101,17 +100,15 @@ class Replica:
         watermark: Callable[[], int],
         on_gap: Callable[[int, int], None],
         on_restore: Callable[[int], None] = lambda _: None,
-        members: Collection[str] = (),
     ):
         self.lock = threading.RLock()
         self._state = State()
-        self.view = View(self._state, self.lock, members)
+        self.view = View(self._state, self.lock)
         self._sinks: list[Sink] = []
         self._contained: list[Sink] = []
         self._watermark = watermark
         self._on_gap = on_gap
         self._on_restore = on_restore
-        self._members = members
         self._pending: deque[Committed] = deque()
         self._hole_end = 0
         self.tail = Tail()
@@ -119,7 +116,7 @@ class Replica:
     @property
     def level(self) -> int:
         """The highest log format level that all cluster members understand."""
-        return self.view.level(self._members)
+        return self.view.level()
 
     def subscribe(self, sink: Sink, *, contain_errors: bool = False) -> None:
         """Call `sink` with every committed entry from now on, in order, in the Raft thread.

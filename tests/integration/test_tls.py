@@ -175,7 +175,7 @@ async def test_nodes_verify_peers_against_their_registered_certificates(
         registration = NodeRegistered(
             node="n1", raft_address="", http_address=address, version="", certificate=certificate
         )
-        peers = Peers(lambda: [registration], [registration.raft_address])
+        peers = Peers(lambda: [registration], "own:7000")
         ring = Keyring(tmp_path / "keys", peers=peers.urls, tokens=("peer-token",))
         await ring.fetch()
         limit = Limit("address", Rate(100, 3600), clock_us=lambda: 1)

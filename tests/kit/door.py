@@ -173,7 +173,7 @@ class Door:
             egress=opener.egress,
             epoch=lambda: view.epoch,
             level=view.level,
-            peers=Peers(list, (), None),
+            peers=Peers(list, ""),
             peer_tokens=(),
             leader=SimpleNamespace(is_here=True),
             control=self,
@@ -182,7 +182,6 @@ class Door:
             owners=Owners(self.config.auth, callers, view, self.clock),
             accounts=Accounts(callers, self.keyring, self.clock),
             replication=SimpleNamespace(
-                members=(cluster.raft.address,),
                 machine_clock=self.clock,
                 replica=self.replica,
                 queries=self.queries,

@@ -34,6 +34,7 @@ from engine.scheduler.loop import Scheduler
 from engine.scheduler.time_correction import LogTimeCorrector
 from engine.state.messages import Committed
 from engine.state.messages.cluster import RegisterNode
+from engine.state.view.cluster import Roster
 from tests.simulation.clock_history import SimPast
 from tests.simulation.edge import Group, Port
 from tests.simulation.targets import SimDispatcher
@@ -173,31 +174,28 @@ class SimNode:
         clock = self.clock
         self.feed = Feed(self)
         self.replica = Replica(watermark=lambda: self.rows.watermark, on_gap=self.feed.gap)
+        self.replica.view.roster = Roster(self._members)
         self.port = Port(self.group, self)
         self.store = RaftStore(self.port, self.replica, clock)  # type: ignore[arg-type]
         self.outbox = Outbox(self.id, self.store)
         self.worker: Any = self._make_worker()
         view = self.replica.view
         dispatch_feed = DispatchFeed(view, self.worker, lambda: self.leadership.epoch)
-        self.watchdog = Watchdog(
-            self.id, self.store, self.worker, self.outbox, lambda: view.level(self._members)
-        )
+        self.watchdog = Watchdog(self.id, self.store, self.worker, self.outbox, view.level)
         self.scheduler = Scheduler(
             self.id,
             self.store,
             clock,
             tick_us=TICK_US,
-            level=lambda: view.level(self._members),
+            level=view.level,
             on_planned=dispatch_feed.expect,
         )
-        keeper = LogTimeCorrector(
-            self.id, self.store, clock, SimPast(self), lambda: view.level(self._members)
-        )
+        keeper = LogTimeCorrector(self.id, self.store, clock, SimPast(self), view.level)
         leases = LeaseMonitor(
             self.id,
             self.store,
             clock,
-            level=lambda: view.level(self._members),
+            level=view.level,
             poll_targets=dispatch_feed.poll_accepted,
         )
         beside = {"leases": leases.run} | self._leader_tasks()
@@ -245,7 +243,6 @@ class SimNode:
             find_execution=find_execution,
             find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
             keyring=keyring,
-            members=self._members,
         )
 
     def _leader_tasks(self) -> dict[str, Work]:

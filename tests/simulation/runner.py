@@ -32,7 +32,7 @@ def raft_broken_by(seed: int, kind=raft_world.World) -> str | None:
     logging.disable(logging.CRITICAL)  # torn writes and forced elections are expected
     try:
         with tempfile.TemporaryDirectory() as folder:
-            return raft_world.broken_by(seed, Path(folder) / "raft")
+            return raft_world.broken_by(seed, Path(folder) / "raft", kind)
     finally:
         logging.disable(before)
 

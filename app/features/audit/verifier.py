@@ -54,7 +54,7 @@ class AuditVerifier:
         keyring: holds the cluster's signing key.
         epoch: returns the epoch of this node's leadership, or 0 on a follower.
         level: returns the log format level that all nodes understand.
-        node_count: the number of nodes in the cluster.
+        node_count: returns the number of voters in the cluster.
     """
 
     def __init__(
@@ -68,7 +68,7 @@ class AuditVerifier:
         keyring: Keyring,
         epoch: Callable[[], int],
         level: Callable[[], int],
-        node_count: int = 1,
+        node_count: Callable[[], int] = lambda: 1,
     ):
         self.before_check: Callable[[], None] = lambda: None
         self._node = node
@@ -122,7 +122,7 @@ class AuditVerifier:
         unproven = len({blank.record for blank in self._scanned.unproven}) if self._scanned else 0
         now_ms = self._clock.now_us() // 1000
         return cluster_status(
-            [*self.alarms()], checks, self._node_count, view.audit_head, now_ms, unproven
+            [*self.alarms()], checks, self._node_count(), view.audit_head, now_ms, unproven
         )
 
     def unproven_blanks(self) -> list[Blank]:
@@ -236,7 +236,7 @@ class AuditVerifier:
             and report.size <= grown.size
             and _root(grown, report.size) != report.root
         ]
-        if self._node_count - len(differing) > self._node_count // 2:
+        if self._node_count() - len(differing) > self._node_count() // 2:
             return ""
         return f"its records differ from those of {', '.join(differing)}"
 
@@ -298,7 +298,7 @@ class AuditVerifier:
             for node in self._other_nodes()
             if (report := reports.get(node)) and _root(grown, report.size) == report.root
         ]
-        needed = self._node_count // 2
+        needed = self._node_count() // 2
         return sorted(sizes, reverse=True)[needed] if len(sizes) > needed else 0
 
     async def _sign(self, grown: AuditTreeSnapshot) -> None:
@@ -318,7 +318,7 @@ class AuditVerifier:
         await self._store.propose(SignAudit(epoch=epoch, head=head), actor=self._node)
 
     def _other_nodes(self) -> list[str]:
-        members = self._store.view.member_ids() if self._node_count > 1 else []
+        members = self._store.view.voter_ids() if self._node_count() > 1 else []
         return [node for node in members if node != self._node]
 
 

@@ -39,7 +39,7 @@ def audit_verifier(node: NodeContext) -> AuditVerifier:
         keyring=node.keyring,
         epoch=node.epoch,
         level=node.level,
-        node_count=len(node.replication.members),
+        node_count=node.view.voter_count,
     )
 
 

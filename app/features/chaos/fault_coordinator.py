@@ -68,7 +68,7 @@ class FaultCoordinator:
         """
         if LEADER in (spec.node, spec.fault):
             return self._node
-        names = [member.node for member in self._members()]
+        names = [member.node for member in self._view.members()]
         if spec.node != FOLLOWER:
             return spec.node if spec.node in names else ""
         followers = sorted({*names} - {self._node})
@@ -78,7 +78,7 @@ class FaultCoordinator:
         """Return whether a majority of the nodes stays connected without the given node."""
         peers = self._raft.status().peers
         connected = {peer.address for peer in peers if peer.connected}
-        without = {member.raft_address for member in self._members() if member.node == node}
+        without = {member.raft_address for member in self._view.members() if member.node == node}
         remaining = len(connected - without) + (node != self._node)
         return remaining > (len(peers) + 1) // 2
 
@@ -86,7 +86,7 @@ class FaultCoordinator:
         """Return the nodes whose connections to `node` a chaos experiment's fault affects."""
         return [
             member
-            for member in self._members()
+            for member in self._view.members()
             if member.node != node and (not spec.peers or member.node in spec.peers)
         ]
 
@@ -148,14 +148,8 @@ class FaultCoordinator:
         return ""
 
     async def _call_node(self, node: str, method: str, document: Any = None) -> Any:
-        urls = [self._peers.url(member) for member in self._members() if member.node == node]
+        urls = [self._peers.url(member) for member in self._view.members() if member.node == node]
         if not urls:
             raise Refused("CONFLICT", "it is not a member of the cluster")
         path = "/internal/faults"
         return await call_node(urls[0], self._tokens, method, path, document, within_s=TIMEOUT_S)
-
-    def _members(self) -> list[NodeRegistered]:
-        """Return the registered nodes that are still members of the Raft cluster."""
-        status = self._raft.status()
-        addresses = {peer.address for peer in status.peers} | {self._raft.config.address}
-        return [node for node in self._view.nodes() if node.raft_address in addresses]

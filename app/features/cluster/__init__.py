@@ -1,4 +1,4 @@
-"""Cluster status, health checks and leadership transfer."""
+"""Cluster status, health checks, membership and leadership transfer."""
 
 from app.feature import Command, Feature, Heading, Routes
 
@@ -13,9 +13,11 @@ FEATURE = Feature(
         "/internal/history",
         "/internal/keys",
         "/internal/limits",
+        "/internal/members",
         "/internal/tasks",
         "/internal/transfer",
     ),
     commands=(Command("cluster", "cli:app", Heading.GOVERN),),
+    server_commands=("server_cli:recover",),
     pages=("cluster",),
 )

@@ -1,4 +1,4 @@
-"""Cluster routes: node status, leadership transfer, clock reset and standby release."""
+"""Cluster routes: status, node removal, leadership transfer, clock reset and standby release."""
 
 from __future__ import annotations
 
@@ -17,6 +17,7 @@ from app.features.cluster.schemas import (
     ClusterStatus,
     Release,
     Released,
+    RemainingMembers,
     SetBack,
     Transfer,
     Transferred,
@@ -58,6 +59,24 @@ async def cluster_status(request: Request) -> Reply[ClusterStatus]:
         retention = status["history"].get("retention", [])[-1:]
         status["history"] = status["history"] | {"retention": retention}
     return fetched(request, cast(ClusterStatus, status))
+
+
+@router.delete("/members/{node}", responses=errors(404, 409, 503))
+async def remove_member(request: Request, node: str) -> Reply[RemainingMembers]:
+    """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
+
+    This is refused if the remaining nodes would have no quorum.
+    """
+    from app.features.cluster.members import MemberChanges
+
+    services = services_of(request)
+    members = services.node.status()["nodes"]
+    if not any(node in (member["node_id"], member.get("address")) for member in members):
+        names = ", ".join(member["node_id"] for member in members)
+        raise Refused("NOT_FOUND", f"{node[:60]!r} is not a node of this cluster; it has {names}")
+    changes = services.context.get(MemberChanges)
+    membership = await changes.remove(node, actor=str(actor_of(request)))
+    return answer({"nodes": sorted(member.name for member in membership.members)})
 
 
 @router.post("/set-time-back", responses=errors(409, 503))

@@ -22,7 +22,7 @@ COLUMNS: Final = (
     *("lag", "clock", "version"),
 )
 _SHOWN: Final[tuple[str, ...]] = (
-    *("node_id", "leader", "term", "jobs_total", "running"),
+    *("cluster_id", "node_id", "leader", "term", "jobs_total", "running"),
     *("commit_index", "applied_index", "uptime_s", "version"),
 )
 PROCEDURE: Final = (
@@ -108,17 +108,16 @@ def _alarms(status: types.ClusterStatus) -> Iterator[str]:
 
 
 @app.command()
-def leave(node: Annotated[str, typer.Argument(help="The node to remove.")] = "") -> None:
-    """Print the steps for removing a node safely, then exit with an error.
-
-    Cluster membership can only be changed in the configuration.
-    """
-    before = (
-        "if the node is the leader, transfer leadership (chronosctl cluster transfer); "
-        "leave it running"
-    )
-    after = "stop the node permanently"
-    refuse(f"leave {node}: ".replace(" :", ":") + PROCEDURE.format(before=before, after=after))
+def leave(
+    context: typer.Context,
+    node: Annotated[str, typer.Argument(help="ID or Raft address of the node to remove.")] = "",
+) -> None:
+    """Remove a running or dead node from the cluster, unless that would lose the quorum."""
+    if not node:
+        refuse("name the node to remove; see: chronosctl cluster status")
+    with connected(context) as client:
+        remaining = client.cluster.remove_member(node)["nodes"]
+    write(f"{node} was removed, and can be stopped; the cluster now has {', '.join(remaining)}")
 
 
 @app.command()

@@ -1,13 +1,14 @@
 """Internal routes that the nodes of a cluster call on each other.
 
 They are not part of the public API. Nodes use them to exchange history rows, encryption keys and
-rate limit tokens, and to transfer leadership.
+rate limit tokens, to change the members, and to transfer leadership.
 """
 
 from __future__ import annotations
 
 from typing import Annotated
 
+import msgspec
 from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -76,6 +77,19 @@ async def limits(request: Request) -> Response:
 async def tasks(request: Request) -> Response:
     """List the background tasks that are failing on this node."""
     return answer(task_documents(node_services(request).tasks.failing_tasks()))
+
+
+@router.post("/members")
+async def members(request: Request) -> Response:
+    """Take one step of a change of members that another node was asked for."""
+    from app.features.cluster.members import MemberChange, MemberChanges
+
+    try:
+        change = msgspec.convert(await read_object(request), MemberChange)
+    except msgspec.ValidationError as error:
+        raise invalid("body", str(error), "send a change of members") from None
+    changes = node_services(request).context.get(MemberChanges)
+    return answer(msgspec.to_builtins(await changes.step(change)))
 
 
 @router.post("/transfer")

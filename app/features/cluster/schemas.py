@@ -71,10 +71,12 @@ class ClusterStatus(ResponseModel):
     for the node to lead. `version` is the version that the node reported when it last started, or
     null if it has never joined. `failing_tasks` lists its failing background tasks, each with
     `name`, `state`, `restarts`, `error` and `failing_items`, and is null if the node is unreachable
-    or runs an older release.
+    or runs an older release. `voter` is false while a node is joining.
     """
     history: HistoryStatus
     """How up to date this node's run history is with the Raft log."""
+    cluster_id: NotRequired[Annotated[str, Field(default="")]]
+    """The cluster's ID. It is empty until all nodes run a release that supports one."""
     uptime_s: NotRequired[Annotated[float, Field(default=0.0)]]
     version: NotRequired[Annotated[str, Field(default="")]]
     epoch: NotRequired[Annotated[int, Field(default=0)]]
@@ -144,6 +146,12 @@ class Transferred(ResponseModel):
 
     requested: str | None
     leader: str | None
+
+
+class RemainingMembers(ResponseModel):
+    """The members of the cluster after a node was removed."""
+
+    nodes: list[str]
 
 
 class SetBack(ResponseModel):

@@ -43,7 +43,7 @@ class ModuleDistributor:
         named: returns the digests of the modules that plugins use.
         peers: returns the URLs of the other nodes.
         tokens: the tokens to try when authenticating to a peer.
-        others: the number of other nodes.
+        others: returns the number of other voters.
         lacking: why this node cannot compile modules, or "" if it can.
         warm: called each time that all modules are ready.
     """
@@ -55,7 +55,7 @@ class ModuleDistributor:
         *,
         peers: Callable[[], list[str]],
         tokens: Sequence[str],
-        others: int,
+        others: Callable[[], int],
         lacking: str,
         warm: Callable[[], None] = lambda: None,
     ):
@@ -155,7 +155,7 @@ class ModuleDistributor:
         accepted = [
             await self._request_peer("PUT", url, digest, data) is not None for url in self._peers()
         ]
-        if (sum(accepted) + 1) * 2 <= self._peer_count + 1:
+        if (sum(accepted) + 1) * 2 <= self._peer_count() + 1:
             raise NotReady(
                 "the plugin's module could not be copied to a majority of the nodes; "
                 "retry when more nodes are reachable"

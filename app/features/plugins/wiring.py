@@ -31,7 +31,7 @@ def module_distributor(node: NodeContext) -> ModuleDistributor:
         lambda: modules_of(node.view.resources(PLUGIN)),
         peers=node.peers.urls,
         tokens=node.peer_tokens,
-        others=len(node.replication.members) - 1,
+        others=lambda: node.view.voter_count() - 1,
         lacking=plugins.unavailable_reason,
         warm=plugins.warm,
     )

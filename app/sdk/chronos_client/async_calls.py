@@ -812,6 +812,18 @@ class AsyncCluster(AsyncAsking):
         )
         return result
 
+    async def remove_member(
+        self, node: str, *, idempotency_key: str | None = None
+    ) -> types.RemainingMembers:
+        """Remove a node, given by its ID or Raft address. A leader hands over leadership first.
+
+        This is refused if the remaining nodes would have no quorum.
+        """
+        result: types.RemainingMembers = await self._asks(
+            "DELETE", f"/api/v1/cluster/members/{node}", key=idempotency_key
+        )
+        return result
+
     async def revoke_join_token(
         self, name: str, *, idempotency_key: str | None = None
     ) -> types.JoinToken:
@@ -2817,6 +2829,19 @@ class AsyncSecrets(AsyncKind["types.SecretRequest", "types.SecretRequestPatch", 
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
+        )
+        return result
+
+    async def rotate_encryption_key(
+        self, *, idempotency_key: str | None = None
+    ) -> types.EncryptionKeyRotation:
+        """Encrypt all secrets and passwords with a new key, and retire the old one.
+
+        Login sessions, acknowledgement links and callback tokens become invalid. Afterwards,
+        replace your copy of `secrets.key`.
+        """
+        result: types.EncryptionKeyRotation = await self._asks(
+            "POST", "/api/v1/secrets/-/rotate-key", key=idempotency_key
         )
         return result
 

@@ -1847,10 +1847,13 @@ class ClusterStatus(TypedDict):
     small enough for the node to lead. `version` is the version that the node reported when
     it last started, or null if it has never joined. `failing_tasks` lists its failing
     background tasks, each with `name`, `state`, `restarts`, `error` and `failing_items`, and
-    is null if the node is unreachable or runs an older release.
+    is null if the node is unreachable or runs an older release. `voter` is false while a
+    node is joining.
     """
     history: HistoryStatus
     """How up to date this node's run history is with the Raft log."""
+    cluster_id: NotRequired[str]
+    """The cluster's ID. It is empty until all nodes run a release that supports one."""
     uptime_s: NotRequired[float]
     version: NotRequired[str]
     epoch: NotRequired[int]
@@ -2987,6 +2990,17 @@ class EditedJob(TypedDict):
     next: NotRequired[list[Fire] | None]
     clock_change: NotRequired[ClockChange | None]
     effect: NotRequired[EditEffect | None]
+
+
+class EncryptionKeyRotation(TypedDict):
+    """The result of rotating the encryption key."""
+
+    key: str
+    """The name of the active key in `secrets.key`."""
+    reencrypted: int
+    """The number of secrets and passwords that were encrypted with it."""
+    unreadable: list[str]
+    """The values whose key is missing. They were left as they are."""
 
 
 class ErasePerson(TypedDict):
@@ -7111,6 +7125,12 @@ class Released(TypedDict):
     held: bool
     cancelled: int
     """Number of unfinished runs that were cancelled and will not be run again."""
+
+
+class RemainingMembers(TypedDict):
+    """The members of the cluster after a node was removed."""
+
+    nodes: list[str]
 
 
 class Repair(TypedDict):

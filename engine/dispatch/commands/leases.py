@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Final
 
@@ -16,21 +16,23 @@ LEASE_S: Final = NODE_LEASE_US / SECOND_US
 
 
 class CommandLease:
-    """A lease that lets a command run for `seconds` after the start, and after each renewal."""
+    """A lease that lets a command run for `LEASE_S` after the start, and after each renewal."""
 
-    def __init__(self, seconds: float, grace_s: float):
+    def __init__(self, expires: Callable[[], bool], grace_s: float):
         self.grace_s = grace_s
-        self._seconds = seconds
-        self._until = time.monotonic() + seconds
+        self._expires = expires
+        self._until = time.monotonic() + LEASE_S
         self.revoked_for = ""
 
     def end(self) -> float:
         """Return the `time.monotonic()` value at which the command will be terminated."""
-        return 0.0 if self.revoked_for else self._until
+        if self.revoked_for:
+            return 0.0
+        return self._until if self._expires() else math.inf
 
     def renew(self, confirmed_at: float) -> None:
         """Extend the lease, counting from a value of `time.monotonic()`."""
-        self._until = max(self._until, confirmed_at + self._seconds)
+        self._until = max(self._until, confirmed_at + LEASE_S)
 
     def revoke(self, reason: str) -> None:
         """Revoke the lease, which terminates the command."""
@@ -41,11 +43,11 @@ class CommandLeases:
     """Thread-safe set of command leases, by run and attempt.
 
     Args:
-        expire: whether leases must be renewed, because another node could take over.
+        expire: returns whether leases must be renewed, because another node could take over.
     """
 
-    def __init__(self, *, expire: bool = False):
-        self._seconds = LEASE_S if expire else math.inf
+    def __init__(self, *, expire: Callable[[], bool] = lambda: False):
+        self._expire = expire
         self._leases: dict[tuple[ExecutionId, int], CommandLease] = {}
 
     def current(self) -> dict[tuple[ExecutionId, int], CommandLease]:
@@ -57,7 +59,7 @@ class CommandLeases:
         self, execution: ExecutionId, attempt: int, grace_s: float = 0.0
     ) -> Iterator[CommandLease]:
         """Hold a lease while a command runs."""
-        lease = self._leases[execution, attempt] = CommandLease(self._seconds, grace_s)
+        lease = self._leases[execution, attempt] = CommandLease(self._expire, grace_s)
         try:
             yield lease
         finally:

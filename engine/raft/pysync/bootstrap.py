@@ -1,4 +1,4 @@
-"""Creates the Raft files of a new node from a given state, as if its log had produced it."""
+"""Creates and inspects the Raft files of a node that is not running."""
 
 from __future__ import annotations
 
@@ -24,3 +24,10 @@ def write_initial_state(folder: Path, index: int, state: Iterable[bytes]) -> Non
     journal.setCurrentTerm(1, None)
     journal.reset([prev, last])
     journal._destroy()
+
+
+def has_whole_log(folder: Path) -> bool:
+    """Return whether a stopped node has a log, and was not still copying it from a leader."""
+    journal = Journal(folder / "raft.journal")
+    journal._destroy()
+    return not journal.is_empty and not journal.rejoining

@@ -255,9 +255,11 @@ class RaftNode:
         return self._replica.committed
 
     @property
-    def has_rival(self) -> bool:
-        """Whether this node would run a cluster alone, but a peer already runs one."""
-        return bool(self._replica.rival)
+    def is_redundant_restore(self) -> bool:
+        """Whether this restored node's peers run the original cluster, or another restore of it."""
+        parent, peers = self.membership.parent_log_id, list(self._replica.heard.values())
+        is_running = any(parent in (peer.log_id, peer.committed.parent_log_id) for peer in peers)
+        return bool(self._replica.rival) and is_running
 
     def change_members(self, change: Callable[[Membership], Membership]) -> Future[None]:
         """Try to change the members; see `Members.change_members`."""

@@ -7,7 +7,6 @@ and `View` inherits them all.
 
 from __future__ import annotations
 
-from collections.abc import Collection
 from contextlib import AbstractContextManager
 
 from engine.federation.job_locator import JobLocator
@@ -30,11 +29,8 @@ class View(HealthView, ResourceView, EventView, WorkerView, SecurityView, RunVal
     on that, because a writer with a large backlog rarely releases the lock.
     """
 
-    def __init__(
-        self, state: State, lock: AbstractContextManager[object], members: Collection[str] = ()
-    ):
+    def __init__(self, state: State, lock: AbstractContextManager[object]):
         self._state = state
-        self._configured_members = members
         self._lock = lock
         self._sorted = {}
         self._self_deleting_jobs = None

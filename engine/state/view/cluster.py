@@ -2,57 +2,65 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+from typing import Final, NamedTuple
 
 from engine.core.version import LEVEL, RELEASED_LEVEL
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.position import BaseView
 
+MEMBERSHIP_LEVEL: Final = 5
+"""The level of the first release that can be a member of a cluster with an ID."""
+
+
+class Roster(NamedTuple):
+    """The cluster's current members, as Raft reports them.
+
+    Attributes:
+        voters: the Raft addresses of the members that count towards the quorum.
+        names: the node IDs of voters and learners by address, once the cluster has an ID.
+    """
+
+    voters: Collection[str] = ()
+    names: Mapping[str, str] = {}
+
 
 class ClusterView(BaseView):
-    _configured_members: Collection[str]
-
-    def member_ids(self) -> list[str]:
-        """Return the ids of the registered nodes that are still cluster members."""
-        return [node.node for node in self._members(self._configured_members)]
-
-    def level(self, members: Collection[str] = ()) -> int:
-        """Return the highest log format level that all nodes support.
-
-        If no node is registered yet, return this build's level.
-
-        Args:
-            members: the Raft addresses of the cluster's members, by default from this node's
-                configuration. If all of them are registered, other registered nodes have left and
-                are ignored. An unregistered member may be running the first release, because a new
-                node has no node registrations yet.
-        """
-        members = members or self._configured_members
-        least = min((node.level for node in self._members(members)), default=LEVEL)
-        return min(least, RELEASED_LEVEL) if self._unregistered_members(members) else least
-
-    def older_than(self, level: int, members: Collection[str] = ()) -> list[str]:
-        """Return the members that may not support a log format level.
-
-        `members` is as in `level`.
-        """
-        older = [node.node for node in self._members(members) if node.level < level]
-        return older + (self._unregistered_members(members) if level > RELEASED_LEVEL else [])
-
-    def _unregistered_members(self, members: Collection[str]) -> list[str]:
-        """Return the members that have not registered. A single-node cluster has none."""
-        if len(members) < 2:
-            return []
-        registered = {node.raft_address for node in self.nodes()}
-        return [address for address in members if address not in registered]
-
-    def _members(self, members: Collection[str]) -> list[NodeRegistered]:
-        nodes = self.nodes()  # no lock: the child process that writes snapshots calls this
-        registered = {node.raft_address for node in nodes}
-        if members and registered.issuperset(members):
-            return [node for node in nodes if node.raft_address in members]
-        return nodes
+    roster = Roster()
 
     def nodes(self) -> list[NodeRegistered]:
-        """Return the registered nodes with their addresses."""
-        return list(self._state.nodes.values())
+        """Return every node that has registered, including those that are no longer members."""
+        return list(self._state.nodes.values())  # no lock: the snapshot's process calls this
+
+    def members(self) -> list[NodeRegistered]:
+        """Return the registrations of the current members."""
+        voters, names = self.roster
+        if names:
+            return [node for node in self.nodes() if names.get(node.raft_address) == node.node]
+        return [node for node in self.nodes() if not voters or node.raft_address in voters]
+
+    def voter_ids(self) -> list[str]:
+        voters = self.roster.voters
+        return [node.node for node in self.members() if not voters or node.raft_address in voters]
+
+    def voter_count(self) -> int:
+        return len(self.roster.voters) or 1
+
+    def level(self) -> int:
+        """Return the highest log format level that all nodes support."""
+        return min(self._levels().values(), default=LEVEL)
+
+    def older_than(self, level: int) -> list[str]:
+        """Return the members that may not support a log format level."""
+        return [node for node, supported in self._levels().items() if supported < level]
+
+    def _levels(self) -> dict[str, int]:
+        """Return the level of each member, assuming the oldest possible for unregistered ones."""
+        (voters, names), members = self.roster, self.members()
+        unregistered = sorted(set(voters).difference(node.raft_address for node in members))
+        if not unregistered or len(voters) == 1:
+            return {node.node: node.level for node in members}
+        if not names:  # it may have registered under another form of its address
+            members = self.nodes()
+        assumed = dict.fromkeys(unregistered, MEMBERSHIP_LEVEL if names else RELEASED_LEVEL)
+        return {node.node: node.level for node in members} | assumed

@@ -40,7 +40,8 @@ UNFILTERED_MEMBERS = frozenset(
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
         *("identity", "identities"),
-        *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "member_ids"),
+        *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
+        *("members", "roster", "voter_count"),
         "erased_at",
         *(
             "workers",

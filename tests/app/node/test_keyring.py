@@ -44,7 +44,7 @@ async def test_keys_are_exchanged_between_nodes_that_share_a_secret(tmp_path: Pa
 
 
 async def test_key_is_not_used_until_a_majority_has_it(tmp_path: Path) -> None:
-    alone = Keyring(tmp_path / "secrets.key", others=2)
+    alone = Keyring(tmp_path / "secrets.key", others=lambda: 2)
     with pytest.raises(NotReady, match="a majority"):
         await alone.ready()
 

@@ -20,6 +20,7 @@ from engine.state.messages import Command, Result
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import DeleteJob, EnableJob, UpdateJob
 from engine.state.messages.pauses import PauseJobs
+from engine.state.view.cluster import Roster
 from tests.kit.door import LogStore
 
 JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
@@ -53,6 +54,7 @@ def store(kind: type[LogStore]) -> LogStore:
 
 
 def gate(own: LogStore, members=()) -> Gate:
+    own.view.roster = Roster(members)
     return Gate(
         own,
         SystemClock(),
@@ -60,7 +62,6 @@ def gate(own: LogStore, members=()) -> Gate:
         find_execution=lambda _id: None,
         find_imported=lambda _label, _ids, latest, _wait: (latest, set()),
         keyring=Keyring(Path("none")),
-        members=members,
     )
 
 

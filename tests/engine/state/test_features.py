@@ -12,6 +12,7 @@ from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import CreateJobs, DisableJob, EnableJob, UpdateJob
 from engine.state.messages.pauses import ResumeJobs
 from engine.state.view import View
+from engine.state.view.cluster import Roster
 from tests.kit.jobs import Log, new_job, spec
 
 LEVEL_0 = {
@@ -77,6 +78,11 @@ def register(log: Log, name: str, level: int) -> None:
     log.ok(node)
 
 
+def level_with(view, voters):
+    view.roster = Roster(voters)
+    return view.level()
+
+
 def test_a_cluster_is_at_the_level_of_its_oldest_node() -> None:
     log = Log()
     view = View(log.state, threading.Lock())
@@ -84,11 +90,11 @@ def test_a_cluster_is_at_the_level_of_its_oldest_node() -> None:
     register(log, "n1", LEVEL)
     register(log, "n2", 0)
     assert view.level() == 0
-    assert view.level(["n1:7000", "n2:7000"]) == 0
-    assert view.level(["n1:7000"]) == LEVEL, "n2 is gone"
-    assert view.level(["n1:7000", "elsewhere:7000"]) == 0, "who knows how n2 is reached"
+    assert level_with(view, ["n1:7000", "n2:7000"]) == 0
+    assert level_with(view, ["n1:7000"]) == LEVEL, "n2 is gone"
+    assert level_with(view, ["n1:7000", "elsewhere:7000"]) == 0, "who knows how n2 is reached"
     register(log, "n2", LEVEL)
-    assert view.level() == LEVEL
+    assert level_with(view, ()) == LEVEL
 
 
 def test_unregistered_member_is_assumed_to_run_the_first_release() -> None:
@@ -96,11 +102,11 @@ def test_unregistered_member_is_assumed_to_run_the_first_release() -> None:
     log = Log()
     view = View(log.state, threading.Lock())
     members = ["n1:7000", "n2:7000"]
-    assert view.level(members) == RELEASED_LEVEL
-    assert view.level(members[:1]) == LEVEL, "it is the only one"
+    assert level_with(view, members) == RELEASED_LEVEL
+    assert level_with(view, members[:1]) == LEVEL, "it is the only one"
     register(log, "n1", LEVEL)
-    assert view.level(members) == RELEASED_LEVEL
-    assert view.older_than(LEVEL, members) == ["n2:7000"]
-    assert view.older_than(RELEASED_LEVEL, members) == []
+    assert level_with(view, members) == RELEASED_LEVEL
+    assert view.older_than(LEVEL) == ["n2:7000"]
+    assert view.older_than(RELEASED_LEVEL) == []
     register(log, "n2", LEVEL)
-    assert view.level(members) == LEVEL
+    assert level_with(view, members) == LEVEL

@@ -5,7 +5,6 @@ from functools import partial
 
 import pytest
 
-from engine.core.version import RELEASED_LEVEL
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.kinds.namespace import HISTORY_BYTES, JOBS
 from engine.state.messages.backfills import CancelBackfill
@@ -37,10 +36,6 @@ def test_a_snapshot_counts_as_a_change_of_everything(machine):
         1,
         0,
     )
-
-
-def test_an_unregistered_member_lowers_the_level(machine):
-    assert View(machine.state, nullcontext(), ("a:1", "b:1")).level() == RELEASED_LEVEL
 
 
 def test_a_job_is_spent_only_when_nothing_can_run_any_more(machine):

@@ -62,7 +62,7 @@ class AuditedNode:
             keyring=Keyring(group.folder / "keys"),
             epoch=lambda: self.view.epoch if self.view.leader_node == self.name else 0,
             level=lambda: group.level,
-            node_count=group.count,
+            node_count=lambda: group.count,
         )
 
     async def propose(self, command: Command, *, actor: str) -> Result:

@@ -90,7 +90,7 @@ class MixNode(SimNode):
             return self.leadership.epoch
 
         def level() -> int:
-            return view.level(self._members)
+            return view.level()
 
         notifier = Notifier(
             self.id,

@@ -48,7 +48,7 @@ def encrypted_api(services: Services, findings: Findings) -> None:
 def sealed_log(services: Services, findings: Findings) -> None:
     """Check that Raft replication between nodes is encrypted."""
     raft = services.config.cluster.raft
-    if not raft.peers:
+    if services.view.voter_count() == 1 and not raft.peers:
         findings.passed("This node has no peers, so it replicates nothing")
     elif raft.secret:
         findings.passed("Replication between nodes is encrypted with cluster.raft.secret")

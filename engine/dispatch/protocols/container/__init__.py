@@ -47,8 +47,8 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
 
     Args:
         socket: the socket of this node's own engine, if jobs may use it.
-        is_alone: whether this is the only node, so that no leader with a different engine can take
-            over.
+        is_alone: returns whether this is the only node, so that no leader with a different engine
+            can take over.
         on_live: receives the output of running containers.
     """
 
@@ -59,7 +59,7 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         clock: Clock,
         may_send: MaySend,
         socket: Path | None = None,
-        is_alone: bool = True,
+        is_alone: Callable[[], bool] = lambda: True,
         on_live: OnLive = lambda _execution, _attempt, _text: None,
     ):
         self._socket = socket
@@ -90,7 +90,7 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
 
     def is_shared(self, request: Request) -> bool:
         assert isinstance(request.options, Options)
-        return self._is_alone or request.options.has_server
+        return self._is_alone() or request.options.has_server
 
     def _is_tracked(self, name: str) -> bool:
         return any(entry.work and entry.work.name == name for entry in self._tracked.values())

@@ -122,6 +122,7 @@ def test_the_flush_comes_before_the_acknowledgement(
 ) -> None:
     head, name = _leader(world), _follower(world)
     replica = world.replicas[name]
+    replica.doTick(0.0)  # sends earlier acknowledgements
     events: list[str] = []
     flush, send = disk.flush, SimTransport.send
 

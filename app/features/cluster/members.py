@@ -1,0 +1,127 @@
+"""Adds and removes the nodes of a running cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from functools import partial
+from typing import Final
+
+import msgspec
+
+from app.auth.audit_events import AccessEvent
+from app.node.context import NodeContext
+from app.writes.refused import Refused
+from engine.core.english import counted
+from engine.core.errors import NotReady
+from engine.model.runs.execution import Status
+from engine.raft.membership import Member, Membership, MembershipError
+from engine.state.command_leases import is_node_command
+
+PATH: Final = "/internal/members"
+RETRY_S: Final = 0.1
+TIMEOUT_S: Final = 20.0
+
+
+class MemberChange(msgspec.Struct, frozen=True):
+    """A request to add a node at an address or, without an address, to remove it."""
+
+    node: str
+    address: str = ""
+    replace: bool = False
+    actor: str = ""
+
+
+class MemberChanges:
+    """Changes the members on any node, by way of the leader. Every request can be repeated."""
+
+    def __init__(self, node: NodeContext):
+        self._node = node
+        self._raft = node.replication.raft
+
+    async def add(self, name: str, address: str, *, replace: bool = False) -> Membership:
+        """Add a learner. With `replace`, first remove dead members with its name or address."""
+        return await self._complete(MemberChange(name, address, replace))
+
+    async def remove(self, node: str, *, actor: str) -> Membership:
+        """Remove the member with this name or Raft address."""
+        return await self._complete(MemberChange(node, actor=actor))
+
+    async def _complete(self, change: MemberChange) -> Membership:
+        """Repeat `step` on whichever node leads, and return the membership that has the change.
+
+        Raises:
+            Refused: the change is not safe.
+            NotReady: it was not committed in time.
+        """
+        leader, document = self._node.leader, msgspec.to_builtins(change)
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(TIMEOUT_S):
+                while True:
+                    with contextlib.suppress(NotReady):
+                        if leader.is_here:
+                            done = await self.step(change)
+                        else:
+                            done = await leader.request("POST", PATH, document)
+                        if done is not None:
+                            return msgspec.convert(done, Membership)
+                    await asyncio.sleep(RETRY_S)
+        raise NotReady(
+            "the change of members was not committed in time; see chronosctl cluster status, "
+            "and run chronos recover if a majority of the nodes is lost"
+        )
+
+    async def step(self, change: MemberChange) -> Membership | None:
+        """Take the next step of a change on the leader; return the membership once it is done."""
+        if not self._raft.lease_valid():
+            return None
+        membership = self._raft.membership
+        try:
+            if membership.version and self._next(change, membership) == membership:
+                if change.actor:
+                    event = AccessEvent("remove_node", change.actor, target=change.node)
+                    self._node.replication.attempts.note(event)
+                return membership
+            if not change.address and (member := membership.find(change.node)):
+                self._check_no_commands(member)
+            await asyncio.wrap_future(self._raft.change_members(partial(self._next, change)))
+        except MembershipError as error:
+            raise Refused("CONFLICT", str(error)) from None
+        return None
+
+    def _next(self, change: MemberChange, membership: Membership) -> Membership:
+        """Return the membership after the next step of a change."""
+        member = membership.find(change.node) or membership.find(change.address)
+        if not change.address:
+            return membership.without(member.address) if member else membership
+        newcomer = Member(change.address, change.node, is_voter=False, is_static=False)
+        if member is None:
+            return membership.with_member(newcomer)
+        if member == newcomer:
+            return membership
+        taken = f"the cluster already has the node {member.name} at {member.address}"
+        if member.name == self._node.id or self._is_connected(member):
+            raise MembershipError(f"{taken}, which is running; choose another name and address")
+        if not change.replace:
+            raise MembershipError(f"{taken}; if it is lost, join with --replace")
+        return membership.without(member.address)
+
+    def _is_connected(self, member: Member) -> bool:
+        peers = self._raft.status().peers
+        return any(peer.connected and peer.address == member.address for peer in peers)
+
+    def _check_no_commands(self, member: Member) -> None:
+        """Refuse to remove a follower that runs commands, because they would be terminated."""
+        view = self._node.view
+        count = sum(
+            is_node_command(run, job)
+            for run in (view.open_executions() if self._is_connected(member) else ())
+            if run.node == member.name
+            and run.status is Status.RUNNING
+            and (job := view.sent_by(run))
+        )
+        if count:
+            raise MembershipError(
+                f"{member.name} is still running {counted(count, 'command')}; it starts no new "
+                "ones, so try again later, or cancel those runs"
+            )
