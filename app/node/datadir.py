@@ -62,6 +62,8 @@ NODE_FILE_PATTERNS: Final = (
     "file-triggers",
     "retention.json",
     "captures",
+    "ended.jsonl",
+    "nodes.txt",
     "depots.json",
     "moving",
     "search",
@@ -72,7 +74,7 @@ NODE_FILE_PATTERNS: Final = (
     KEYS,
     ADMIN_PASSWORD,
 )
-"""Patterns of the files that a node, or whatever starts it, creates in the data directory."""
+"""Patterns of the files that a node or worker, or its launcher, creates in the data directory."""
 GROUP_AND_OTHER_BITS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 

@@ -19,6 +19,7 @@ from playwright.sync_api import sync_playwright
 from tests.kit.cluster import PATIENCE_S, ROOT, free_ports, wait_for
 from tests.kit.console import launch_chromium
 from tests.kit.installation import run, uv
+from tests.kit.machines import open_site
 
 pytestmark = pytest.mark.external
 
@@ -177,6 +178,10 @@ def test_the_base_installation_is_small_and_runs_only_chronosctl(
     assert "chronos-cron[node]" in output
     assert len(output.splitlines()) == 1
     assert "chronos-cron[mcp]" in run(programs / "chronosctl", "mcp", code=1)
+    with open_site(tmp_path) as site:
+        token = site.machine("node").init().printed_token("worker")
+        output = run(programs / "chronos", "join", token, "--no-start", cwd=tmp_path)
+    assert "chronos worker --data-dir" in output
     uv("pip", "install", "--python", tmp_path / "env", ROOT / "app" / "sdk")
     (tmp_path / "nights.py").write_text(SERVICE_TEST_SCRIPT)
     assert run(programs / "python", "nights.py", cwd=tmp_path) == "3\n"

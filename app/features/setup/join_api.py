@@ -13,8 +13,10 @@ from app.api.body import body_of
 from app.api.deps import actor_of, node_of
 from app.api.problems import invalid
 from app.api.routing import TypedRoute
+from app.auth.audit_events import AccessEvent
 from app.auth.keys import HASHES
 from app.config.generated import CA_KEY
+from app.features.cluster.members import MemberChanges
 from app.features.setup.certificates import generated_ca
 from app.features.setup.inheritance import inherited_settings
 from app.features.setup.protocol import PATH, SIGNATURE, JoinRequest, JoinResponse, Token
@@ -78,12 +80,12 @@ async def _authenticate(node: NodeContext, join: JoinRequest, body: bytes, signa
 
 
 async def _admit_node(node: NodeContext, join: JoinRequest, actor: Caller) -> JoinResponse:
-    from app.features.cluster.members import MemberChanges
-
     membership = node.replication.raft.membership
     if join.raft_address:
         changes = node.get(MemberChanges)
         membership = await changes.add(join.name, join.raft_address, replace=join.replace)
+    action = "add_node" if join.raft_address else "use_join_token"
+    node.replication.attempts.note(AccessEvent(action, str(actor), actor.address, join.name))
     response = _public_response(node)
     settings, local_settings = inherited_settings(node.config)
     return msgspec.structs.replace(

@@ -144,7 +144,9 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     check_ports(config)
     with datadir.lock_data_dir(data_dir):
         if not is_member:
-            joined = _add_member(config, token, membership, replace=replace)
+            name, address = config.cluster.node_id, config.cluster.raft.address
+            added = request_join(token, name=name, raft_address=address, replace=replace)
+            joined = StoredMembership(msgspec.convert(added.membership, Membership), address)
             if has_other_data:
                 _notify(f"the previous data is now in {datadir.set_aside(data_dir)}")
             write_membership(data_dir / "raft", joined)
@@ -155,20 +157,6 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
     _notify(f"{config.cluster.node_id} has joined the cluster {membership.cluster_id}")
     _report_settings(config, offer)
     return config
-
-
-def _add_member(
-    config: Config, token: Token, membership: Membership, *, replace: bool
-) -> StoredMembership:
-    name, address = config.cluster.node_id, config.cluster.raft.address
-    taken = membership.find(name) or membership.find(address)
-    if taken and taken.is_voter and not replace:
-        raise SetupError(
-            f"the cluster already has the node {taken.name} at {taken.address}; choose another "
-            "--node-id and address, or use --replace if that machine or its data is gone"
-        )
-    response = request_join(token, name=name, raft_address=address, replace=replace)
-    return StoredMembership(msgspec.convert(response.membership, Membership), address)
 
 
 def _check_reachability(config: Config, membership: Membership) -> None:

@@ -39,8 +39,12 @@ def valid_tokens(node: NodeContext) -> dict[str, Resource]:
 
 
 def _is_outdated(node: NodeContext, key: Resource) -> bool:
-    is_foreign: bool = key.own["cluster_id"] != node.replication.raft.membership.cluster_id
-    return is_foreign or is_past(key.body.get("expires_at", ""), node.clock.now_us())
+    """Return whether a token has expired, or is older than a restore or a key rotation."""
+    return (
+        key.own["cluster_id"] != node.replication.raft.membership.cluster_id
+        or not key.own[FIELD].startswith(node.view.active_key())
+        or is_past(key.body.get("expires_at", ""), node.clock.now_us())
+    )
 
 
 async def create_token(

@@ -97,7 +97,7 @@ def test_the_manual_reaches_three_nodes_and_a_worker_in_five_commands(site, tmp_
     assert first.join(third.create_token()).wait() == 1
     assert "removed" in first.log()
     first.join(third.create_token(), "--replace", "--node-id", "n4").wait_until_healthy()
-    assert list(first.data_dir.glob("previous-*/raft"))
+    assert list(first.data_dir.glob("previous/*/raft"))
 
 
 def test_a_single_node_keeps_its_data_through_init_restarts_and_a_restore(site, monkeypatch):

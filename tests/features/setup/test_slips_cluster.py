@@ -35,6 +35,7 @@ def refusal(first, new):
 
     def state():
         files = {path: path.read_bytes() for path in new.data_dir.rglob("*") if path.is_file()}
+        files.pop(new.data_dir / "lock", None)
         return files, [node["node_id"] for node in first.status()["nodes"]]
 
     def attempt(token, *flags):
@@ -71,6 +72,13 @@ def test_revoked_token(first, refusal):
     first.request("DELETE", f"{TOKENS}/{name}")
     assert "was revoked" in refusal(token)
     wait_for(lambda: name in str(first.request("GET", "/api/v1/audit")))
+
+
+def test_token_from_before_a_key_rotation(site, new):
+    other = site.machine("other").init()
+    other.request("POST", "/api/v1/secrets/-/rotate-key")
+    assert new.join(other.printed_token()).wait() == 1
+    assert "was revoked" in new.log()
 
 
 def test_token_of_another_cluster(first, refusal):
