@@ -47,6 +47,7 @@ ALARMS: Final = {
     f"{_TROUBLESHOOTING}#disks-and-history": (
         "the history is unavailable until this node restarts",
         "the history lacks the entries",
+        "serves an incomplete history",
         "retention deletes nothing on",
         "is failing: recent changes cannot be restored",
         "cannot be written to",
@@ -61,6 +62,7 @@ ALARMS: Final = {
     ),
     f"{_TROUBLESHOOTING}#security": (
         "resources are suspended because their owners lack permissions",
+        "a TLS certificate of",
     ),
     f"{_TROUBLESHOOTING}#integrations": (
         "cannot read its source",

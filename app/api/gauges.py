@@ -42,7 +42,7 @@ def read_gauges(services: Services) -> Mapping[str, float]:
         "chronos_raft_last_contact_seconds": status.get("leader_silence_s", 0.0),
         "chronos_raft_peers": sum(bool(peer.get("connected")) for peer in status["nodes"]),
         "chronos_history_lag_entries": max(0, applied - history.watermark),
-        **node.storage_metrics(),
+        **node.gauges(),
         "chronos_leader": is_leader,
         "chronos_ready": float(node.health_problem() is None),
         "chronos_alarms": len(status.get("alarms", ())),

@@ -14,6 +14,7 @@ from app.api.gauges import read_gauges
 from app.api.guard_policy import ApiPolicy, error_response
 from app.api.limits.limits import Limits
 from app.api.middleware.authenticate import Authenticate
+from app.api.middleware.availability import AvailabilityMiddleware
 from app.api.middleware.cors import CorsMiddleware
 from app.api.middleware.healthchecks import HealthchecksMiddleware
 from app.api.middleware.limit import AddressRateLimitMiddleware, CallerRateLimitMiddleware
@@ -104,6 +105,7 @@ def create_app(services: Services) -> FastAPI:
         TimeoutMiddleware, read_us=http.read_timeout_us, write_us=http.write_timeout_us
     )
     app.add_middleware(RequestGuard, policy=guard_policy, render=error_response)
+    app.add_middleware(AvailabilityMiddleware, node=services.node, metrics_path=prometheus.path)
     app.add_middleware(CorsMiddleware, origins=http.cors_origins)
     app.add_middleware(AuditRefusalsMiddleware, note=services.attempts.note)
     app.add_middleware(RequestLogMiddleware, metrics=metrics, clock=services.clock)

@@ -10,7 +10,13 @@ from typing import Any, Final
 
 import structlog
 
-from engine.core.certificates import TlsFiles, leaf_certificate, listener_context
+from engine.core.certificates import (
+    Expiry,
+    TlsFiles,
+    certificate_expiry,
+    leaf_certificate,
+    listener_context,
+)
 
 log = structlog.get_logger(__name__)
 
@@ -50,9 +56,11 @@ class ReloadingTlsContext(ssl.SSLContext):
 
     Attributes:
         certificate: the certificate currently presented to clients, as PEM.
+        expiry: when that certificate or its chain expires.
     """
 
     certificate: str
+    expiry: Expiry | None
     _files: TlsFiles
     _is_crowded: Callable[[], bool]
     _current: ssl.SSLContext
@@ -96,6 +104,7 @@ class ReloadingTlsContext(ssl.SSLContext):
         context = listener_context(self._files)
         context.sslobject_class = _RefusableConnection
         self._current, self.certificate = context, leaf_certificate(self._files)
+        self.expiry = certificate_expiry(self._files)
 
     def wrap_bio(self, *given: Any, **named: Any) -> ssl.SSLObject:
         """Create a TLS connection that uses the most recently loaded certificates."""

@@ -24,6 +24,8 @@ from app.config.generated import nested
 from app.config.load import FOREVER, Config, load_config
 from app.feature import builtin_features, failed_parts, failure_cause
 from app.node.terminal_libraries import skip_terminal_libraries
+from engine.core.certificates import certificate_expiry
+from engine.core.clock import SystemClock
 from engine.core.errors import ChronosError, InvalidDocument
 
 
@@ -159,6 +161,9 @@ def check_config(
     settings = _load(config, _flags(node_id, data_dir, http, raft, peer, log_level))
     document = settings.model_dump(mode="json")
     sys.stdout.write(yaml.safe_dump(displayable_settings(document), sort_keys=False))
+    if (files := settings.server.http.tls.files) and (expiry := certificate_expiry(files)):
+        for alarm in expiry.alarms(settings.cluster.node_id, SystemClock().now_us()):
+            typer.echo(f"chronos: warning: {alarm}", err=True)
     # A node would start regardless, but these sections have not been validated.
     for package, part in failed_parts():
         typer.echo(

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from app.config.load import Config
+from app.node.catch_up import CatchUp
 from app.node.health import (
     HealthProblem,
     RunAlarmCache,
@@ -21,8 +22,9 @@ from app.node.hooks import NodeHooks
 from app.node.keyring import Keyring
 from app.node.leadership_transfer import LeadershipTransfer
 from app.node.standby import StandbyGate
-from app.node.status import describe, describe_dispatch, leader_of
-from app.node.task_monitor import TaskMonitor, task_alarms, task_documents
+from app.node.status import add_reports, describe, describe_dispatch, leader_of
+from app.node.task_monitor import NodeReport, TaskMonitor, task_alarms
+from engine.core.certificates import Expiry
 from engine.core.clock import Clock, rfc3339
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.outbox import Outbox
@@ -60,6 +62,8 @@ class Control:
     scheduler: Scheduler
     leadership: Leadership
     tasks: TaskMonitor
+    catch_up: CatchUp
+    certificate_expiry: Callable[[], Expiry | None]
     hold: StandbyGate
     hand_over: LeadershipTransfer
     keyring: Keyring
@@ -80,10 +84,8 @@ class Control:
             is_leader=bool(self.leadership.epoch),
             backfilling=self.feed.is_filling_gap,
         )
-        failing_tasks = self.tasks.failing_by_node()
-        for node in status["nodes"]:
-            tasks = failing_tasks.get(node["node_id"])
-            node["failing_tasks"] = None if tasks is None else task_documents(tasks)
+        reports = {cluster.node_id: self.report(), **self.tasks.reports}
+        add_reports(status["nodes"], reports)
         run_alarms = self.run_alarms.get(self.view, self.clock, wait_alarm_us, namespaces)
         return status | {
             "uptime_s": round(self.uptime_s(), 1),
@@ -102,7 +104,8 @@ class Control:
             "alarms": [
                 *([HELD] if self.hold.is_held else []),
                 *alarms(self.raft, self.history, self.feed.lost, cluster.node_id),
-                *task_alarms(failing_tasks),
+                *task_alarms({node: report.failing_tasks for node, report in reports.items()}),
+                *(alarm for report in reports.values() for alarm in report.alarms),
                 *clock_alarms(status["nodes"]),
                 *time_alarm(self.clock.now_us(), self.view.now_us),
                 *run_alarms.workers,
@@ -122,8 +125,31 @@ class Control:
             ],
         }
 
+    def report(self) -> NodeReport:
+        cluster, raft, expiry = self.config.cluster, self.raft.status(), self.certificate_expiry()
+        expiring = expiry.alarms(cluster.node_id, self.clock.now_us()) if expiry else ()
+        lags = {
+            peer.address: max(0, raft.last_log_index - peer.match_index)
+            for peer in raft.peers
+            if peer.match_index is not None
+        }
+        return NodeReport(
+            failing_tasks=self.tasks.failing_tasks(),
+            progress=self.catch_up.progress(),
+            alarms=(*self.catch_up.alarms(), *expiring),
+            lags=lags | {cluster.raft.address: 0},
+        )
+
+    def is_serving(self) -> bool:
+        return self.catch_up.is_serving
+
     def health_problem(self) -> HealthProblem | None:
-        return find_health_problem(self.raft, self.config.cluster.node_id)
+        node_id, progress = self.config.cluster.node_id, self.catch_up.progress()
+        problem = find_health_problem(self.raft, node_id)
+        if problem or self.is_serving():
+            return problem
+        reason = f"{node_id} is catching up ({progress})"
+        return HealthProblem("NO_LEADER", reason, "wait, or use another node")
 
     def leader(self) -> str | None:
         return leader_of(self.raft.status(), self.view)
@@ -147,13 +173,17 @@ class Control:
         self.raft.release()
         self.hold.release()
 
-    def storage_metrics(self) -> dict[str, float]:
-        return {
+    def gauges(self) -> dict[str, float]:
+        gauges: dict[str, float] = {
             "chronos_history_rows": self.history.rows,
             "chronos_history_bytes": self.history.size_bytes,
             "chronos_history_oldest_timestamp_seconds": (self.history.oldest_us or 0) / 1e6,
             "chronos_history_removed_rows": self.history.removed,
         }
+        if expiry := self.certificate_expiry():
+            gauges["chronos_certificate_expiry_timestamp_seconds"] = expiry.expires_us / 1e6
+            gauges["chronos_certificate_expiring"] = float(self.clock.now_us() >= expiry.warning_us)
+        return gauges
 
     def history_range(self, after: int, upto: int, schema: int) -> bytes:
         self.history.wait_for(upto, ROWS_WAIT_S)

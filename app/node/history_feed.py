@@ -41,6 +41,7 @@ class HistoryFeed:
 
     Attributes:
         lost: the range of log entries in a gap that no node can fill, or "" if there is none.
+        gap_end: the last log entry of the latest gap that is fetched from peers, or 0.
     """
 
     def __init__(
@@ -59,7 +60,7 @@ class HistoryFeed:
         self._lock = threading.Lock()
         self._waiting: deque[Committed] = deque()
         self._is_filling_gap = False
-        self._through = 0
+        self.gap_end = 0
         self._stopped = threading.Event()
         self._writing = threading.Lock()
 
@@ -84,7 +85,7 @@ class HistoryFeed:
             return
         log.info("history lacks entries that a snapshot skipped", held=held, through=through)
         with self._lock:
-            self._through = max(self._through, through)
+            self.gap_end = max(self.gap_end, through)
             if self._is_filling_gap:
                 return
             self._is_filling_gap = True
@@ -108,7 +109,7 @@ class HistoryFeed:
         began = self._history.watermark
         while not self._stopped.is_set():
             if self._finish_if_filled():
-                log.info("history filled from a peer", after=began, through=self._through)
+                log.info("history filled from a peer", after=began, through=self.gap_end)
                 self._reapply_erasures()
                 return
             if not self._fetch():
@@ -128,7 +129,7 @@ class HistoryFeed:
     def _finish_if_filled(self) -> bool:
         """Return whether the gap in the history is filled; if so, write the queued log entries."""
         with self._lock:
-            if self._history.watermark < self._through:
+            if self._history.watermark < self.gap_end:
                 return False
             while self._waiting:
                 self._history.project(self._waiting.popleft())
@@ -153,7 +154,7 @@ class HistoryFeed:
         for token in self._tokens:
             response = httpx.get(
                 f"{url}/internal/history",
-                params={"after": self._history.watermark, "upto": self._through, "schema": SCHEMA},
+                params={"after": self._history.watermark, "upto": self.gap_end, "schema": SCHEMA},
                 headers={PEER_HEADER: token},
                 timeout=TIMEOUT_S,
                 **peer_client_options(url),

@@ -64,6 +64,10 @@ GAUGES: Final = {
     "chronos_untraced_attempts": (
         "Number of attempts whose spans never reached the tracing backend."
     ),
+    "chronos_certificate_expiry_timestamp_seconds": (
+        "Unix time at which this node's TLS certificate or its chain expires; absent without TLS."
+    ),
+    "chronos_certificate_expiring": "1 if this node's TLS certificate expires soon or has expired.",
     "chronos_uptime_seconds": "Seconds since this node started.",
     "chronos_clock_offset_seconds": (
         "Seconds by which this node's clock is ahead of the cluster's time."

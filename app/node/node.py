@@ -20,6 +20,7 @@ from app.auth.sessions import Sessions
 from app.config.component_settings import job_defaults, registration
 from app.config.load import Config
 from app.node.api_services import create_services
+from app.node.catch_up import CatchUp
 from app.node.context import NodeContext
 from app.node.control import Control
 from app.node.current_jobs import CurrentJobs
@@ -111,6 +112,9 @@ class Node:
         )
         self._leadership = Leadership(self.id, replication.store, self._standby.before(work.run))
         self._sessions = Sessions(replication.keyring, replication.clock)
+        self._catch_up = CatchUp(replication, self.supervisor)
+        self._joined = asyncio.Event()
+        self.raft.is_ready = lambda: self._joined.is_set() and self._catch_up.is_complete
         self._context = self._create_context(started_us)
         self._sandbox = SqlSandbox(replication.export_dir, self.history.cold_storage)
         services = create_services(self._context, self._sandbox)
@@ -122,7 +126,7 @@ class Node:
             load_http_client()  # otherwise the first call would import it in the scheduler's loop
         set_up_features(self._context)
         self._features: FeatureHost = FeatureHost(self._context)
-        self._api = ApiServer(services, config, self._on_over, share.callers)
+        self._api: ApiServer = ApiServer(services, config, self._on_over, share.callers)
         self._hang_detector = ThreadWatchdog(
             {"dispatch": lambda: dispatch.worker.iterations, "scheduler": LoopBeat(self._loop)}
         )
@@ -147,6 +151,8 @@ class Node:
             scheduler=self._scheduler,
             leadership=self._leadership,
             tasks=tasks,
+            catch_up=self._catch_up,
+            certificate_expiry=lambda: self._api.tls.expiry if self._api.tls else None,
             hold=self._standby,
             hand_over=replication.hand_over,
             keyring=replication.keyring,
@@ -268,13 +274,12 @@ class Node:
         """Start the tasks that every node runs, whether it leads or not; leadership first."""
         replication, dispatch = self._replication, self._dispatch
         key_usage = self._context.callers.last_use
-        joined = asyncio.Event()
         report = partial(
             report_start,
             replication.store,
             replication.id,
             uptime_us=lambda: replication.clock.monotonic_us() - self._created_us,
-            joined=joined,
+            joined=self._joined,
         )
         record_results = partial(dispatch.outbox.run, self._is_busy, self._is_sending)
         tasks = [
@@ -282,8 +287,11 @@ class Node:
             spawn("outbox", record_results, is_urgent=True),
             spawn(
                 "registration",
-                partial(keep_registered, replication.store, self._current_registration, joined.set),
+                partial(
+                    keep_registered, replication.store, self._current_registration, self._joined.set
+                ),
             ),
+            spawn("catch-up", self._catch_up.run),
             spawn("start-report", report, may_return=True),
             spawn(
                 "keyring",

@@ -16,7 +16,7 @@ from app.node.event_stream import LiveHub
 from app.node.health import HealthProblem
 from app.node.keyring import Keyring
 from app.node.run_metrics import RunMetrics
-from app.node.task_monitor import TaskMonitor
+from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
 from engine.core.clock import Clock
 from engine.dispatch.commands.live import LiveOutput
@@ -35,6 +35,14 @@ class NodeControl(Protocol):
 
     def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         """Return the cluster status, with the alarms that a reader of these namespaces may see."""
+        ...
+
+    def report(self) -> NodeReport:
+        """Return what the other nodes show about this one."""
+        ...
+
+    def is_serving(self) -> bool:
+        """Return whether this node is a member that has caught up, even if it has no leader now."""
         ...
 
     def health_problem(self) -> HealthProblem | None:
@@ -78,8 +86,8 @@ class NodeControl(Protocol):
         """Take this node out of standby, so that it runs jobs. Does nothing otherwise."""
         ...
 
-    def storage_metrics(self) -> dict[str, float]:
-        """Return the size and age of this node's history, by metric name."""
+    def gauges(self) -> dict[str, float]:
+        """Return the gauges of the history and the TLS certificate, by metric name."""
         ...
 
     def history_range(self, after: int, upto: int, schema: int) -> bytes:

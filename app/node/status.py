@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
+from app.node.task_monitor import NodeReport, task_documents
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.core.version import VERSION
@@ -56,6 +58,22 @@ def describe(
             "fault": history.write_error,
         },
     }
+
+
+def add_reports(nodes: list[dict[str, Any]], reports: Mapping[str, NodeReport]) -> None:
+    """Complete the members' statuses with what they and the leader last reported, by node ID."""
+    leader = next(
+        (reports.get(node["node_id"]) for node in nodes if node["role"] == "leader"), None
+    )
+    for node in nodes:
+        report = reports.get(node["node_id"])
+        node["failing_tasks"] = task_documents(report.failing_tasks) if report else None
+        node["progress"] = report.progress if report and node["connected"] else None
+        if leader and (node["lag"] is None or node["progress"]):
+            node["lag"] = leader.lags.get(node["address"], node["lag"])
+        # A new node cannot be polled until it has registered.
+        if node["connected"] and node["lag"] and not node["http_address"] and not report:
+            node["progress"] = f"copying the log, {node['lag']:,} entries behind"
 
 
 def describe_dispatch(

@@ -1,4 +1,4 @@
-"""Reports the background tasks of all nodes as alarms, status fields and metrics."""
+"""Polls the reports of the other nodes, and turns background tasks into alarms and metrics."""
 
 from __future__ import annotations
 
@@ -16,16 +16,31 @@ from engine.core.lazy_imports import httpx
 from engine.core.supervisor import Supervisor, TaskStatus
 from engine.state.messages.cluster import NodeRegistered
 
-PATH: Final = "/internal/tasks"
+PATH: Final = "/internal/tasks?full=true"
 VERSION_WITHOUT_REPORTS: Final = "0.1.0"
 """Nodes of this version are not polled: they would audit each poll as a failed login.
 
 They do not serve `PATH`.
 """
-POLL_S: Final = 5.0
+POLL_S: Final = 2.0
 TIMEOUT_S: Final = 3.0
-MISSES_MAX: Final = 3
+MISSES_MAX: Final = 6
 """A peer's last report stays valid for this many failed polls, so that its alarms do not flap."""
+
+
+class NodeReport(msgspec.Struct, frozen=True):
+    """What only a node itself knows. Chronos 0.1.2 reports just the failing tasks.
+
+    Attributes:
+        progress: what the node still lacks, while it is catching up.
+        alarms: those of its alarms that every node shows.
+        lags: on the leader, how many log entries each member lacks, by Raft address.
+    """
+
+    failing_tasks: list[TaskStatus]
+    progress: str | None = None
+    alarms: tuple[str, ...] = ()
+    lags: dict[str, int] = {}
 
 
 class TaskMonitor(Collector):
@@ -52,23 +67,20 @@ class TaskMonitor(Collector):
         self._supervisor = supervisor
         self._peers = peers
         self._tokens = tokens
-        self._reports: dict[str, list[TaskStatus]] = {}
+        self.reports: dict[str, NodeReport] = {}
+        """The latest report of each peer that responds. It is replaced, never changed."""
         self._misses: dict[str, int] = {}
 
     def failing_tasks(self) -> list[TaskStatus]:
         """Return the failing background tasks of this node."""
         return [task for task in self._supervisor.statuses() if task.is_failing]
 
-    def failing_by_node(self) -> dict[str, list[TaskStatus]]:
-        """Return the failing tasks by node, except for peers that are down or too old to report."""
-        return {self._node: self.failing_tasks(), **self._reports}
-
     def alarms(self) -> list[str]:
         """Return the alarms for the failing background tasks of this node."""
         return list(task_alarms({self._node: self.failing_tasks()}))
 
     async def run(self) -> None:
-        """Poll the peers for their failing tasks, until cancelled."""
+        """Poll the peers for their reports, until cancelled."""
         while True:
             await asyncio.sleep(POLL_S)
             peers = {
@@ -77,21 +89,22 @@ class TaskMonitor(Collector):
                 if node.version != VERSION_WITHOUT_REPORTS
             }
             reports = await asyncio.gather(*(self._poll(*peer) for peer in peers.items()))
-            self._reports = {
+            self.reports = {
                 node: report
                 for node, report in zip(peers, reports, strict=True)
                 if report is not None
             }
 
-    async def _poll(self, node: str, url: str) -> list[TaskStatus] | None:
+    async def _poll(self, node: str, url: str) -> NodeReport | None:
         try:
-            report = await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
-            tasks = msgspec.convert(report, list[TaskStatus])
+            data = await call_node(url, self._tokens, "GET", PATH, within_s=TIMEOUT_S)
+            fields = {"failing_tasks": data} if isinstance(data, list) else data
+            report = msgspec.convert(fields, NodeReport)
         except (httpx.HTTPError, Refused, ValueError, msgspec.ValidationError):
             self._misses[node] = self._misses.get(node, 0) + 1
-            return self._reports.get(node) if self._misses[node] <= MISSES_MAX else None
+            return self.reports.get(node) if self._misses[node] <= MISSES_MAX else None
         self._misses[node] = 0
-        return tasks
+        return report
 
     def collect(self) -> Iterator[Metric]:
         """Yield the restart and failure metrics of this node's background tasks."""

@@ -8,7 +8,9 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from engine.core.clock import DAY_US, SECOND_US, rfc3339
 from engine.core.errors import Problem
+from engine.core.ids import Instant
 
 _CERTIFICATE: Final = re.compile(
     r"-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----"
@@ -18,6 +20,24 @@ _NO_CHECK_TIME: Final = ssl.VerifyFlags(0x200000)
 """OpenSSL's X509_V_FLAG_NO_CHECK_TIME, which Python has no name for."""
 _ROUNDS: Final = 4
 """Round trips allowed for an in-memory TLS handshake, which needs at most three."""
+WARNING_US: Final = 30 * DAY_US
+WARNING_SHARE: Final = 0.2
+"""The most of a certificate's lifetime with a warning. Automatic renewal usually leaves a third."""
+
+
+class Expiry(NamedTuple):
+    """When the first certificate of a chain expires, and from when that needs attention."""
+
+    expires_us: Instant
+    warning_us: Instant
+
+    def alarms(self, node: str, now_us: Instant) -> Iterator[str]:
+        if now_us >= self.warning_us:
+            verb = "expired" if now_us >= self.expires_us else "expires"
+            yield (
+                f"a TLS certificate of {node} {verb} at {rfc3339(self.expires_us)}: renew the "
+                "certificate or its chain in server.http.tls.cert_file; no restart is needed"
+            )
 
 
 class TlsFiles(NamedTuple):
@@ -48,6 +68,20 @@ def leaf_certificate(files: TlsFiles) -> str:
     """Return a listener's own certificate as PEM, without the rest of its chain."""
     match = _CERTIFICATE.search(files.cert.read_text(encoding="ascii", errors="replace"))
     return match.group() if match else ""
+
+
+def certificate_expiry(files: TlsFiles) -> Expiry | None:
+    """Return the expiry of a listener's chain, or None if only OpenSSL can parse it."""
+    from cryptography import x509  # slow to import
+
+    try:
+        chain = x509.load_pem_x509_certificates(files.cert.read_bytes())
+    except (ValueError, x509.InvalidVersion):
+        return None
+    first = min(chain, key=lambda certificate: certificate.not_valid_after_utc)
+    expires_us = int(first.not_valid_after_utc.timestamp()) * SECOND_US
+    lifetime_us = expires_us - first.not_valid_before_utc.timestamp() * SECOND_US
+    return Expiry(expires_us, expires_us - min(WARNING_US, int(lifetime_us * WARNING_SHARE)))
 
 
 def pinned_client_context(certificate: str, own: TlsFiles | None = None) -> ssl.SSLContext:

@@ -86,7 +86,16 @@ tests:
         values: 1 1 0 0 0 0 0 0
       - series: chronos_clock_offset_seconds{job="chronos",instance="b"}
         values: -2x7
+      - series: chronos_certificate_expiring{job="chronos",instance="b"}
+        values: 1x20
     alert_rule_test:
+      - eval_time: 6m
+        alertname: ChronosCertificateExpiring
+        exp_alerts:
+          - exp_labels: {severity: warning, job: chronos, instance: b}
+            exp_annotations:
+              summary: The TLS certificate of b expires soon or has expired
+              description: Renew server.http.tls.cert_file. The node loads it without a restart.
       - {eval_time: 1m, alertname: ChronosNoLeader, exp_alerts: []}
       - eval_time: 2m
         alertname: ChronosNoLeader

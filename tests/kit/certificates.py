@@ -38,7 +38,11 @@ class Authority:
         self.file.write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
 
     def issue(
-        self, name: str, *alt_names: x509.GeneralName, uses: tuple[Any, ...] = (SERVER, CLIENT)
+        self,
+        name: str,
+        *alt_names: x509.GeneralName,
+        uses: tuple[Any, ...] = (SERVER, CLIENT),
+        remaining: datetime.timedelta = DAY,
     ) -> tuple[Path, Path]:
         """Issue a certificate for 127.0.0.1, and return its path and that of its key."""
         key = ec.generate_private_key(ec.SECP256R1())
@@ -47,7 +51,7 @@ class Authority:
             (x509.SubjectAlternativeName([local, *alt_names]), False),
             (x509.ExtendedKeyUsage(uses), False),
         ]
-        certificate = self._signed(_named(name), key, extensions)
+        certificate = self._signed(_named(name), key, extensions, remaining)
         files = self.folder / f"{name}.crt", self.folder / f"{name}.key"
         files[0].write_bytes(certificate.public_bytes(serialization.Encoding.PEM))
         files[1].write_bytes(
@@ -60,7 +64,11 @@ class Authority:
         return files
 
     def _signed(
-        self, subject: x509.Name, key: ec.EllipticCurvePrivateKey, extensions: list[Any]
+        self,
+        subject: x509.Name,
+        key: ec.EllipticCurvePrivateKey,
+        extensions: list[Any],
+        remaining: datetime.timedelta = DAY,
     ) -> x509.Certificate:
         now = datetime.datetime.now(datetime.UTC)  # noqa: TID251  # OpenSSL uses the system clock
         identifier = x509.AuthorityKeyIdentifier.from_issuer_public_key(self._key.public_key())
@@ -71,7 +79,7 @@ class Authority:
             .public_key(key.public_key())
             .serial_number(x509.random_serial_number())
             .not_valid_before(now - DAY)
-            .not_valid_after(now + DAY)
+            .not_valid_after(now + remaining)
             .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), False)
             .add_extension(identifier, False)
         )

@@ -34,7 +34,7 @@ from app.node.health import HealthProblem
 from app.node.hooks import NodeHooks, call_all
 from app.node.keyring import Keyring
 from app.node.peers import Peers
-from app.node.task_monitor import TaskMonitor
+from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
@@ -298,6 +298,12 @@ class Door:
             },
         }
 
+    def report(self) -> NodeReport:
+        return NodeReport(self.context.tasks.failing_tasks())
+
+    def is_serving(self) -> bool:
+        return True
+
     def health_problem(self) -> HealthProblem | None:
         if self.store.is_ready:
             return None
@@ -324,7 +330,7 @@ class Door:
     def release(self) -> None:
         self.is_held = False
 
-    def storage_metrics(self) -> dict[str, float]:
+    def gauges(self) -> dict[str, float]:
         return {"chronos_history_rows": self.history.rows}
 
     def history_range(self, after: int, upto: int, schema: int) -> bytes:

@@ -29,14 +29,18 @@ class WorkerProcess:
             self._arguments += ["--node", node.url]
         self._process: Any = None
 
-    def start(self) -> WorkerProcess:
+    def start(self, *flags: str, **environment: str) -> WorkerProcess:
         self._folder.mkdir(parents=True, exist_ok=True)
         with (self._folder / "worker.log").open("ab") as log:
             if Node.forks:
-                self._process = Node.forks.start(self._module, self._arguments, log)
+                self._process = Node.forks.start(
+                    self._module, [*self._arguments, *flags], log, **environment
+                )
             else:
-                command = [sys.executable, "-m", self._module, *self._arguments]
-                self._process = subprocess.Popen(command, cwd=ROOT, stdout=log, stderr=log)
+                command = [sys.executable, "-m", self._module, *self._arguments, *flags]
+                self._process = subprocess.Popen(
+                    command, cwd=ROOT, stdout=log, stderr=log, env=os.environ | environment
+                )
         return self
 
     def kill(self) -> None:

@@ -17,6 +17,7 @@ from starlette.datastructures import Headers
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from app.api.middleware import header_value
+from app.api.middleware.availability import REFUSAL
 from app.api.middleware.revocation import serve_while_permitted
 from app.api.problems import failure
 from app.api.tls import NAMES
@@ -113,7 +114,8 @@ class Authenticate:
             await self.app(scope, receive, send)
         else:
             message = f"{problem.field} {problem.reason}"
-            await failure("UNAUTHENTICATED", message, [problem])(scope, receive, send)
+            refusal = scope.get(REFUSAL) or failure("UNAUTHENTICATED", message, [problem])
+            await refusal(scope, receive, send)
 
     async def _identify(
         self, scope: Scope, headers: Headers, address: str

@@ -59,6 +59,7 @@ class KedaServer:
         clock: the cluster clock.
         access_of: authenticates API keys, or None if no authentication is required.
         files: the TLS certificate files, or None to serve without TLS.
+        is_serving: returns whether the node has caught up.
     """
 
     def __init__(
@@ -70,6 +71,7 @@ class KedaServer:
         *,
         access_of: AccessOf | None,
         files: TlsFiles | None,
+        is_serving: Callable[[], bool],
     ):
         split_address(address)
         self._address = address
@@ -78,6 +80,7 @@ class KedaServer:
         self._clock = clock
         self._access_of = access_of
         self._files = files
+        self._is_serving = is_serving
         self._loop = asyncio.new_event_loop()
         self._stopping = asyncio.Event()
         self._thread = critical_thread("keda", self._run)
@@ -139,6 +142,8 @@ class KedaServer:
     async def _handle_call(
         self, act: Callable[[Any], Any], request: Any, context: grpc.aio.ServicerContext[Any, Any]
     ) -> Any:
+        if not self._is_serving():
+            await context.abort(grpc.StatusCode.UNAVAILABLE, "this node is not ready; see /health")
         try:
             return await asyncio.to_thread(act, request)
         except GrpcRefusal as refusal:
@@ -210,7 +215,11 @@ class KedaServer:
 
 
 def _credentials(files: TlsFiles) -> grpc.ServerCredentials:
-    pair = files.key.read_bytes(), files.cert.read_bytes()
-    authority = files.client_ca.read_bytes() if files.client_ca else None
-    is_asked = files.verify_mode is ssl.CERT_REQUIRED
-    return grpc.ssl_server_credentials([pair], authority, require_client_auth=is_asked)
+    """Return credentials that are read again for each connection, so that renewals apply."""
+
+    def read() -> grpc.ServerCertificateConfiguration:
+        pair = files.key.read_bytes(), files.cert.read_bytes()
+        authority = files.client_ca.read_bytes() if files.client_ca else None
+        return grpc.ssl_server_certificate_configuration([pair], authority)
+
+    return grpc.dynamic_ssl_server_credentials(read(), read, files.verify_mode is ssl.CERT_REQUIRED)

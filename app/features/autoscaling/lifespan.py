@@ -38,6 +38,7 @@ def serve_keda(node: NodeContext) -> Iterator[None]:
         node.clock,
         access_of=None if config.auth.type == "none" else access_of,
         files=config.server.http.tls.files,
+        is_serving=node.control.is_serving,
     )
     server.start()
     try:

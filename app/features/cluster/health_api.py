@@ -23,7 +23,7 @@ router = APIRouter(
 
 @router.get("/health", responses=documents(200, Envelope[Health], 503))
 async def health(request: Request) -> Response:
-    """Report whether this node can serve requests: it knows the leader and follows the log.
+    """Report whether this node can serve requests: it knows the leader and has caught up.
 
     A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
     because the node restarts the task itself and can still serve.
@@ -47,6 +47,7 @@ async def health(request: Request) -> Response:
         "alarms": [
             *time_alarm(services.clock.now_us(), services.view.now_us),
             *task_alarms({node_id: failing}),
+            *services.node.report().alarms,
             # Without the encryption key no password works, so this alarm must not need a login.
             *services.keyring.alarms(node_id),
         ],

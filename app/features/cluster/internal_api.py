@@ -18,7 +18,6 @@ from app.api.body import body_of, read_object
 from app.api.deps import node_services
 from app.api.internal import internal_router
 from app.api.problems import answer, invalid
-from app.node.task_monitor import task_documents
 from engine.history.storage.transfer import RELEASED_SCHEMA
 
 router = internal_router()
@@ -74,9 +73,10 @@ async def limits(request: Request) -> Response:
 
 
 @router.get("/tasks")
-async def tasks(request: Request) -> Response:
-    """List the background tasks that are failing on this node."""
-    return answer(task_documents(node_services(request).tasks.failing_tasks()))
+async def tasks(request: Request, full: bool = False) -> Response:
+    """List the background tasks that are failing on this node, or return its full report."""
+    report = node_services(request).node.report()
+    return answer(msgspec.to_builtins(report if full else report.failing_tasks))
 
 
 @router.post("/members")

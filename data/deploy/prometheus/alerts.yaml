@@ -85,6 +85,14 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value }} alarms"
           description: "To see them, run chronosctl cluster status or open the Cluster page of the console."
 
+      - alert: ChronosCertificateExpiring
+        expr: chronos_certificate_expiring == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires soon or has expired"
+          description: "Renew server.http.tls.cert_file. The node loads it without a restart."
+
       - alert: ChronosTaskRestarting
         expr: increase(chronos_service_restarts_total[15m]) > 2
         labels: {severity: warning}

@@ -11,9 +11,10 @@ from pathlib import Path
 import grpc
 import pytest
 
-from app.config.load import Config
+from app.config.load import Config, load_config
 from app.features.autoscaling.lifespan import serve_keda
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 from tests.kit.door import Door, scratch_door
 
@@ -85,6 +86,28 @@ async def test_keda_receives_the_worker_count(tmp_path: Path) -> None:
                     assert refused.value.code() is code
 
         await asyncio.to_thread(talk)
+
+
+async def test_a_renewed_certificate_is_served_and_a_lagging_node_refuses(tmp_path: Path) -> None:
+    address = f"127.0.0.1:{free_ports(1)[0]}"
+    authorities = [Authority(tmp_path / "tls", name) for name in ("old", "new")]
+    cert, key = authorities[0].issue("node")
+    server = {"keda": {"address": address}, "http": {"tls": {"cert_file": cert, "key_file": key}}}
+    config = load_config(None, {"cluster": {"data_dir": tmp_path}, "server": server})
+    async with scratch_door(tmp_path, config) as (door, _):
+        door.is_serving = lambda: False
+
+        def call_trusting(authority: Authority) -> None:
+            trust = grpc.ssl_channel_credentials(authority.file.read_bytes())
+            with grpc.secure_channel(address, trust) as channel:
+                call = channel.unary_unary("/externalscaler.ExternalScaler/IsActive")
+                with pytest.raises(grpc.RpcError, match="this node is not ready"):
+                    call(trigger(), timeout=30, wait_for_ready=True)
+
+        with serve_keda(door.context):
+            call_trusting(authorities[0])
+            authorities[1].issue("node")
+            call_trusting(authorities[1])
 
 
 async def test_key_gives_access_only_to_autoscalers_that_it_may_read(tmp_path: Path) -> None:
