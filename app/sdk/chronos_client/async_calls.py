@@ -3927,7 +3927,7 @@ class AsyncCalls(AsyncAsking):
         return result
 
     async def health(self) -> types.Health:
-        """Report whether this node can serve requests: it knows the leader and follows the log.
+        """Report whether this node can serve requests: it knows the leader and has caught up.
 
         A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
         because the node restarts the task itself and can still serve.

@@ -3867,7 +3867,7 @@ class Calls(Asking):
         return result
 
     def health(self) -> types.Health:
-        """Report whether this node can serve requests: it knows the leader and follows the log.
+        """Report whether this node can serve requests: it knows the leader and has caught up.
 
         A failing background task sets `degraded`. It changes neither the HTTP status nor `status`,
         because the node restarts the task itself and can still serve.

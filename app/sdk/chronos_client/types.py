@@ -1848,7 +1848,8 @@ class ClusterStatus(TypedDict):
     it last started, or null if it has never joined. `failing_tasks` lists its failing
     background tasks, each with `name`, `state`, `restarts`, `error` and `failing_items`, and
     is null if the node is unreachable or runs an older release. `voter` is false while a
-    node is joining.
+    node is joining. `lag` is the number of log entries that it lacks, and `progress`
+    describes how far it is while it catches up. Both can be a few seconds old.
     """
     history: HistoryStatus
     """How up to date this node's run history is with the Raft log."""
