@@ -60,6 +60,7 @@ class NodeContext:
     egress: Egress
     epoch: Callable[[], int]
     level: Callable[[], int]
+    is_standby: Callable[[], bool]
     peers: Peers
     peer_tokens: tuple[str, ...]
     leader: LeaderClient

@@ -107,6 +107,7 @@ class Node:
         for essential in (replication.feed, self._scheduler, dispatch.feed):
             replication.replica.subscribe(essential.on_committed)
         self._standby = StandbyGate(config.cluster.standby)
+        self.history.is_standby = lambda: self._standby.is_held
         work = LeaderWork.for_node(
             replication, dispatch, self._scheduler, self._start_leader_services
         )
@@ -171,6 +172,7 @@ class Node:
             egress=dispatch.egress,
             epoch=replication.epoch,
             level=replication.level,
+            is_standby=self.history.is_standby,
             peers=replication.peers,
             peer_tokens=replication.tokens,
             leader=replication.leader_calls,

@@ -83,6 +83,7 @@ class History:
         quarantined_files: the new names of the files that were quarantined as damaged at startup.
         retention: how long runs are kept; `removed` counts the rows deleted since startup.
         held: returns what must not be deleted; raises `NotReady` if that cannot be determined.
+        is_standby: returns whether the node is on standby, where nothing is archived or deleted.
         retention_error: why retention is not deleting anything; empty while it works.
         imports: the number of row ranges received from peers since startup.
         oldest_us: when the oldest stored run was recorded.
@@ -121,6 +122,7 @@ class History:
         self.is_single_node = is_single_node
         self.retention = retention
         self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
+        self.is_standby: Callable[[], bool] = lambda: False
         self.retention_error = ""
         self.removed = 0
         self.imports = 0

@@ -14,6 +14,7 @@ from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import edit_link, is_form_open, status_actions
 from pages.backups.backup_form import backup_form, restore_command
+from pages.backups.location_error import location_error
 from pages.backups.location_fields import same_disk_warning
 
 if TYPE_CHECKING:
@@ -63,8 +64,7 @@ def _backup_card(
     name = status["backup"]
     title = f"{plain(name)} &nbsp; {BADGES[status['state']]}"
     with card(title, plain(_describe_schedule(spec)), key=f"backup_{name}"):
-        if status["fault"]:
-            st.markdown(f":red[{plain(status['fault'])}]")
+        location_error(console, name, status["fault"], console.client.backups.take_over)
         if status["since"]:
             st.markdown(
                 f"You can restore any time from **{clock(status['since'], console.zone)}** to "

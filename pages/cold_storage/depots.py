@@ -12,6 +12,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, edit_link, status_actions
 from app.console.widgets.states import select_status
+from pages.backups.location_error import location_error
 from pages.backups.location_fields import location_fields
 
 PAGE = Page(
@@ -49,8 +50,7 @@ def render(console: Console) -> None:
     about = "cold storage locations with the days that each holds"
     depot = select_status("depot", depots, columns, STATES, about, labels=LABELS)
     with card(plain(depot["depot"]), "", key="depot"):
-        if depot["fault"]:
-            st.markdown(f":red[{plain(depot['fault'])}]")
+        location_error(console, depot["depot"], depot["fault"], console.client.depots.take_over)
         if depot["last_day"]:
             st.caption("You can query these attempts with SQL, filtering by day:")
             day = f"d = DATE '{depot['last_day']}'"

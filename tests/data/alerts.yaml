@@ -163,3 +163,21 @@ tests:
               summary: "The cluster has no leader, so no jobs run"
               description: A majority of the nodes must be up and reach each other.
       - {eval_time: 8m, alertname: ChronosNoLeader, exp_alerts: *leaderless}
+
+  - name: a backup stands still while the leader changes
+    interval: 1m
+    input_series:
+      - series: chronos_backup_through_timestamp_seconds{job="chronos",instance="a",backup="night"}
+        values: 0x7 stale
+      - series: chronos_backup_through_timestamp_seconds{job="chronos",instance="b",backup="night"}
+        values: _x9 0x5
+      - series: chronos_backup_through_timestamp_seconds{job="chronos",instance="b",backup="good"}
+        values: 0+60x14
+    alert_rule_test:
+      - eval_time: 12m
+        alertname: ChronosBackupDelayed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: chronos, backup: night}
+            exp_annotations:
+              summary: The backup night lacks recent changes
+              description: Run chronosctl cluster backup status for the error.

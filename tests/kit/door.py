@@ -51,6 +51,7 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
+from engine.raft.membership import Membership
 from engine.raft.replica import Replica, Sink
 from engine.scheduler.preparation import plan_preparations
 from engine.scheduler.regions import RegionRouter
@@ -174,6 +175,7 @@ class Door:
             epoch=lambda: view.epoch,
             level=view.level,
             peers=Peers(list, ""),
+            is_standby=lambda: self.is_held,
             peer_tokens=(),
             leader=SimpleNamespace(is_here=True),
             control=self,
@@ -188,7 +190,9 @@ class Door:
                 live=self.live,
                 attempts=self.attempts,
                 raft=SimpleNamespace(
-                    lease_valid=lambda: True, status=lambda: SimpleNamespace(peers=())
+                    membership=Membership(),
+                    lease_valid=lambda: True,
+                    status=lambda: SimpleNamespace(peers=()),
                 ),
             ),
             dispatch=SimpleNamespace(

@@ -1,4 +1,4 @@
-"""Routes that show the status of backups and start one on demand."""
+"""Routes that show the status of backups, start one, and take over its location."""
 
 from __future__ import annotations
 
@@ -9,13 +9,15 @@ from pathlib import Path
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import Key, actor_of, node_services, services_of
+from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.status import StatusRouter, each
 from app.config.sections import ClusterSettings
+from app.features.backups.metrics import backup_error
 from app.features.backups.schemas import BackupFolders, BackupStates, BackupStatus
+from app.features.backups.take_over import take_over
 from app.features.backups.writes import BackupWrites
 from app.node.services import Services
 from engine.core.clock import rfc3339
@@ -64,11 +66,20 @@ async def run_backup(request: Request, ref: str, key: Key) -> Reply[BackupStatus
     return answer(_status_document(services, backup), 202)
 
 
+@router.post("/{ref:jobref}/-/take-over", responses=errors(400, 404, 409, 503))
+async def take_over_backup(request: Request, ref: str, key: Key) -> Reply[BackupStatus]:
+    """Make this cluster the owner of the location. Its former owner stops writing to it."""
+    resource = find_resource(services_of(request), KINDS[BACKUP], ref)
+    await take_over(node_of(request), resource, actor_of(request), key)
+    return answer(_status_document(services_of(request), resource))
+
+
 def _status_document(services: Services, backup: Resource) -> BackupStatus:
+    active_s = 0 if services.context.is_standby() else services.node.uptime_s()
     archived = services.view.backup_progress(backup.name)
     if not backup.body.get("enabled", True):
-        state = "off"
-    elif archived.fault:
+        state, error = "off", archived.fault
+    elif error := backup_error(services.view, backup, services.clock.now_us(), active_s):
         state = "failing"
     else:
         state = "kept" if archived.point else "new"
@@ -79,7 +90,7 @@ def _status_document(services: Services, backup: Resource) -> BackupStatus:
         "through": rfc3339(archived.through_us or None),
         "checked_at": rfc3339(archived.checked_us or None),
         "size_bytes": archived.size,
-        "error": archived.fault,
+        "error": error,
     }
 
 

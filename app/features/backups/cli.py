@@ -35,3 +35,15 @@ def run(
     with connected(context) as client:
         response = client.backups.run(name)
     show(response, output, [f"backup {name} started"])
+
+
+@app.command("take-over")
+def take_over(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the backup.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Make this cluster the owner of the location. Its former owner stops writing to it."""
+    with connected(context) as client:
+        response = client.backups.take_over(name)
+    show(response, output, [f"this cluster now owns the location of {name}"])

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import msgspec
 
+from app.features.backups.ownership import Claimant
+
 
 class StorageLocation(msgspec.Struct, frozen=True, kw_only=True):
     """A backup location: a local directory, or a path in an S3 bucket with its credentials.
@@ -33,6 +35,7 @@ class TransferTask(msgspec.Struct, frozen=True, kw_only=True):
     """A request to upload files to a backup chain, delete chains, and optionally list files."""
 
     place: StorageLocation
+    claimant: Claimant
     chain: str = ""
     send: list[str] = []  # msgspec copies this default for each instance
     remove: list[str] = []

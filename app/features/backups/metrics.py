@@ -8,19 +8,21 @@ from typing import Final
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from app.features.backups.ownership import FOREIGN
 from app.node.context import NodeContext
-from engine.core.clock import SECOND_US
+from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.backup_progress import BackupProgress
 from engine.model.resource import BACKUP, Resource
 from engine.state.view import View
 
-STALLED_US: Final = 3_600 * SECOND_US
+STALLED_US: Final = 300 * SECOND_US
 """Time without progress after which a backup counts as stalled.
 
 A working backup advances every minute, except while it copies a large state or history.
 """
+FIRST_COPY_US: Final = 3_600 * SECOND_US
 
 
 def enabled_backups(view: View) -> Iterator[tuple[str, BackupProgress]]:
@@ -30,26 +32,34 @@ def enabled_backups(view: View) -> Iterator[tuple[str, BackupProgress]]:
             yield backup.name, view.backup_progress(backup.name)
 
 
-def is_failing(view: View, backup: Resource, now_us: Instant, uptime_s: float) -> bool:
-    """Return whether an enabled backup has an error or has stopped advancing."""
+def backup_error(view: View, backup: Resource, now_us: Instant, uptime_s: float) -> str:
+    """Return an enabled backup's error, which may be that it has stopped advancing."""
     archived = view.backup_progress(backup.name)
     idle_us = min(now_us - max(archived.through_us, backup.updated_us), uptime_s * SECOND_US)
-    return bool(archived.fault) or idle_us > STALLED_US
+    if archived.fault or idle_us <= (STALLED_US if archived.through else FIRST_COPY_US):
+        return archived.fault
+    return (
+        f"delayed: nothing was copied for {idle_us // MINUTE_US:.0f} minutes; check the leader's "
+        "load and the storage"
+    )
 
 
 def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
     """Yield an alarm for each backup that fails, or that hangs without an error.
 
-    The text identifies the incident, so it omits the error, which may vary between retries. A node
+    The text identifies the incident, so it omits errors that may vary between retries. A node
     that has just started gives the leader time to catch up.
     """
     for backup in view.resources(BACKUP):
         if not backup.body.get("enabled", True):
             continue
-        if is_failing(view, backup, now_us, uptime_s):
+        if error := backup_error(view, backup, now_us, uptime_s):
+            advice = (
+                "see chronosctl cluster backup status for the error and the last successful backup"
+            )
             yield (
-                f"backup {backup.name} is failing: recent changes cannot be restored; see "
-                "chronosctl cluster backup status for the error and the last successful backup"
+                f"backup {backup.name} is failing: recent changes cannot be restored; "
+                f"{error if FOREIGN in error else advice}"
             )
 
 
@@ -86,4 +96,5 @@ def collector(node: NodeContext) -> BackupMetrics:
 
 
 def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[str]:
-    return backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())
+    if not node.is_standby():
+        yield from backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())

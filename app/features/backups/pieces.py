@@ -27,7 +27,7 @@ from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.ids import Instant
 from engine.model.backup_progress import BackupProgress
-from engine.raft.tail import Line
+from engine.raft.tail import Line, Tail
 
 STATE: Final = "state"
 ROWS: Final = "rows"
@@ -107,15 +107,21 @@ class Chain:
         latest = (*self.states[-1:], *self.log[-1:])
         return max((piece.at_us for piece in latest), default=self.begun_us)
 
-    def ends_at_progress(self, archived: BackupProgress) -> bool:
-        """Return whether this backup chain ends where the Raft log says it does.
+    def resume(self, recorded: BackupProgress, tail: Tail) -> BackupProgress | None:
+        """Return the progress at this chain's end, or None if it is not a copy of this log.
 
-        If it does not, another cluster has written to it.
+        A leader may have uploaded more than it recorded. The last file then has the time of the
+        same entry in this node's log.
         """
-        latest = (*self.states[-1:], *self.log[-1:])
+        if not self.states:
+            return None
+        last = max((self.states[-1], *self.log[-1:]), key=lambda piece: piece.upto)
         rows = self.rows[-1].upto if self.rows else 0
-        return rows == archived.rows and archived.through == max(
-            (piece.upto for piece in latest), default=0
+        is_recorded = (self.name, last.upto) == (recorded.chain, recorded.through)
+        if rows > last.upto or not (is_recorded or tail.time_at(last.upto) == last.at_us):
+            return None
+        return msgspec.structs.replace(
+            recorded, chain=self.name, through=last.upto, through_us=last.at_us, rows=rows
         )
 
     def log_after(self, state: Piece) -> list[Piece]:

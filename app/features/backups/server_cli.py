@@ -15,6 +15,7 @@ from app.node.datadir import restore as restore_archive
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.errors import ChronosError
 from engine.core.version import VERSION
+from engine.raft.membership import read_membership
 from engine.timing.moments import parse_moment
 
 BUCKET: Final = "s3://"
@@ -69,24 +70,43 @@ def restore(
             help="Restore as an additional region alongside the cluster that was backed up.",
         ),
     ] = False,
+    chain: Annotated[
+        str, typer.Option(help="The chain to restore, if several clusters wrote to the location.")
+    ] = "",
+    take_over: Annotated[
+        bool,
+        typer.Option(
+            "--take-over",
+            help="Continue backups in this location. The original cluster stops writing to it.",
+        ),
+    ] = False,
 ) -> None:
     """Restore a data directory from a backup, after verifying all of the backup's files."""
     folder = configured_data_dir(config, data_dir)
     with report_errors():
+        if new_region and take_over:
+            raise ChronosError("a new region needs its own backup location: omit --take-over")
         if source.startswith(BUCKET) or Path(source).is_dir():
             message = _restore_online_backup(
-                source, folder, at, replace=replace, is_new_region=new_region
+                source,
+                folder,
+                at,
+                chain,
+                replace=replace,
+                is_new_region=new_region,
+                take_over=take_over,
             )
         elif at:
             raise ChronosError(
                 "a backup archive can only be restored to the time at which it was made: omit --at"
             )
-        elif new_region:
-            raise ChronosError("--new-region requires a cluster's online backup, not an archive")
+        elif new_region or chain or take_over:
+            option = "--new-region" if new_region else "--chain" if chain else "--take-over"
+            raise ChronosError(f"{option} requires a cluster's online backup, not an archive")
         else:
             manifest = restore_archive(Path(source), folder, replace=replace)
             message = f"{len(manifest['files'])} files are in {folder}"
-    typer.echo(f"{message}; start the node with the same node_id")
+    typer.echo(f"{message}; start the node, and then let the others join it")
     if not (folder / KEYS).exists():
         typer.echo(
             f"chronos: warning: {folder / KEYS} is missing, and backups do not contain it. Copy "
@@ -96,7 +116,14 @@ def restore(
 
 
 def _restore_online_backup(
-    source: str, folder: Path, time_text: str, *, replace: bool, is_new_region: bool
+    source: str,
+    folder: Path,
+    time_text: str,
+    chain: str,
+    *,
+    replace: bool,
+    is_new_region: bool,
+    take_over: bool,
 ) -> str:
     """Restore from an online backup, and return a message with the restored time."""
     from app.features.backups.restore import restore  # imports Raft and DuckDB
@@ -114,5 +141,7 @@ def _restore_online_backup(
         else:
             location = StorageLocation(path=str(Path(source).resolve()))
         storage = Storage(location, fresh)
-        restored = restore(storage, fresh, until_us, is_new_region=is_new_region)
+        restored = restore(storage, fresh, until_us, is_new_region=is_new_region, chain_name=chain)
+        if take_over:
+            storage.set_owner(read_membership(fresh / "raft").membership)
     return f"{folder} was restored to {rfc3339(restored.at_us)}"

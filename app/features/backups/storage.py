@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
 from hashlib import sha256
+from io import BytesIO
 from pathlib import Path, PurePosixPath
-from typing import Any, Final
+from typing import Any, BinaryIO, Final
 
 import msgspec
 
 from app.features.backups.messages import StorageLocation
+from app.features.backups.ownership import OWNER_FILE, Claimant
 from engine.core.errors import ChronosError
 from engine.core.files import open_atomically
 from engine.raft.membership import Membership
@@ -20,6 +23,8 @@ from engine.raft.membership import Membership
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
+_CLUSTER_DATA: Final = re.compile(r"(\d{8}T\d{6}Z|days)/")
+"""Matches the files of backup chains and the manifests of cold storage."""
 
 
 class StorageAccessError(ChronosError):
@@ -32,12 +37,14 @@ class Storage:
     Args:
         place: the storage location.
         spare: a local directory for temporary copies.
+        claimant: the cluster that writes; by default, one without an ID.
     """
 
-    def __init__(self, place: StorageLocation, spare: Path):
+    def __init__(self, place: StorageLocation, spare: Path, claimant: Claimant | None = None):
         from pyarrow import fs  # slow to import, and most nodes have no storage location
 
         self._location = place
+        self._claimant = claimant or Claimant()
         self._temp_dir = spare
         self._fs = _bucket(place, spare) if place.is_bucket else fs.LocalFileSystem()
 
@@ -60,23 +67,45 @@ class Storage:
             if info.is_file
         ]
 
+    def check_owner(self) -> str:
+        """Return the ID of the cluster that owns the location, or "" if it is free to claim.
+
+        Raises:
+            ForeignLocation: it belongs to another cluster.
+        """
+        owner = self.read_identity(OWNER_FILE).cluster_id
+        self._claimant.check(
+            self._location.path,
+            owner,
+            has_data=lambda: any(_CLUSTER_DATA.match(name) for name, _ in self.files()),
+        )
+        return owner
+
+    def claim(self) -> None:
+        """Make sure that this cluster owns the location, or raise `ForeignLocation`."""
+        if self.check_owner() != self._claimant.cluster.cluster_id:
+            self.set_owner(self._claimant.cluster)
+
+    def set_owner(self, cluster: Membership) -> None:
+        """Record a cluster as the location's owner, whichever owned it before."""
+        self._upload(BytesIO(msgspec.json.encode({"cluster_id": cluster.cluster_id})), OWNER_FILE)
+
     def put(self, source: Path, name: str) -> None:
         """Upload a file to the storage location atomically."""
+        self.claim()
+        with _wrap_os_errors(), source.open("rb") as file:
+            self._upload(file, name)
+
+    def _upload(self, file: BinaryIO, name: str) -> None:
         with _wrap_os_errors():
             if self._location.is_bucket:
-                with (
-                    source.open("rb") as file,
-                    self._fs.open_output_stream(self._full_path(name)) as out,
-                ):
-                    shutil.copyfileobj(file, out, PIECE_BYTES)
-                return
-            target = Path(self._full_path(name))
-            target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-            part = target.with_name(f".{target.name}.part")
-            with (
-                source.open("rb") as file,
-                open_atomically(target, temporary=part, fsync=True) as copy,
-            ):
+                output = self._fs.open_output_stream(self._full_path(name))
+            else:
+                target = Path(self._full_path(name))
+                target.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
+                part = target.with_name(f".{target.name}.part")
+                output = open_atomically(target, temporary=part, fsync=True)
+            with output as copy:
                 shutil.copyfileobj(file, copy, PIECE_BYTES)
 
     @contextmanager
@@ -111,11 +140,13 @@ class Storage:
 
     def discard(self, name: str) -> None:
         """Delete a file from the storage location."""
+        self.claim()
         with _wrap_os_errors():
             self._fs.delete_file(self._full_path(name))
 
     def remove(self, folder: str) -> None:
         """Delete a folder and its contents from the storage location."""
+        self.claim()
         with _wrap_os_errors():
             self._fs.delete_dir(self._full_path(folder))
 

@@ -11,6 +11,7 @@ from functools import partial
 from pathlib import Path
 
 from app.features.backups.messages import BackupFile, TransferTask, VerifyTask
+from app.features.backups.ownership import ForeignLocation
 from app.features.backups.pieces import Chain, Piece, chains_of
 from app.features.backups.restore import entries, load, load_rows
 from app.features.backups.storage import Storage, StorageAccessError
@@ -26,13 +27,14 @@ def carry(folder: Path, errand: TransferTask) -> Iterator[BackupFile]:
         InvalidDocument: the storage returned an error.
     """
     with _storage_errors():
-        storage = Storage(errand.place, folder)
+        storage = Storage(errand.place, folder, errand.claimant)
         for name in errand.send:
             storage.put(folder / name, f"{errand.chain}/{name}")
             (folder / name).unlink()
         for chain in errand.remove:
             storage.remove(chain)
         if errand.is_asking:
+            storage.claim()  # before the caller takes a snapshot that it could not store
             yield from (BackupFile(name, size) for name, size in storage.files())
 
 
@@ -66,7 +68,7 @@ def _storage_errors() -> Iterator[None]:
     """Convert storage and corruption errors into messages instead of crashing the process."""
     try:
         yield
-    except (StorageAccessError, CorruptData) as error:
+    except (StorageAccessError, ForeignLocation, CorruptData) as error:
         raise InvalidDocument([Problem("", str(error))]) from error
 
 

@@ -17,6 +17,7 @@ def backup_writer(node: NodeContext) -> BackupWriter:
         node.history,
         node.replication.replica.tail,
         epoch=node.epoch,
+        membership=lambda: node.replication.raft.membership,
         clock=node.clock,
         egress=node.egress,
         copy_state=partial(copy_state, node.replication.raft),

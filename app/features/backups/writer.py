@@ -1,8 +1,7 @@
 """Leader task that writes an incremental backup every minute, and periodic snapshots.
 
-Progress is recorded in the Raft log, so the next leader continues from there. The files in the
-backup location must match that record. If they do not, because a cluster was restored from the
-backup or started writing there afresh, a new chain is started.
+A new leader continues the chain whose files end in its own log, and otherwise starts a new one. It
+copies and records the latest changes before it takes a snapshot, which may outlast its leadership.
 """
 
 from __future__ import annotations
@@ -14,16 +13,19 @@ from pathlib import Path
 from typing import Final
 
 import duckdb
+import msgspec
 import structlog
 from msgspec import structs
 
 from app.features.backups.locations import LocationResolver
-from app.features.backups.messages import BackupFile, StorageLocation, TransferTask, VerifyTask
+from app.features.backups.messages import BackupFile, TransferTask, VerifyTask
+from app.features.backups.ownership import Claimant
 from app.features.backups.pieces import (
     LOG,
     ROWS,
     STATE,
     Chain,
+    Identity,
     Module,
     Piece,
     chain_name,
@@ -45,6 +47,7 @@ from engine.history.store import History
 from engine.model.backup_progress import BackupProgress
 from engine.model.kinds.backup import BackupSpec
 from engine.model.resource import BACKUP, PLUGIN, Resource
+from engine.raft.membership import Membership
 from engine.raft.store import Store, accepted
 from engine.raft.tail import Tail
 from engine.state.messages.backups import NoteBackup
@@ -81,27 +84,27 @@ class BackupUploader:
 
     Args:
         worker: the subprocess.
-        location: the destination of the pieces.
+        task: names the destination of the pieces, and the cluster that sends them.
         folder: the staging directory from which the subprocess reads them.
     """
 
-    def __init__(self, worker: WorkerProcess[BackupFile], location: StorageLocation, folder: Path):
+    def __init__(self, worker: WorkerProcess[BackupFile], task: TransferTask, folder: Path):
         self._worker = worker
-        self._location = location
+        self._task = task
         self._folder = folder
 
-    async def send(self, chain: str, piece: Piece | Module, data: bytes = b"") -> None:
+    async def send(self, chain: str, piece: Piece | Module | Identity, data: bytes = b"") -> None:
         """Upload one piece of a backup. Without `data`, it is read from the staging directory."""
         if data:
             await asyncio.to_thread((self._folder / piece.name).write_bytes, data)
         async for _ in self._worker.request(
-            TransferTask(place=self._location, chain=chain, send=[piece.name])
+            structs.replace(self._task, chain=chain, send=[piece.name])
         ):
             pass
 
     async def prune_and_list(self, remove: Sequence[str] = ()) -> list[Chain]:
         """Delete the backup chains named in `remove`, and return those that remain in storage."""
-        task = TransferTask(place=self._location, remove=list(remove), is_asking=True)
+        task = structs.replace(self._task, remove=list(remove), is_asking=True)
         files = [file async for batch in self._worker.request(task) for file in batch]
         return chains_of((file.name, file.size) for file in files)
 
@@ -113,6 +116,7 @@ class BackupWriter:
         node: this node's ID, used as the actor when recording progress.
         tail: the latest Raft log entries.
         epoch: returns the epoch of this node's leadership.
+        membership: returns the cluster's identity and members.
         clock: the cluster's clock.
         egress: opens the connections that backups use.
         copy_state: writes a snapshot of the current state.
@@ -129,6 +133,7 @@ class BackupWriter:
         tail: Tail,
         *,
         epoch: Callable[[], int],
+        membership: Callable[[], Membership],
         clock: Clock,
         egress: Egress,
         copy_state: CopyState,
@@ -141,6 +146,7 @@ class BackupWriter:
         self._history = history
         self._tail = tail
         self._epoch = epoch
+        self._membership = membership
         self._clock = clock
         self._copy_state = copy_state
         self._modules = modules
@@ -148,15 +154,14 @@ class BackupWriter:
         """For each backup, its latest chain and the plugin modules that the chain contains."""
         self._folder = folder
         self._locations = LocationResolver(node, egress, allowed)
-        self._backup_versions: dict[str, int] = {}
-        """The version of each backup resource that this node has checked against its storage."""
+        self._backup_versions: dict[str, tuple[int, int]] = {}
+        """The versions of the resource and of the membership at each backup's latest snapshot."""
         self._failed_at: dict[str, Instant] = {}
         """The time of each backup's last failure."""
 
     async def run(self) -> None:
         """Run every enabled backup independently, until cancelled."""
         self._backup_versions.clear()
-        self._failed_at.clear()
         watched = ResourceTasks("backup-writer", self._store.view, self._run_backup)
         try:
             while True:
@@ -170,6 +175,7 @@ class BackupWriter:
             await watched.end()
 
     async def _run_backup(self, backup: Resource) -> None:
+        self._failed_at.pop(backup.name, None)
         while True:
             await self.write_due(backup)
             await asyncio.sleep(POLL_INTERVAL_S)
@@ -182,15 +188,16 @@ class BackupWriter:
             return
         try:
             spec = BackupSpec.model_construct(None, **backup.body)
+            versions = backup.version, self._membership().version
             wants_state = (
-                self._backup_versions.get(backup.name) != backup.version
+                self._backup_versions.get(backup.name) != versions
                 or archived.asked_us > archived.point_us
                 or is_snapshot_due(spec, archived, now)
             )
             if not wants_state and now - archived.through_us < INCREMENT_INTERVAL_US:
                 return
             archived = await self._update_backup(backup, spec, archived, wants_state=wants_state)
-            self._backup_versions[backup.name] = backup.version
+            self._backup_versions[backup.name] = versions
             self._failed_at.pop(backup.name, None)
             report_item_success("backup", backup.name)
         except Exception as error:
@@ -202,18 +209,21 @@ class BackupWriter:
                 reason = describe_error(error)
             self._failed_at[backup.name] = now
             self._backup_versions.pop(backup.name, None)
-            archived = structs.replace(archived, fault=reason)
+            archived = structs.replace(self._store.view.backup_progress(backup.name), fault=reason)
+        if not await self._record(backup, archived):
+            self._failed_at[backup.name] = now
+            self._backup_versions.pop(backup.name, None)
+
+    async def _record(self, backup: Resource, archived: BackupProgress) -> bool:
+        """Record a backup's progress in the Raft log, and return whether that succeeded."""
         command = NoteBackup(epoch=self._epoch(), backup=backup.name, archived=archived)
         try:
-            is_noted = accepted(await self._store.propose(command, actor=self._node))
+            return accepted(await self._store.propose(command, actor=self._node))
         except ChronosError as error:
             log.warning(
                 "backup progress could not be recorded", backup=backup.name, error=str(error)
             )
-            is_noted = False
-        if not is_noted:
-            self._failed_at[backup.name] = now
-            self._backup_versions.pop(backup.name, None)
+            return False
 
     async def _update_backup(
         self, backup: Resource, spec: BackupSpec, archived: BackupProgress, *, wants_state: bool
@@ -225,22 +235,22 @@ class BackupWriter:
             InvalidDocument: the storage returned an error, or expected files are missing.
         """
         location = await self._locations.find(spec)
-        folder = self._folder / backup.name
+        folder, cluster = self._folder / backup.name, self._membership()
+        claimant = Claimant.of(cluster, backup, has_written=bool(archived.chain))
         await asyncio.to_thread(_recreate_directory, folder)
         async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
-            carrier = BackupUploader(worker, location, folder)
-            if not wants_state:
-                await self._copy_modules(carrier, backup.name, archived.chain)
-            if not wants_state and (advanced := await self._copy_log(carrier, archived)):
+            carrier = BackupUploader(
+                worker, TransferTask(place=location, claimant=claimant), folder
+            )
+            if not wants_state and (
+                advanced := await self._copy_changes(carrier, backup, archived)
+            ):
                 return structs.replace(advanced, fault="")
             chains, now = await carrier.prune_and_list(), self._clock.now_us()
-            current = next((chain for chain in chains if chain.name == archived.chain), None)
-            if (
-                current is None
-                or not current.ends_at_progress(archived)
-                or now - current.begun_us >= CHAIN_AGE_MAX_US
-            ):
-                archived = BackupProgress(chain=chain_name(now))
+            archived = await self._continue_chain(carrier, backup, chains, archived)
+            if cluster.log_id:
+                identity = msgspec.json.encode(cluster)
+                await carrier.send(archived.chain, Identity(cluster.log_id), identity)
             index = await self._copy_state(folder / STATE)
             point = Piece(STATE, 0, index, self._tail.time_at(index) or self._store.view.now_us)
             await self._copy_modules(carrier, backup.name, archived.chain)
@@ -268,6 +278,32 @@ class BackupWriter:
             checked_us=self._clock.now_us(),
             fault="",
         )
+
+    async def _continue_chain(
+        self,
+        carrier: BackupUploader,
+        backup: Resource,
+        chains: Sequence[Chain],
+        recorded: BackupProgress,
+    ) -> BackupProgress:
+        """Bring this cluster's chain up to date, and return where the next snapshot belongs."""
+        cluster, now = self._membership(), self._clock.now_us()
+        own_logs = (cluster.log_id,) if cluster.restored_us else (cluster.log_id, "")
+        for chain in reversed(chains):
+            if chain.log_id in own_logs and (resumed := chain.resume(recorded, self._tail)):
+                if advanced := await self._copy_changes(carrier, backup, resumed):
+                    await self._record(backup, advanced)
+                if now - chain.begun_us < CHAIN_AGE_MAX_US:
+                    return advanced or resumed
+                break
+        begun_us = max([now, *(chain.begun_us + SECOND_US for chain in chains)])
+        return BackupProgress(chain=chain_name(begun_us))
+
+    async def _copy_changes(
+        self, carrier: BackupUploader, backup: Resource, archived: BackupProgress
+    ) -> BackupProgress | None:
+        await self._copy_modules(carrier, backup.name, archived.chain)
+        return await self._copy_log(carrier, archived)
 
     async def _copy_log(
         self, carrier: BackupUploader, archived: BackupProgress, point: Piece | None = None

@@ -13,6 +13,7 @@ import msgspec
 import structlog
 
 from app.features.backups.locations import LocationResolver
+from app.features.backups.ownership import Claimant
 from app.features.backups.storage import Storage
 from app.features.cold_storage.depot import Depot
 from engine.core.clock import DAY_US, SECOND_US, Clock
@@ -24,6 +25,7 @@ from engine.history.retention.policy import ClockStability
 from engine.history.store import History
 from engine.model.kinds.depot import DepotSpec
 from engine.model.resource import CONNECTION, DEPOT, Resource
+from engine.raft.membership import Membership
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
@@ -38,6 +40,7 @@ class ColdStorageManager:
     Args:
         node: this node's ID.
         leads: returns whether this node is the leader.
+        membership: returns the cluster's identity.
         clock: the cluster's clock.
         egress: opens the connections that `depot` resources refer to.
         folder: where this node stores files in transit.
@@ -51,6 +54,7 @@ class ColdStorageManager:
         history: History,
         *,
         leads: Callable[[], bool],
+        membership: Callable[[], Membership],
         clock: Clock,
         egress: Egress,
         folder: Path,
@@ -59,6 +63,7 @@ class ColdStorageManager:
         self._view = view
         self._history = history
         self._leads = leads
+        self._membership = membership
         self._clock = clock
         self._locations = LocationResolver(node, egress, allowed)
         self._folder = folder
@@ -77,6 +82,8 @@ class ColdStorageManager:
                 resources = self._view.resources(DEPOT)
                 config = (
                     self._leads(),
+                    self._history.is_standby(),
+                    self._membership().cluster_id,
                     *((resource, self._connection(resource)) for resource in resources),
                 )
                 now = self._clock.monotonic_us()
@@ -116,7 +123,10 @@ class ColdStorageManager:
         spec = DepotSpec.model_construct(None, **resource.body)
         location = await self._locations.find(spec)
         self._folder.mkdir(parents=True, exist_ok=True)
-        storage = await asyncio.to_thread(Storage, location, self._folder)
+        cluster, days = self._membership(), self._history.cold_storage.days().values()
+        has_written = any(day.depot == resource.name for day in days)
+        claimant = Claimant.of(cluster, resource, has_written=has_written)
+        storage = await asyncio.to_thread(Storage, location, self._folder, claimant)
         depot = self._depots.get(resource.name) or Depot(
             resource.name,
             self._history,
@@ -127,10 +137,15 @@ class ColdStorageManager:
         )
         depot.storage = storage
         self._depots[resource.name] = depot
+        is_writing = spec.enabled and not self._history.is_standby()
+        if is_writing and resource.created_us >= cluster.restored_us:
+            # Only a predecessor's attempts may become part of this cluster's history.
+            await asyncio.to_thread(storage.check_owner)
         await asyncio.to_thread(
             depot.load_manifests, {entry.name for entry in self._view.resources(DEPOT)}
         )
-        if spec.enabled:
+        if is_writing:
+            await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
             now = self._clock.now_us()
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
             await asyncio.to_thread(depot.erase, self._view.erased_names())

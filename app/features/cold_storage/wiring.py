@@ -12,6 +12,7 @@ def mover(node: NodeContext) -> ColdStorageManager:
         node.view,
         node.history,
         leads=lambda: node.epoch() > 0,
+        membership=lambda: node.replication.raft.membership,
         clock=node.clock,
         egress=node.egress,
         folder=node.data_dir / "moving",

@@ -124,6 +124,15 @@ groups:
           summary: "The history of {{ $labels.instance }} is {{ $value }} entries behind"
           description: "Its disk is slow or full; runs are not affected."
 
+      - alert: ChronosBackupDelayed
+        # The range bridges changes of leader, because only the leader exports the metric.
+        expr: time() - max by (job, backup) (max_over_time(chronos_backup_through_timestamp_seconds[3m])) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup {{ $labels.backup }} lacks recent changes"
+          description: "Run chronosctl cluster backup status for the error."
+
       - alert: ChronosFileDescriptors
         expr: process_open_fds{job=~"chronos.*"} / process_max_fds{job=~"chronos.*"} > 0.8
         for: 5m

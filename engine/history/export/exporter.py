@@ -66,6 +66,7 @@ class Exportable(Prunable, Protocol):
     data_dir: Path
     retention: Retention
     retention_error: str
+    is_standby: Callable[[], bool]
     bytes_max: Callable[[], Mapping[str, int]]
     sizes: Mapping[str, int]
     derived_tables: DerivedTableUpdater
@@ -197,7 +198,7 @@ class Exporter:
         """
         history, now = self._history, self._clock.monotonic_us()
         bounded = history.bytes_max()
-        if now >= self._prune_at:
+        if now >= self._prune_at and not history.is_standby():
             self._prune_at = now + PRUNE_EVERY_US
             is_on = history.retention.is_on or bounded
             try:

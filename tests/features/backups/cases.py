@@ -3,6 +3,7 @@
 from tests.kit.routes.requests import Case
 
 CASES = {
+    "take_over_backup": Case("backups/$resource:backup/-/take-over", status=409),
     "backup_status": Case("backups/$resource:backup/-/status"),
     "run_backup": Case("backups/$resource:backup/-/run"),
 }

@@ -21,8 +21,10 @@ from app.features.plugins.files import ModuleFiles
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
 from engine.history.store import History
+from engine.raft.membership import Membership, read_membership
 from engine.raft.pysync import snapshots
 from engine.raft.replica import Replica
+from engine.state.messages.backups import NoteBackup
 from engine.state.messages.executions import TriggerJob
 from tests.kit.door import Door, open_door
 from tests.kit.modules import plugin
@@ -35,12 +37,15 @@ class BackupHarness:
 
     def __init__(self, door: Door, client: httpx.AsyncClient, folder: Path):
         self.door, self.client = door, client
+        self.raft = door.context.replication.raft
+        vars(door.config.cluster).update(backup_folders=(folder.parent,), data_dir=folder.parent)
         self.backups = BackupWriter(
             "chronos-1",
             door.store,
             door.history,
             door.replica.tail,
             epoch=lambda: door.store.view.epoch,
+            membership=lambda: self.raft.membership,
             clock=door.clock,
             egress=door.opener.egress,
             copy_state=self.copy_state,
@@ -149,7 +154,7 @@ async def test_a_point_in_time_restore_matches_the_original_state(tmp_path: Path
 
 
 def chains(location: Path) -> list[Path]:
-    return sorted(location.iterdir())
+    return sorted(location.glob("*Z"))
 
 
 async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> None:
@@ -170,7 +175,6 @@ async def test_a_restored_cluster_starts_a_new_backup_chain(tmp_path: Path) -> N
             door.replica.restore(state, restored.entry)
         door.store.index = restored.entry
         node = BackupHarness(door, client, tmp_path / "under-way")
-        await asyncio.sleep(1)  # chain names have a resolution of one second
         await node.add("second")
         status = await node.look()
         assert (status["state"], len(chains(location))) == ("kept", 2)
@@ -190,13 +194,17 @@ async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) ->
         assert alarm.startswith("backup night is failing")
 
 
-async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path):
+async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path, monkeypatch):
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
+        await node.look()
         view, now_us = node.door.store.view, node.door.clock.now_us()
         later_us = now_us + 2 * STALLED_US
         assert not list(backup_alarms(view, now_us, uptime_s=86_400))
         assert not list(backup_alarms(view, later_us, uptime_s=60))
         assert len(list(backup_alarms(view, later_us, uptime_s=86_400))) == 1
+        monkeypatch.setattr("app.features.backups.metrics.STALLED_US", -1)
+        status = (await node.client.get("/api/v1/backups/night/-/status")).json()["data"]
+        assert (status["state"], status["error"][:8]) == ("failing", "delayed:")
 
 
 async def test_a_symlink_loop_shows_in_the_status(tmp_path):
@@ -212,3 +220,61 @@ async def test_an_unexpected_error_shows_in_the_status(tmp_path, monkeypatch):
     async with node_with_backup(tmp_path, place=str(tmp_path / "backup")) as node:
         status = await node.look()
     assert (status["state"], status["fault"]) == ("failing", "ZeroDivisionError: division by zero")
+
+
+async def test_leaders_that_never_finish_a_snapshot_keep_the_backup_current(tmp_path):
+    class ShortLeadership(BackupHarness):
+        async def copy_state(self, path):
+            raise asyncio.CancelledError
+
+    location = tmp_path / "backups"
+    async with node_with_backup(tmp_path, place=str(location)) as node:
+        await node.look()
+        store = node.door.store
+        recorded = store.view.backup_progress("night")
+        for name in ("first", "second"):
+            await node.add(name)
+            index = store.index
+            with pytest.raises(asyncio.CancelledError):
+                await ShortLeadership(node.door, node.client, tmp_path / name).look()
+            assert store.view.backup_progress("night").through >= index
+            # As if that leader had not lived to record its upload.
+            store.apply(NoteBackup(epoch=store.view.epoch, backup="night", archived=recorded))
+    restore(Storage(StorageLocation(path=str(location)), tmp_path), tmp_path / "restored")
+    assert jobs_of(tmp_path / "restored") == {"first", "second"}
+    assert len(chains(location)) == 1
+
+
+async def test_a_successor_backs_up_only_after_a_take_over(tmp_path):
+    location, take_over = tmp_path / "backups", "/api/v1/backups/night/-/take-over"
+    original = Membership(version=1, cluster_id="original", log_id="log")
+    async with node_with_backup(tmp_path, place=str(location)) as node:
+        view = node.door.store.view
+        node.raft.membership = Membership()  # some nodes run an older release
+        assert (await node.look())["state"] == "kept"
+        await node.add("first")
+        before_us = view.now_us
+        node.raft.membership = original
+        assert ((await node.look())["state"], len(chains(location))) == ("kept", 1)
+
+        node.raft.membership = successor = original.successor()
+        files = {*location.rglob("*")}
+        await node.add("second")
+        node.door.is_held = True
+        assert (await node.client.post(take_over, json={})).status_code == 409
+        node.door.is_held = False
+        assert (await node.look())["state"] == "failing"
+        assert next(backup_alarms(view, 0, 0)).endswith("cluster backup take-over night")
+        assert {*location.rglob("*")} == files
+
+        assert (await node.client.post(take_over, json={})).is_success
+        assert (await node.now())["state"] == "kept"
+        node.raft.membership = original
+        assert successor.cluster_id in (await node.now())["error"]
+    storage = Storage(StorageLocation(path=str(location)), tmp_path)
+    restore(storage, tmp_path / "before", before_us)
+    restore(storage, tmp_path / "latest")
+    assert jobs_of(tmp_path / "before") == {"first"}
+    assert jobs_of(tmp_path / "latest") == {"first", "second"}
+    restored = read_membership(tmp_path / "latest/raft").membership
+    assert restored.predecessors == (successor.cluster_id, "original")

@@ -3,6 +3,7 @@
 from tests.kit.routes.requests import Case
 
 CASES = {
+    "take_over_depot": Case("depots/$resource:depot/-/take-over", status=409),
     "depot_status": Case("depots/$resource:depot/-/status"),
 }
 

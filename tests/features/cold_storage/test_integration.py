@@ -20,6 +20,7 @@ from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import export_progress
 from engine.history.retention.policy import Retention, Rule
 from engine.history.sandbox.pool import SqlSandbox
+from engine.raft.membership import Membership
 from engine.state.messages.executions import TriggerJob
 from tests.kit.cluster import wait_for
 from tests.kit.door import Door, open_door
@@ -54,6 +55,7 @@ class Node:
             door.store.view,
             door.history,
             leads=lambda: self.leads,
+            membership=lambda: door.context.replication.raft.membership,
             clock=self.clock,
             egress=door.opener.egress,
             folder=folder / "moving",
@@ -104,8 +106,8 @@ class Node:
 
 
 @asynccontextmanager
-async def node_with_depot(tmp_path: Path, **spec: Any) -> AsyncIterator[Node]:
-    async with open_door(tmp_path / "node") as (door, client):
+async def node_with_depot(tmp_path: Path, folder: str = "node", **spec: Any) -> AsyncIterator[Node]:
+    async with open_door(tmp_path / folder) as (door, client):
         document = {"name": "old", "place": str(tmp_path / "depot"), **spec}
         response = await client.post("/api/v1/depots", json=document)
         assert response.is_success, response.text
@@ -196,3 +198,30 @@ def attempts_in(folder: Path, without: Sequence[Path] = ()) -> list[str]:
     with duckdb.connect() as outside:
         rows = outside.execute("SELECT execution_id FROM read_parquet(?)", [files]).fetchall()
     return [identity for (identity,) in rows]
+
+
+@pytest.mark.slow
+async def test_a_restored_copy_writes_only_after_its_release_and_a_take_over(tmp_path):
+    async with node_with_depot(tmp_path) as node:
+        history, raft = node.door.history, node.door.context.replication.raft
+        vars(node.door.config.cluster).update(backup_folders=(tmp_path,), data_dir=tmp_path)
+        run = await node.run("nightly")
+        history.is_standby = lambda: True
+        await node.depots.move_due_history()
+        assert not history.cold_storage.alarms()
+        history.is_standby, raft.membership = lambda: False, Membership().successor()
+        await node.depots.move_due_history()
+        assert history.cold_storage.alarms()[0].endswith("cold-storage take-over old")
+        assert not (tmp_path / "depot").exists()
+
+        assert (await node.client.post("/api/v1/depots/old/-/take-over", json={})).is_success
+        await node.depots.move_due_history()
+        assert (node.attempts(), history.cold_storage.alarms()) == (0, [])
+        raft.membership = raft.membership.successor()
+        await node.depots.move_due_history()
+        assert (await node.read(f"/api/v1/executions/{run}"))["attempts_detail"]
+
+        async with node_with_depot(tmp_path, "stranger") as stranger:
+            await stranger.depots.move_due_history()
+            status = await stranger.read("/api/v1/depots/old/-/status")
+            assert (status["state"], status["days"]) == ("failing", 0)

@@ -7,7 +7,7 @@ from typing import Final
 
 from app.config.component_settings import retention
 from app.features.audit.wiring import audit_verifier
-from app.features.backups.metrics import is_failing
+from app.features.backups.metrics import backup_error
 from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.node.services import Services
@@ -85,7 +85,7 @@ def restore_tested(services: Services, findings: Findings, days: int) -> None:
         attested(services, findings, Deed.RESTORE, days)
     for backup in backups:
         checked_us = view.backup_progress(backup.name).checked_us
-        if is_failing(view, backup, now, services.node.uptime_s()):
+        if backup_error(view, backup, now, services.node.uptime_s()):
             findings.failed("Backups that are failing", backup.name)
         elif not checked_us:
             findings.unknown("Backups that have not been restored yet", backup.name)

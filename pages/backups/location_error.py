@@ -1,0 +1,28 @@
+"""The error of a backup or cold storage location, with a button to take the location over."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.console.widgets.layout import confirm_button
+
+
+def location_error(console: Console, name: str, error: str, take_over: Callable[..., Any]) -> None:
+    def confirmed() -> None:
+        if console.carry_out(
+            f"take_over_{name}",
+            lambda key: take_over(name, idempotency_key=key),
+            "This cluster now owns the location, and resumes writing shortly",
+        ):
+            st.rerun()
+
+    if error:
+        st.markdown(f":red[{plain(error)}]")
+    if error.endswith(f"take-over {name}"):
+        effect = "The other cluster stops writing there. Do this only if this cluster replaces it."
+        confirm_button("Take over location", name, effect, confirmed, ":material/move_down:")

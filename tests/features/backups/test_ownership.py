@@ -1,0 +1,78 @@
+"""Tests which cluster may change a storage location, and whose chains a restore uses."""
+
+from __future__ import annotations
+
+import msgspec
+import pytest
+
+from app.features.backups.lineage import select_chains
+from app.features.backups.messages import StorageLocation
+from app.features.backups.ownership import Claimant, ForeignLocation
+from app.features.backups.pieces import STATE, Identity, NotInBackup, Piece, chain_name
+from app.features.backups.storage import Storage
+from engine.core.clock import SECOND_US
+from engine.raft.membership import Membership
+
+OLD_RELEASE = Membership()
+ORIGINAL = Membership(cluster_id="original", log_id="log")
+RESTORED, SIBLING = ORIGINAL.successor(), ORIGINAL.successor()
+
+
+def write_chain(location, cluster, *seconds):
+    folder = location / chain_name(seconds[0] * SECOND_US)
+    folder.mkdir()
+    for second in seconds:
+        (folder / Piece(STATE, 0, second, second * SECOND_US).name).touch()
+    if cluster.log_id:
+        (folder / Identity(cluster.log_id).name).write_bytes(msgspec.json.encode(cluster))
+    return folder.name
+
+
+def storage_at(location, claimant=None):
+    return Storage(StorageLocation(path=str(location)), location, claimant)
+
+
+@pytest.mark.parametrize(
+    ("owner", "claimant"),
+    [
+        (ORIGINAL, Claimant(RESTORED)),
+        (ORIGINAL, Claimant(OLD_RELEASE)),
+        (RESTORED, Claimant(ORIGINAL, has_written=True)),
+        (None, Claimant(RESTORED, has_written=True)),
+        (None, Claimant(ORIGINAL)),
+    ],
+)
+def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
+    chain, storage = write_chain(tmp_path, OLD_RELEASE, 1), storage_at(tmp_path, claimant)
+    if owner:
+        storage.set_owner(owner)
+    files = sorted(storage.files())
+    for change in (
+        lambda: storage.put(tmp_path / files[0][0], "new"),
+        lambda: storage.discard(files[0][0]),
+        lambda: storage.remove(chain),
+    ):
+        with pytest.raises(ForeignLocation):
+            change()
+    assert sorted(storage.files()) == files
+
+
+def test_a_restored_cluster_claims_a_location_of_its_own(tmp_path):
+    (tmp_path / "notes.txt").touch()
+    storage = storage_at(tmp_path, Claimant(RESTORED))
+    storage.claim()
+    assert storage.check_owner() == RESTORED.cluster_id
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "first_ends"),
+    [(OLD_RELEASE, OLD_RELEASE, 9), (ORIGINAL, RESTORED, 9), (RESTORED, SIBLING, 4)],
+)
+def test_one_of_two_rival_chains_must_be_selected(tmp_path, first, second, first_ends):
+    common, storage = write_chain(tmp_path, OLD_RELEASE, 1, 2), storage_at(tmp_path)
+    rivals = write_chain(tmp_path, first, 3, first_ends), write_chain(tmp_path, second, 5, 6)
+    for selected in ("", "misspelled"):
+        with pytest.raises(NotInBackup, match=f"--chain {rivals[0]} .* or --chain {rivals[1]}"):
+            select_chains(storage, selected)
+    for rival in rivals:
+        assert [chain.name for chain in select_chains(storage, rival)] == [common, rival]
