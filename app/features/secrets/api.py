@@ -50,7 +50,7 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
 
 
 @router.post("/-/rotate-key", responses=errors(400, 409, 503))
-@needs("admin:cluster", everywhere=True)
+@needs("admin:cluster")
 async def rotate_encryption_key(request: Request, key: Key) -> Reply[EncryptionKeyRotation]:
     """Encrypt all secrets and passwords with a new key, and retire the old one.
 

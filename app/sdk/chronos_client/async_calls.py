@@ -342,6 +342,15 @@ class AsyncBackups(AsyncKind["types.BackupRequest", "types.BackupRequestPatch", 
         result: types.BackupStatus = await self._asks("GET", f"/api/v1/backups/{ref}/-/status")
         return result
 
+    async def take_over(
+        self, ref: str, *, idempotency_key: str | None = None
+    ) -> types.BackupStatus:
+        """Make this cluster the owner of the location. Its former owner stops writing to it."""
+        result: types.BackupStatus = await self._asks(
+            "POST", f"/api/v1/backups/{ref}/-/take-over", key=idempotency_key
+        )
+        return result
+
 
 class AsyncBalance(AsyncAsking):
     """The methods of `client.balance`."""
@@ -1103,6 +1112,13 @@ class AsyncDepots(AsyncKind["types.DepotRequest", "types.DepotRequestPatch", "ty
         node.
         """
         result: types.DepotStatus = await self._asks("GET", f"/api/v1/depots/{ref}/-/status")
+        return result
+
+    async def take_over(self, ref: str, *, idempotency_key: str | None = None) -> types.DepotStatus:
+        """Make this cluster the owner of the location. Its former owner stops writing to it."""
+        result: types.DepotStatus = await self._asks(
+            "POST", f"/api/v1/depots/{ref}/-/take-over", key=idempotency_key
+        )
         return result
 
 

@@ -340,6 +340,13 @@ class Backups(Kind["types.BackupRequest", "types.BackupRequestPatch", "types.Bac
         result: types.BackupStatus = self._asks("GET", f"/api/v1/backups/{ref}/-/status")
         return result
 
+    def take_over(self, ref: str, *, idempotency_key: str | None = None) -> types.BackupStatus:
+        """Make this cluster the owner of the location. Its former owner stops writing to it."""
+        result: types.BackupStatus = self._asks(
+            "POST", f"/api/v1/backups/{ref}/-/take-over", key=idempotency_key
+        )
+        return result
+
 
 class Balance(Asking):
     """The methods of `client.balance`."""
@@ -1087,6 +1094,13 @@ class Depots(Kind["types.DepotRequest", "types.DepotRequestPatch", "types.Depot"
         node.
         """
         result: types.DepotStatus = self._asks("GET", f"/api/v1/depots/{ref}/-/status")
+        return result
+
+    def take_over(self, ref: str, *, idempotency_key: str | None = None) -> types.DepotStatus:
+        """Make this cluster the owner of the location. Its former owner stops writing to it."""
+        result: types.DepotStatus = self._asks(
+            "POST", f"/api/v1/depots/{ref}/-/take-over", key=idempotency_key
+        )
         return result
 
 
