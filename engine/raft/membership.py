@@ -176,7 +176,7 @@ def open_membership(
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     inode = folder.stat().st_ino
     if not membership.version:
-        membership = replace(membership.successor(), parent_log_id=None)
+        membership = replace(membership.successor(), parent_log_id=None, restored_us=0)
     elif has_moved and stored.inode not in (0, inode):
         membership = membership.successor()
     elif has_moved and not membership.former_members:

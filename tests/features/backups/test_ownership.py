@@ -4,14 +4,18 @@ from __future__ import annotations
 
 import msgspec
 import pytest
+from typer.testing import CliRunner
 
+from app.cli.serve import app as chronos
 from app.features.backups.lineage import select_chains
 from app.features.backups.messages import StorageLocation
 from app.features.backups.ownership import Claimant, ForeignLocation
 from app.features.backups.pieces import STATE, Identity, NotInBackup, Piece, chain_name
 from app.features.backups.storage import Storage
 from engine.core.clock import SECOND_US
-from engine.raft.membership import Membership
+from engine.raft.membership import Membership, read_membership
+from tests.features.backups.test_continuous_integration import jobs_of
+from tests.kit.cluster import cluster, job, wait_for
 
 OLD_RELEASE = Membership()
 ORIGINAL = Membership(cluster_id="original", log_id="log")
@@ -76,3 +80,33 @@ def test_one_of_two_rival_chains_must_be_selected(tmp_path, first, second, first
             select_chains(storage, selected)
     for rival in rivals:
         assert [chain.name for chain in select_chains(storage, rival)] == [common, rival]
+
+
+@pytest.mark.slow
+def test_a_running_copy_leaves_the_backup_of_the_original_alone(tmp_path, monkeypatch):
+    monkeypatch.setenv("CHRONOS_CLUSTER__BACKUP_FOLDERS", f'["{tmp_path}"]')
+    location, status = tmp_path / "backup", "/api/v1/backups/night/-/status"
+
+    def restore(name, flag):
+        arguments = ["restore", str(location), "--data-dir", str(tmp_path / name), flag]
+        result = CliRunner().invoke(chronos, arguments)
+        assert result.exit_code == 0, result.output
+        return tmp_path / name
+
+    def wait_until_refused(node):
+        node.request("POST", "/api/v1/backups/night/-/run", json={})
+        wait_for(lambda: "take-over night" in str(node.status()["alarms"]), what="the alarm")
+
+    with cluster(tmp_path, 1) as nodes, cluster(tmp_path / "other", 1) as others:
+        original, copy = nodes.leader(), others.leader()
+        assert not read_membership(original.data_dir / "raft").membership.restored_us
+        original.request("POST", "/api/v1/jobs", json=job("real", original.url, enabled=False))
+        original.request("POST", "/api/v1/backups", json={"name": "night", "place": str(location)})
+        wait_for(lambda: original.request("GET", status)["checked_at"], what="a backup")
+        copy.kill()
+        copy.data_dir = restore("copy", "--new-region")
+        wait_for(copy.start().healthy, what="the copy")
+        copy.request("POST", "/api/v1/jobs", json=job("trial", copy.url, enabled=False))
+        wait_until_refused(copy)
+        assert jobs_of(restore("replacement", "--take-over")) == {"real"}
+        wait_until_refused(original)
