@@ -29,6 +29,7 @@ from app.config.values import (
     SenderNames,
     WebAddress,
     is_loopback,
+    split_address,
 )
 from engine.core.certificates import TlsFiles
 
@@ -62,6 +63,23 @@ class ListenerSettings(Section):
         return "listen" if self.listen else "address"
 
 
+def read_peers(path: Path) -> list[str]:
+    """Read a file with one Raft address on each line.
+
+    Raises:
+        ValueError: the file is unreadable or empty, or has an invalid address.
+    """
+    try:
+        peers = path.read_text(encoding="utf-8").split()
+    except OSError as error:
+        raise ValueError(f"{path} cannot be read: {error.strerror}") from None
+    if not peers:
+        raise ValueError(f"{path} is empty; list the Raft addresses of all nodes")
+    for peer in peers:
+        split_address(peer)
+    return peers
+
+
 class RaftSettings(ListenerSettings):
     """Raft consensus settings.
 
@@ -74,6 +92,7 @@ class RaftSettings(ListenerSettings):
 
     address: Address = "127.0.0.1:7000"
     peers: Addresses = ()
+    peers_file: Path | None = None
     secret: str = Field(default="", repr=False)
     secret_file: Path | None = None
     previous_secret: str = Field(default="", repr=False)
@@ -93,6 +112,11 @@ class RaftSettings(ListenerSettings):
     @model_validator(mode="before")
     @classmethod
     def _read_files(cls, value: object) -> object:
+        if isinstance(value, Mapping) and value.get("peers_file"):
+            if "peers" in value:  # takes precedence, as --standby requires
+                value = {**value, "peers_file": None}
+            else:
+                value = {**value, "peers": read_peers(Path(str(value["peers_file"])))}
         return with_secret(with_secret(value, "secret"), "previous_secret")
 
 

@@ -311,6 +311,10 @@ class Node:
             spawn("access-attempts", replication.attempts.run),
             *self._features.start_node_services(),
         ]
+        if peers_file := replication.config.cluster.raft.peers_file:
+            from app.node.peers_file import follow_peers_file
+
+            tasks.append(spawn("peers-file", partial(follow_peers_file, peers_file, self.raft)))
         if replication.tokens:
             tasks.append(spawn("peer-monitor", self._context.tasks.run))
         if replication.config.dispatcher.commands.modes:

@@ -60,7 +60,9 @@ def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
         if hello.name != member.name and current.find(hello.name) is None:
             yield current.with_member(replace(member, name=hello.name))
     yield from _changes_in_settings(leader, hellos)
-    if current.former_members or (len(current.voters) == 1 and leader.new_peers):
+    # A new peer that has not started yet may be a former member, which is added when it responds.
+    has_met_new_peers = leader.new_peers and leader.new_peers.issubset(hellos)
+    if current.former_members or (len(current.voters) == 1 and has_met_new_peers):
         yield replace(current, former_members=(), known_peers=tuple(sorted(leader.peers)))
 
 

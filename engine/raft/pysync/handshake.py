@@ -6,7 +6,7 @@ ignore, and a peer that sends none is accepted only while the cluster has no con
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, Final
 
 from msgspec.structs import replace
@@ -79,6 +79,13 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def release(self) -> None:
         self.is_standby = False
         self._review()
+
+    def set_peers(self, peers: Iterable[str]) -> None:
+        addresses = frozenset({self.selfNode.id, *peers})
+        # Until the log has members, the list at the start defines the quorum.
+        if addresses != self.configured_peers and self.committed.version:
+            self.configured_peers = addresses
+            self._update_links()
 
     # Links
 

@@ -10,7 +10,7 @@ import heapq
 import itertools
 import threading
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
@@ -277,6 +277,10 @@ class RaftNode:
 
         self._run_in_tick_thread(attempt)
         return outcome
+
+    def set_peers(self, peers: Iterable[str]) -> None:
+        """Replace the peers from the settings, as a restart with this list would."""
+        self._run_in_tick_thread(lambda: self._replica.set_peers(peers))
 
     def release(self) -> None:
         """End standby, so that this node acts as a cluster towards other nodes."""

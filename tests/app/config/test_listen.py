@@ -1,4 +1,4 @@
-"""A listener is private only if both its listening and its advertised address are on loopback."""
+"""Tests of a node's listening, advertised and peer addresses."""
 
 import pytest
 
@@ -32,3 +32,10 @@ def test_exposed_raft_needs_a_secret(listener: dict[str, str], key: str) -> None
 def test_two_servers_cannot_listen_on_one_port() -> None:
     with pytest.raises(InvalidDocument, match=r"server\.http\.listen already uses"):
         load_config(None, {"server": {"http": {"listen": "127.0.0.1:7000"}}})
+
+
+@pytest.mark.parametrize(("text", "reason"), [("", "is empty"), ("a:1\nb", "not an address")])
+def test_an_invalid_peers_file_is_refused(tmp_path, text: str, reason: str) -> None:
+    (tmp_path / "peers").write_text(text)
+    with pytest.raises(InvalidDocument, match=reason):
+        load_config(None, {"cluster": {"raft": {"peers_file": tmp_path / "peers"}}})
