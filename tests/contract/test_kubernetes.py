@@ -24,7 +24,7 @@ from tests.contract.test_dispatchers import DispatchHarness
 from tests.kit.cluster import wait_for
 from tests.kit.imports import plan
 from tests.kit.jobs import SECOND
-from tests.kit.servers.helm import ALL, CHART, of_kind, rendered
+from tests.kit.servers.helm import ALL, CHART, helm, of_kind, rendered
 from tests.kit.servers.kubernetes import CRONJOBS, Cluster
 
 pytestmark = pytest.mark.external
@@ -181,10 +181,22 @@ def test_the_api_server_accepts_the_chart(cluster: Cluster, values: dict[str, An
         if version == OPERATOR:
             continue
         root = f"apis/{version}" if "/" in version else f"api/{version}"
-        plural = f"{kind.removesuffix('y')}ies" if kind.endswith("y") else f"{kind}s"
+        plural = {"networkpolicy": "networkpolicies", "ingress": "ingresses"}.get(kind, f"{kind}s")
         path = f"{root}/namespaces/ops/{plural}"
         response = cluster.ask("POST", path, document, dryRun="All", fieldValidation="Strict")
         assert "warning" not in response.headers, response.headers["warning"]
+
+
+def test_helm_refuses_unsafe_upgrades(cluster: Cluster) -> None:
+    flags = (f"--kubeconfig={cluster.kubeconfig}", "--namespace=scaled", "--create-namespace")
+    assert helm("install", {"nodes": 5}, *flags).returncode == 0
+    assert "lose the quorum" in helm("upgrade", {"nodes": 2}, *flags).stderr
+    assert "whole cluster" in helm("upgrade", {"restore": {"snapshot": "a"}}, *flags).stderr
+    assert helm("upgrade", {"nodes": 3}, *flags).returncode == 0
+    path = "apis/apps/v1/namespaces/scaled/statefulsets/chronos/status"
+    two_have_left = {"status": {"replicas": 3, "readyReplicas": 1}}
+    cluster.ask("PUT", path, cluster.ask("GET", path).json() | two_have_left)
+    assert helm("upgrade", {"nodes": 1}, *flags).returncode == 0
 
 
 def test_the_chart_backup_takes_snapshots_and_prunes_old_ones(

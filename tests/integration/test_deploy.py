@@ -51,6 +51,7 @@ def test_the_chart_configures_each_node_separately(
     documents = rendered(values)
     file = tmp_path / "chronos.yaml"
     file.write_text(of_kind(documents, "ConfigMap", "chronos")["data"]["chronos.yaml"])
+    (tmp_path / "peers").write_text(of_kind(documents, "ConfigMap", "chronos")["data"]["peers"])
     (node,) = of_kind(documents, "StatefulSet")["spec"]["template"]["spec"]["containers"]
 
     def of_pod(name: str) -> Config:
@@ -59,6 +60,7 @@ def test_the_chart_configures_each_node_separately(
             for variable in node["env"]
         }
         environment["CHRONOS_CLUSTER__RAFT__SECRET_FILE"] = secret
+        environment["CHRONOS_CLUSTER__RAFT__PEERS_FILE"] = str(tmp_path / "peers")
         for part in ("CERT", "KEY"):  # these files do not exist here
             environment.pop(f"CHRONOS_SERVER__HTTP__TLS__{part}_FILE", None)
         return settings(monkeypatch, environment, file)
@@ -69,6 +71,26 @@ def test_the_chart_configures_each_node_separately(
     assert len(last.cluster.raft.peers) == values.get("nodes", 3) - 1
     assert last.history.retention.keep_days == (90 if values else None)
     assert last.auth.type == "api_key"
+
+
+def test_scaling_restarts_no_pod() -> None:
+    one, five = (of_kind(rendered({"nodes": count}), "StatefulSet")["spec"] for count in (1, 5))
+    assert one["template"] == five["template"]
+
+
+def test_reused_values_of_an_older_chart_need_no_new_defaults() -> None:
+    added = ("workers", "ingress", "restore", "envFrom", "affinity", "podLabels", "podAnnotations")
+    missing = dict.fromkeys((*added, "podSecurityContext", "terminationGracePeriodSeconds"))
+    assert rendered({"raftSecret": "given", **missing}) == rendered({"raftSecret": "given"})
+
+
+def test_autoscaled_workers_get_no_count_and_none_of_the_nodes_credentials() -> None:
+    workers = of_kind(rendered(ALL), "Deployment", "workers")["spec"]
+    assert "replicas" not in workers
+    pod = workers["template"]["spec"]
+    key, tls = (volume["secret"] for volume in pod["volumes"] if "secret" in volume)
+    assert (key["secretName"], [item["key"] for item in tls["items"]]) == ("worker", ["ca.crt"])
+    assert not pod["automountServiceAccountToken"]
 
 
 def test_the_manual_restores_a_snapshot_into_the_volume_that_a_single_node_mounts():
@@ -122,7 +144,7 @@ def test_compose_configures_each_node_separately(
         assert {peer.split(":")[0] for peer in config.cluster.raft.peers} == set(nodes) - {name}
 
 
-@pytest.mark.parametrize("unit", ["chronos.service", "chronos-worker.service"])
+@pytest.mark.parametrize("unit", sorted(path.name for path in DEPLOY.glob("systemd/*")))
 def test_systemd_verifies_the_units(tmp_path: Path, unit: str) -> None:
     text = (DEPLOY / "systemd" / unit).read_text()
     (tmp_path / unit).write_text(text.replace("/opt/chronos/bin/chronos", sys.executable))

@@ -17,7 +17,10 @@ HELM: Final = "kubernetes-helm=4.1.3"
 CHART: Final = ROOT / "data" / "deploy" / "helm" / "chronos"
 ALL: Final[dict[str, Any]] = {
     "nodes": 5,
-    "config": {"history": {"retention": {"keep": "90d"}}},
+    "config": {
+        "history": {"retention": {"keep": "90d"}},
+        "server": {"keda": {"address": "0.0.0.0:9090"}},
+    },
     "raftSecret": "given",
     "tls": {"secret": "certificate"},
     "storage": {"class": "fast"},
@@ -30,6 +33,13 @@ ALL: Final[dict[str, Any]] = {
     "env": [{"name": "OPS_KEY", "value": "k"}],
     "volumes": [{"name": "more", "emptyDir": {}}],
     "volumeMounts": [{"name": "more", "mountPath": "/more"}],
+    "podLabels": {"team": "ops"},
+    "podAnnotations": {"example.org/owner": "ops"},
+    "envFrom": [{"secretRef": {"name": "more"}}],
+    "terminationGracePeriodSeconds": 900,
+    "workers": {"enabled": True, "keySecret": "worker", "autoscaled": True},
+    "ingress": {"enabled": True, "apiHost": "api.test", "consoleHost": "ui.test", "tlsSecret": "a"},
+    "restore": {"backup": "s3://backups/chronos", "keySecret": "key"},
     "image": {"tag": "1", "pullSecrets": [{"name": "registry"}]},
 }
 """Values that enable every feature of the chart."""
@@ -40,12 +50,12 @@ def compose() -> str:
     return conda.program("docker-compose", "docker-compose=5.5.1")
 
 
-def helm(command: str, values: dict[str, Any]) -> subprocess.CompletedProcess[str]:
+def helm(command: str, values: dict[str, Any], *flags: str) -> subprocess.CompletedProcess[str]:
     """Run a Helm command on the chart with these values, as the release `chronos`."""
     program = conda.program("helm", HELM)
-    name = ["chronos"] if command == "template" else ["--strict"]
+    name = ["--strict"] if command == "lint" else ["chronos"]
     return subprocess.run(
-        [program, command, *name, str(CHART), "--values", "-"],
+        [program, command, *name, str(CHART), "--values", "-", *flags],
         input=yaml.safe_dump(values),
         capture_output=True,
         text=True,

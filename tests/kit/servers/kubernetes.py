@@ -77,7 +77,7 @@ class Cluster:
             self.port,
             folder / "api",
         )
-        access = folder / "kubeconfig"
+        self.kubeconfig = access = folder / "kubeconfig"
         access.write_text(self._access())
         self._manager = Server(
             [

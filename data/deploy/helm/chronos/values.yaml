@@ -6,8 +6,8 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []          # [{name: registry}]
 
-# Three nodes survive the loss of one, and five the loss of two. More nodes are not faster. Add or remove one at a time,
-# and after `helm upgrade` delete the old pods one by one, because nodes ignore peers with a different member list.
+# Three nodes survive the loss of one, and five the loss of two. More nodes are not faster. Add any number at once,
+# but keep a majority when you remove some; see docs/getting-started/install.md#change-the-number-of-nodes.
 nodes: 3
 
 # Settings for all nodes; see docs/reference/configuration.md. The chart sets names, addresses and directories.
@@ -16,6 +16,7 @@ config: {}
 
 # Additional environment variables and volumes for the nodes, such as secrets that `config` refers to.
 env: []
+envFrom: []
 volumes: []
 volumeMounts: []
 
@@ -41,15 +42,49 @@ resources:                 # 1 to 2.5 KB of memory for each job
 spread: {zones: ScheduleAnyway, machines: ScheduleAnyway}
 nodeSelector: {}
 tolerations: []
+affinity: {}
 priorityClassName: ""
+podLabels: {}
+podAnnotations: {}
+# `console` and `workers` accept the six values above too. They inherit only nodeSelector and tolerations.
+
+podSecurityContext: {}     # if set, replaces that of all pods, which run as user 10001
+terminationGracePeriodSeconds: 360  # keep it a minute above dispatcher.commands.drain_timeout
 
 serviceAccount: ""         # the nodes' service account, for jobs that authenticate with it; if empty, no token is mounted
 
 console:
   enabled: true
+  env: []
   resources:
     requests: {cpu: 100m, memory: 384Mi}
     limits: {memory: 1Gi}
+
+# A pool of workers, which run command jobs.
+workers:
+  enabled: false
+  keySecret: ""            # a Secret whose key `key` is an API key with the role `worker`
+  replicas: 1
+  autoscaled: false        # leaves the number of replicas to an autoscaler, and lets the nodes' serviceAccount set it
+  labels: {}               # the labels by which jobs select these workers; {pool: default} if empty
+  concurrency: 16          # commands per worker
+  image: ""                # an image built from that of the nodes, with the programs that your commands need
+  terminationGracePeriodSeconds: 360  # running commands get 20 seconds less to finish
+  serviceAccount: ""
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+  env: []
+  envFrom: []
+  volumes: []
+  volumeMounts: []
+
+ingress:
+  enabled: false           # also add the ingress controller to networkPolicy.from
+  className: ""
+  apiHost: ""
+  consoleHost: ""
+  tlsSecret: ""            # a certificate for these hosts
+  annotations: {}          # with tls.secret, add the annotation that makes your controller use HTTPS for its backends
 
 networkPolicy:
   enabled: true
@@ -69,5 +104,13 @@ backup:
   schedule: ""             # for example "0 3 * * *"; "" disables snapshots
   keep: 7
   class: ""                # the VolumeSnapshotClass; "" is the driver's default
+
+# Starts the cluster from a backup or a snapshot, once; see docs/operations/backup-and-restore.md#restore-in-kubernetes.
+restore:
+  backup: ""               # s3://BUCKET/PREFIX, or a path under one of volumeMounts
+  at: ""                   # a point in time of that backup; "" is the latest
+  keySecret: ""            # a Secret with the key `secrets.key`, which backups do not contain
+  env: []                  # variables for the restore only, such as AWS_ACCESS_KEY_ID
+  snapshot: ""             # the VolumeSnapshot from which you created the volume of pod 0
 
 clusterDomain: cluster.local

@@ -1,3 +1,5 @@
+{{- $config := deepCopy .Values.config }}
+{{- $_ := unset (($config.cluster).raft | default dict) "peers" -}}
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -5,7 +7,15 @@ metadata:
   labels: {{- include "chronos.labels" . | nindent 4 }}
 data:
   chronos.yaml: |
-    {{- toYaml .Values.config | nindent 4 }}
+    {{- toYaml $config | nindent 4 }}
+  # Running nodes reread this list. If it were in the pod template, a rollout would wait for the new pods to become
+  # ready, while they would wait for the old pods to list them.
+  peers: |
+    {{- range until (int .Values.nodes) }}
+    {{ include "chronos.name" $ }}-{{ . }}.{{ include "chronos.domain" $ }}:7000
+    {{- end }}
+  restore.py: |
+    {{- .Files.Get "files/restore.py" | nindent 4 }}
 {{- if not .Values.raftSecret }}
 {{- $name := printf "%s-raft" (include "chronos.name" .) }}
 {{- $old := lookup "v1" "Secret" .Release.Namespace $name }}

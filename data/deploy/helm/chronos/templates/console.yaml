@@ -11,29 +11,16 @@ spec:
     matchLabels: {{- include "chronos.selector" . | nindent 6 }}
       app.kubernetes.io/component: console
   template:
-    metadata:
-      labels: {{- include "chronos.labels" . | nindent 8 }}
-        app.kubernetes.io/component: console
+    metadata: {{- include "chronos.podMetadata" (list . "console" .Values.console dict) | nindent 6 }}
     spec:
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      securityContext: {{- include "chronos.podSecurity" . | nindent 8 }}
+      {{- include "chronos.podSpec" (list . .Values.console) | nindent 6 }}
       containers:
         - name: console
           {{- include "chronos.image" . | nindent 10 }}
           args:
             - console
             - --http=0.0.0.0:8501
-            - --url={{ include "chronos.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:8080
+            - --url={{ include "chronos.url" . }}
             {{- if .Values.tls.secret }}
             - --cert-file=/run/secrets/tls/tls.crt
             - --key-file=/run/secrets/tls/tls.key
@@ -43,6 +30,9 @@ spec:
             - {name: STREAMLIT_BROWSER_SERVER_ADDRESS, value: localhost}
             {{- if and .Values.tls.secret .Values.tls.ca }}
             - {name: CHRONOS_CA_FILE, value: /run/secrets/tls/{{ .Values.tls.ca }}}
+            {{- end }}
+            {{- with .Values.console.env }}
+            {{- toYaml . | nindent 12 }}
             {{- end }}
           ports: [{name: http, containerPort: 8501}]
           startupProbe:

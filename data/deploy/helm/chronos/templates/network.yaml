@@ -14,7 +14,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "chronos.selector" . | nindent 14 }}
               app.kubernetes.io/component: node
-    - ports: [{port: 8080}, {port: 8501}]
+    - ports: [{port: 8080}, {port: 8501}{{- with include "chronos.kedaPort" . }}, {port: {{ . }}}{{ end }}]
       from:
         - podSelector: {}
         {{- with .Values.networkPolicy.from }}

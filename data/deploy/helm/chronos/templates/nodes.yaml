@@ -1,14 +1,12 @@
 {{- $name := include "chronos.name" . }}
-{{- $domain := printf "%s-nodes.%s.svc.%s" $name .Release.Namespace .Values.clusterDomain }}
-{{- $peers := list }}
-{{- range until (int .Values.nodes) }}
-{{- $peers = append $peers (printf "%s-%d.%s:7000" $name . $domain) }}
-{{- end }}
+{{- $restore := include "chronos.restore" . }}
+{{- include "chronos.checkUpgrade" . }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "chronos.labels" . | nindent 4 }}
+  annotations: {chronos/restore: {{ quote $restore }}}
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.nodes }}
@@ -19,29 +17,10 @@ spec:
     matchLabels: {{- include "chronos.selector" . | nindent 6 }}
       app.kubernetes.io/component: node
   template:
-    metadata:
-      labels: {{- include "chronos.labels" . | nindent 8 }}
-        app.kubernetes.io/component: node
-      annotations:
-        checksum/config: {{ toYaml .Values.config | sha256sum }}
+    {{- $checksum := dict "checksum/config" (toYaml .Values.config | sha256sum) }}
+    metadata: {{- include "chronos.podMetadata" (list . "node" .Values $checksum) | nindent 6 }}
     spec:
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.serviceAccount }}
-      serviceAccountName: {{ . }}
-      {{- end }}
-      automountServiceAccountToken: {{ not (empty .Values.serviceAccount) }}
-      enableServiceLinks: false
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "chronos.podSpec" (list . .Values) | nindent 6 }}
       topologySpreadConstraints:
         {{- range $key, $how := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.machines }}
         - topologyKey: {{ $key }}
@@ -52,36 +31,43 @@ spec:
               app.kubernetes.io/component: node
         {{- end }}
       # On SIGTERM, a node transfers leadership, finishes its attempts in progress and exits.
-      terminationGracePeriodSeconds: 360
-      securityContext: {{- include "chronos.podSecurity" . | nindent 8 }}
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds | default 360 }}
+      {{- if $restore }}
+      initContainers:
+        - name: restore
+          {{- include "chronos.image" . | nindent 10 }}
+          command: [python3, /etc/chronos/restore.py]
+          env: {{- include "chronos.nodeEnv" . | nindent 12 }}
+            - {name: RESTORE_ID, value: {{ quote $restore }}}
+            - {name: RESTORE_BACKUP, value: {{ .Values.restore.backup | default "" | quote }}}
+            - {name: RESTORE_AT, value: {{ .Values.restore.at | default "" | quote }}}
+            - {name: RESTORE_KEY, value: {{ if .Values.restore.keySecret }}/run/secrets/restore/secrets.key{{ else }}""{{ end }}}
+            {{- with .Values.restore.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+          envFrom: {{ .Values.envFrom | default list | toJson }}
+          resources: {{- toYaml .Values.resources | nindent 12 }}
+          securityContext: {{- include "chronos.security" . | nindent 12 }}
+          volumeMounts: {{- include "chronos.nodeMounts" . | nindent 12 }}
+            {{- if .Values.restore.keySecret }}
+            - {name: restore-key, mountPath: /run/secrets/restore, readOnly: true}
+            {{- end }}
+      {{- end }}
       containers:
         - name: node
           {{- include "chronos.image" . | nindent 10 }}
+          # The API listens on all addresses of the pod's IP family, so that port forwarding reaches it.
+          command:
+            - sh
+            - -c
+            - |
+              case "$POD_IP" in *:*) all="[::]:8080" ;; *) all="0.0.0.0:8080" ;; esac
+              export CHRONOS_SERVER__HTTP__LISTEN="${CHRONOS_SERVER__HTTP__LISTEN:-$all}"
+              exec chronos "$@"
+            - chronos
           args: [serve, --config, /etc/chronos/chronos.yaml]
-          env:
-            - name: POD
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: CHRONOS_CLUSTER__NODE_ID, value: $(POD)}
-            - {name: CHRONOS_CLUSTER__DATA_DIR, value: /var/lib/chronos/node}
-            - {name: CHRONOS_CLUSTER__RAFT__ADDRESS, value: "$(POD).{{ $domain }}:7000"}
-            - {name: CHRONOS_CLUSTER__RAFT__PEERS, value: {{ join "," $peers | quote }}}
-            - {name: CHRONOS_CLUSTER__RAFT__SECRET_FILE, value: /run/secrets/chronos/raft}
-            - {name: CHRONOS_SERVER__HTTP__ADDRESS, value: "$(POD).{{ $domain }}:8080"}
-            # For chronosctl in this container.
-            - {name: CHRONOS_URL, value: "{{ include "chronos.scheme" . }}://$(POD).{{ $domain }}:8080"}
-            {{- if .Values.tls.secret }}
-            - {name: CHRONOS_SERVER__HTTP__TLS__CERT_FILE, value: /run/secrets/tls/tls.crt}
-            - {name: CHRONOS_SERVER__HTTP__TLS__KEY_FILE, value: /run/secrets/tls/tls.key}
-            {{- if .Values.tls.ca }}
-            - {name: CHRONOS_CA_FILE, value: /run/secrets/tls/{{ .Values.tls.ca }}}
-            {{- end }}
-            {{- end }}
-            {{- if .Values.monitoring.enabled }}
-            - {name: CHRONOS_METRICS__PROMETHEUS__PUBLIC, value: "true"}
-            {{- end }}
-            {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          env: {{- include "chronos.nodeEnv" . | nindent 12 }}
+          envFrom: {{ .Values.envFrom | default list | toJson }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: raft, containerPort: 7000}
@@ -103,23 +89,16 @@ spec:
           lifecycle: {preStop: {exec: {command: [sleep, "3"]}}}
           resources: {{- toYaml .Values.resources | nindent 12 }}
           securityContext: {{- include "chronos.security" . | nindent 12 }}
-          volumeMounts:
-            - {name: data, mountPath: /var/lib/chronos}
-            - {name: config, mountPath: /etc/chronos, readOnly: true}
-            - {name: raft, mountPath: /run/secrets/chronos, readOnly: true}
-            - {name: tmp, mountPath: /tmp}
-            {{- if .Values.tls.secret }}
-            - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
-            {{- end }}
-            {{- with .Values.volumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          volumeMounts: {{- include "chronos.nodeMounts" . | nindent 12 }}
       volumes:
         - {name: config, configMap: {name: {{ $name }}}}
         - {name: raft, secret: {secretName: {{ .Values.raftSecret | default (printf "%s-raft" $name) }}, defaultMode: 0440}}
         - {name: tmp, emptyDir: {}}
         {{- if .Values.tls.secret }}
         - {name: tls, secret: {secretName: {{ .Values.tls.secret }}, defaultMode: 0440}}
+        {{- end }}
+        {{- with (.Values.restore).keySecret }}
+        - {name: restore-key, secret: {secretName: {{ . }}, defaultMode: 0440, optional: true}}
         {{- end }}
         {{- with .Values.volumes }}
         {{- toYaml . | nindent 8 }}
@@ -158,7 +137,11 @@ metadata:
 spec:
   selector: {{- include "chronos.selector" . | nindent 4 }}
     app.kubernetes.io/component: node
-  ports: [{name: http, port: 8080, targetPort: http}]
+  ports:
+    - {name: http, port: 8080, targetPort: http}
+    {{- with include "chronos.kedaPort" . }}
+    - {name: keda, port: {{ . }}}
+    {{- end }}
 {{- if gt (int .Values.nodes) 1 }}
 ---
 apiVersion: policy/v1
