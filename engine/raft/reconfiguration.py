@@ -17,7 +17,7 @@ Hellos = Mapping[str, Hello]
 
 def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
     """Return why a leader must not write a membership now, or "" if it may."""
-    current = leader.committed
+    current = leader.latest
     same_log = {address for address, hello in hellos.items() if hello.log_id == leader.log_id}
     if not wanted.log_id or (current.version == 1 and not wanted.voters <= same_log):
         return (
@@ -45,7 +45,7 @@ def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
 
 def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
     """Yield the memberships that a leader should write without a request, most urgent first."""
-    current = leader.committed
+    current = leader.latest
     if not current.version:
         yield from _first_membership(leader, hellos)
         return
@@ -81,7 +81,7 @@ def _first_membership(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
 
 def _changes_in_settings(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
     """Yield the changes that follow from `cluster.raft.peers`. One node's typo causes none."""
-    current = leader.committed
+    current = leader.latest
     static = {member.address for member in current.members if member.is_static}
     voters = static & current.voters
     lists = {

@@ -34,6 +34,8 @@ def render(console: Console) -> None:
             st.dialog("Release this node?")(release)(console)
         if len(status["nodes"]) > 1:
             _offer_handover(console, status)
+            if st.button("Remove node", icon=":material/remove_circle:"):
+                st.dialog("Remove a node?")(remove_node)(console, status["nodes"])
     _live(console)
 
 
@@ -55,13 +57,27 @@ def release(console: Console) -> None:
             st.rerun()
 
 
+def remove_node(console: Console, nodes: list[dict[str, Any]]) -> None:
+    """Ask which node to remove. It is identified by its address, because names are reused."""
+    labels = {node["address"]: f"{node['node_id']} ({node['role']})" for node in nodes}
+    address = st.selectbox("Node", labels, None, format_func=labels.__getitem__, key="remove_node")
+    st.caption(
+        "The node stops serving requests, and can then be shut down. The removal is refused if "
+        "the remaining nodes would have no quorum."
+    )
+    if st.button("Remove", type="primary", disabled=address is None) and address:
+        remove = functools.partial(console.client.cluster.remove_member, address)
+        if console.attempt(remove, "The node was removed") is not None:
+            st.rerun()
+
+
 def _offer_handover(console: Console, status: types.ClusterStatus) -> None:
     """Show the leadership handover button, enabled if there is a leader and a successor."""
     leader = status["leader"]
     successors = [
         node["node_id"]
         for node in status["nodes"]
-        if node["connected"] and node["node_id"] != leader
+        if node["role"] == "follower" and node["node_id"] != leader
     ]
     is_clicked = st.button(
         "Hand over leadership",
@@ -195,8 +211,11 @@ def _live(console: Console) -> None:
             "disk accepts writes again.",
             icon=":material/database_off:",
         )
-    with card("Members", f"as reported by {plain(status['node_id'])}", key="nodes"):
+    cluster = f"of cluster {status['cluster_id']}, " if status.get("cluster_id") else ""
+    with card("Members", f"{cluster}as reported by {plain(status['node_id'])}", key="nodes"):
         nodes = status["nodes"]
+        for node in nodes:
+            _show_progress(node)
         table = pd.DataFrame(
             {
                 "node": [node["node_id"] for node in nodes],
@@ -218,8 +237,8 @@ def _live(console: Console) -> None:
             placeholder="–",
             column_config={
                 "role": st.column_config.MultiselectColumn(
-                    options=["leader", "follower", "unreachable"],
-                    color=["violet", "gray", "red"],
+                    options=["leader", "follower", "learner", "unreachable"],
+                    color=["violet", "gray", "blue", "red"],
                 ),
                 "lag": st.column_config.Column(help="Log entries that the node has yet to copy."),
                 "clock": "clock offset",
@@ -227,9 +246,21 @@ def _live(console: Console) -> None:
         )
     if len(status["nodes"]) == 1:
         st.markdown(
-            "This cluster has one node, so there is no failover and no other node to "
-            "hand leadership over to. `chronos cluster` starts three nodes on this "
-            "machine."
+            "This cluster has one node, so there is no failover. You can "
+            f"{manual_link('operations/membership#add-a-node', 'add nodes')} without losing jobs "
+            "or history."
+        )
+
+
+def _show_progress(node: dict[str, Any]) -> None:
+    """Show how far a node that is joining or catching up has come."""
+    is_joining, progress = not node.get("voter", True), node.get("progress")
+    if is_joining or progress:
+        waiting = "copying the log" if node["connected"] else "waiting for it to connect"
+        st.info(
+            f"**{plain(node['node_id'])}** is {'joining' if is_joining else 'catching up'}: "
+            f"{plain(progress or waiting)}.",
+            icon=":material/sync:",
         )
 
 

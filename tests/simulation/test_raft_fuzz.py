@@ -12,6 +12,8 @@ import pysyncobj.syncobj
 import pytest
 
 from engine.raft.pysync import disk
+from engine.raft.pysync.members import Members
+from tests.simulation.raft_sim.membership import ChangingWorld
 from tests.simulation.raft_sim.world import World, broken_by, simulated
 
 SEEDS = int(os.environ.get("CHRONOS_SEEDS", "60"))
@@ -72,3 +74,16 @@ def test_clocks_are_wrong_in_many_seeds(scratch: Any) -> None:
         if apart > 3:
             break
     assert apart > 3
+
+
+@pytest.mark.parametrize("third", range(3))
+def test_no_seed_with_membership_changes_violates_an_invariant(third: int, scratch: Any) -> None:
+    for seed in range(FIRST + third, FIRST + SEEDS, 3):
+        violation = broken_by(seed, next(scratch), ChangingWorld)
+        assert violation is None, f"python -m tests.simulation membership --seed {seed}"
+
+
+def test_changes_that_are_not_serialized_lose_a_commit(scratch: Any, monkeypatch) -> None:
+    monkeypatch.setattr(Members, "is_changing_members", lambda _: False)
+    violations = (broken_by(seed, next(scratch), ChangingWorld) or "" for seed in range(300))
+    assert any("committed entry" in text or "diverged at" in text for text in violations)

@@ -156,6 +156,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         elif should_adopt(own, peer):
             if own.is_empty and own.log_id != peer.log_id:
                 self.begin_rejoin(f"{peer.address} lists it as a member")
+            if peer.committed != self.latest:
+                self.step_down()  # its votes and acknowledgements came from other majorities
             self._commit_membership(peer.committed)
         is_follower = peer.address in self.latest.addresses and peer.log_id == own.log_id
         if self._isLeader() and is_follower and peer.term > own.term and peer.latest == own.latest:

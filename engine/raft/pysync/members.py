@@ -110,8 +110,6 @@ class Members(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _commit_membership(self, membership: Membership) -> None:
         """Store a committed membership, from this node's log or from a peer."""
-        if membership != self.latest:
-            self.step_down()  # votes and acknowledgements so far came from other majorities
         members = (m.name if m.is_voter else f"{m.name} (learner)" for m in membership.members)
         log.info("members of the cluster %s: %s", membership.cluster_id, ", ".join(members))
         self._store_membership(replace(self.stored, membership=membership))

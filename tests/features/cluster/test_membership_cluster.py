@@ -1,84 +1,99 @@
-"""The procedures that `chronosctl cluster join` and `leave` print, step by step."""
+"""Changes of members on real processes, while jobs fire every second."""
 
 from __future__ import annotations
 
-from pathlib import Path
-
-import httpx
 import pytest
 
-from tests.cluster.job_load import check_nothing_missed, start_jobs, stop_jobs, wait_until_caught_up
+from tests.cluster.job_load import JOBS, check_nothing_missed, start_jobs, stop_jobs
 from tests.kit.cluster import Cluster, Node, cluster, free_ports, target, wait_for
+from tests.kit.machines import open_site
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
 
-def test_a_node_joins_and_leaves_while_jobs_fire(tmp_path: Path) -> None:
+def test_grow_to_five_replace_the_leader_and_shrink_to_three(tmp_path):
+    with target() as sink, open_site(tmp_path) as site:
+        nodes = Cluster(tmp_path, 0)
+        nodes.nodes = site.machines
+        token = site.machine("n1").init().printed_token()
+        start_jobs(nodes, sink.url)
+        wait_for_fires(sink)
+
+        for names in (("n2", "n3"), ("n4", "n5")):
+            for name in names:
+                site.machine(name).join(token)
+            wait_for_members(nodes)
+            wait_for_fires(sink)
+
+        lost = nodes.leader()
+        token = lost.create_token()
+        lost.kill()
+        site.machine(lost.name).join(token, "--replace")
+        wait_for_members(nodes)
+        wait_for_fires(sink)
+
+        for choose in (nodes.leader, lambda: nodes.followers()[0]):
+            leaving = choose()
+            leaving.request("DELETE", f"/api/v1/cluster/members/{leaving.name}")
+            leaving.wait_for_output("was removed from the cluster")
+            assert leaving.stop() == 0
+            wait_for_members(nodes)
+            wait_for_fires(sink)
+
+        assert len(nodes.up()) == 3
+        check_runs(nodes, sink)
+
+
+def test_the_released_procedure_of_editing_peers(tmp_path):
     with target() as sink, cluster(tmp_path, 3) as nodes:
         start_jobs(nodes, sink.url)
-        wait_for(lambda: len(sink.arrivals) > 20, what="the first fires")
+        wait_for_fires(sink)
         http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
-        new = Node("n4", tmp_path / "n4", http, raft)
-        new.peers = [node.raft for node in nodes.nodes]
+        new = Node("n4", tmp_path / "n4", http, raft, [node.raft for node in nodes.nodes])
+        old = leader_last(nodes)
+        nodes.nodes.append(new.start())
+        for node in old:
+            restart(node, [*node.peers, new.raft])
+        wait_for_members(nodes)
 
-        new.start()  # steps 1 and 2: the new peer list and the new node
-        wait_for(lambda: "knows no leader" in health_problem(new), what="nobody hears it yet")
-        for node in leader_last(nodes):  # step 3: restart the others one at a time
-            assert node.stop() == 0
-            node.peers.append(new.raft)
-            node.start()
-            wait_until_caught_up(nodes, node)
-        nodes.nodes.append(new)
-        wait_for(new.healthy, what="4: the new node takes part")
-        wait_for(nodes.settled, what="it has all, the past too")
-        assert {row["address"] for row in new.status()["nodes"]} == {n.raft for n in nodes.nodes}
-        first = nodes.nodes[0]  # jobs keep firing between the two requests
-        wait_for(lambda: new.executions() == first.executions(), what="it tells what others do")
-
-        leaving = nodes.nodes[0]
-        if nodes.leader() is leaving:  # step 2: it gives up leadership but stays up
-            wait_for(lambda: handed_over(nodes, leaving), what="another leads")
-        nodes.nodes.remove(leaving)
-        for node in leader_last(nodes):  # step 3
-            assert node.stop() == 0
-            node.peers.remove(leaving.raft)
-            node.start()
-            wait_until_caught_up(nodes, node)
-        if any(node.raft < leaving.raft for node in nodes.nodes):  # addresses decide who dials
-            wait_for(
-                lambda: any(reports_unknown_peer(n, leaving) for n in nodes.nodes),
-                what="it is told of",
-            )
-        wait_for(lambda: health_problem(leaving), what="the one that left knows no leader")
-        assert leaving.stop() == 0  # step 4
-
-        stop_jobs(nodes)
-        check_nothing_missed(sink.arrivals)
-        wait_for(nodes.settled, what="all at one index")
-        first, *others = [node.executions() for node in nodes.nodes]
-        assert all(history == first for history in others)
+        leaving, *remaining = leader_last(nodes)
+        for node in remaining:
+            restart(node, [peer for peer in node.peers if peer != leaving.raft])
+        wait_for(lambda: "was removed from the cluster" in leaving.log())
+        assert leaving.stop() == 0
+        wait_for_members(nodes)
+        check_runs(nodes, sink)
 
 
-def leader_last(nodes: Cluster) -> list[Node]:
+def wait_for_fires(sink):
+    count = len(sink.arrivals) + 2 * JOBS
+    wait_for(lambda: len(sink.arrivals) >= count, what="more fires")
+
+
+def wait_for_members(nodes):
+    """Wait until each running node sees exactly the running nodes, as voters."""
+    expected = {(node.raft, True) for node in nodes.up()}
+    for node in nodes.up():
+        wait_for(node.healthy, what=f"{node.data_dir} is healthy")
+        wait_for(
+            lambda n=node: {(m["address"], m["voter"]) for m in n.status()["nodes"]} == expected
+        )
+
+
+def check_runs(nodes, sink):
+    stop_jobs(nodes)
+    check_nothing_missed(sink.arrivals)
+    wait_for(nodes.settled, what="all at one index")
+    for node in nodes.up():
+        assert {run["id"] for run in node.executions()} >= {sent.key for sent in sink.arrivals}
+
+
+def leader_last(nodes):
     leader = nodes.leader()
     return [node for node in nodes.nodes if node is not leader] + [leader]
 
 
-def handed_over(nodes: Cluster, node: Node) -> bool:
-    node.request("POST", "/api/v1/cluster/transfer", json={"to": None})
-    return nodes.leader() is not node
-
-
-def reports_unknown_peer(node: Node, peer: Node) -> bool:
-    return any(alarm.startswith(peer.raft) for alarm in node.status()["alarms"])
-
-
-def health_problem(node: Node) -> str:
-    """Return why the node is unhealthy, or "" if it is healthy or unreachable."""
-    try:
-        response = httpx.get(f"{node.url}/health", timeout=10)
-    except httpx.HTTPError:
-        return ""
-    return (
-        "" if response.status_code == 200 else str(response.json()["error"]["details"][0]["reason"])
-    )
+def restart(node, peers):
+    assert node.stop() == 0
+    node.peers = peers
+    wait_for(node.start().healthy, what=f"{node.name} is back")

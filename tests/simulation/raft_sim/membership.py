@@ -24,7 +24,7 @@ class ChangingWorld(World):
         self.terms: dict[int, int] = {}  # of committed entries, by index
         super().__init__(seed, folder, clock, disks, "ABCDE")
         self.wrong_clocks = []  # a node that is alone cannot know the true time
-        self.harshness /= 4  # changes need a leader
+        self.harshness /= 2  # changes need a leader
 
     @property
     def membership(self) -> Membership:
@@ -68,6 +68,8 @@ class ChangingWorld(World):
         leader = self.rng.choice(leaders)
         nodes = self.rng.sample(self.names, self.rng.choice((1, 1, 2, 3)))
         if self.rng.random() < 0.2:  # the network splits at the worst moment
+            others = sorted(self.replicas[leader].latest.voters - {leader})
+            nodes = self.rng.sample(others, self.rng.randint(len(others) // 2, len(others)))
             for a, b in self.pairs():
                 if (a in nodes) != (b in nodes):
                     self.blocked.add(frozenset((a, b)))
@@ -80,7 +82,10 @@ class ChangingWorld(World):
         """Check that no committed membership or entry is ever replaced or missing on a leader."""
         for name, replica in self.replicas.items():
             committed, first = replica.committed, replica.journal[0][1]
-            if committed.version and self.versions.setdefault(committed.version, committed) != committed:
+            if (
+                committed.version
+                and self.versions.setdefault(committed.version, committed) != committed
+            ):
                 raise Broken(f"two different memberships of version {committed.version}")
             if replica.stored.is_diverged:
                 raise Broken(f"{name} has diverged")

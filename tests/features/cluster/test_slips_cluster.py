@@ -1,0 +1,249 @@
+"""An operator's slips with data directories and peers. Each is refused or harmless.
+
+Slips with join tokens are in `tests/features/setup`.
+"""
+
+from __future__ import annotations
+
+import shutil
+import subprocess
+import sys
+from dataclasses import replace
+
+import httpx
+import pytest
+
+from tests.cluster.job_load import check_nothing_missed, start_jobs
+from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, free_ports, job, target, wait_for
+
+pytestmark = [pytest.mark.cluster, pytest.mark.slow]
+
+
+@pytest.fixture
+def sink():
+    with target() as server:
+        yield server
+
+
+@pytest.fixture
+def machines(tmp_path):
+    """Three nodes that list each other, and have not started."""
+    nodes = Cluster(tmp_path, 3, secret="sixteen characters")
+    yield nodes
+    for node in nodes.up():
+        node.kill()
+
+
+@pytest.fixture
+def nodes(machines, sink):
+    """Three running nodes, with a job that fires every second."""
+    machines.start()
+    start_jobs(machines, sink.url, 1)
+    for node in machines.nodes:
+        file = node.data_dir / "raft/membership.json"
+        wait_for(lambda file=file: file.exists() and '"version": 2' in file.read_text())
+        wait_for(lambda node=node: job_names(node) == {"j0"})
+    return machines
+
+
+def chronos(node, *arguments):
+    command = [sys.executable, "-m", "app.cli.serve", *arguments, "--data-dir", node.data_dir]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+
+def back_up(node):
+    node.stop()
+    archive = node.data_dir.with_suffix(".tar.gz")
+    chronos(node, "backup", archive).check_returncode()
+    return archive
+
+
+def job_names(node):
+    return {item["name"] for item in node.request("GET", "/api/v1/jobs")["jobs"]}
+
+
+def wait_for_refusal(node, text):
+    def is_refused():
+        try:
+            response = HTTP.get(f"{node.url}/health")
+        except httpx.HTTPError:
+            return False
+        return response.status_code == 503 and text in response.text
+
+    wait_for(is_refused, what=f"{node.data_dir}: {text}")
+
+
+def wait_for_alarm(node, text):
+    wait_for(lambda: any(text in alarm for alarm in node.status()["alarms"]), what=text)
+
+
+def wait_for_voters(node, count):
+    wait_for(node.healthy, what=f"{node.data_dir} is healthy")
+    wait_for(lambda: [member["voter"] for member in node.status()["nodes"]] == [True] * count)
+
+
+def check_does_not_start(node, text):
+    before = {path: path.read_bytes() for path in node.data_dir.glob("raft/*")}
+    assert node.start().process.wait(PATIENCE_S) == 1
+    node.process = None
+    assert text in node.log()
+    assert {path: path.read_bytes() for path in node.data_dir.glob("raft/*")} == before
+
+
+def check_keeps_firing(sink):
+    count = len(sink.arrivals) + 2
+    wait_for(lambda: len(sink.arrivals) >= count, what="more fires")
+    check_nothing_missed(sink.arrivals, 1)
+
+
+def start_alone(node):
+    peers, node.peers = node.peers, []
+    wait_for(node.start().healthy)
+    node.peers = peers
+
+
+def test_one_node_grows_to_three_by_editing_peers(machines, sink):
+    first, *empty = machines.nodes
+    start_alone(first)
+    start_jobs(machines, sink.url, 1)
+    for node in empty:
+        wait_for_refusal(node.start(), "is waiting to be added")
+    first.stop()
+    wait_for_voters(first.start(), 3)
+    assert [job_names(node) for node in empty] == [{"j0"}] * 2
+    check_keeps_firing(sink)
+
+
+def test_empty_peers_have_already_formed_their_own_cluster(machines, sink):
+    first, *empty = machines.nodes
+    start_alone(first)
+    start_jobs(machines, sink.url, 1)
+    first.stop()
+    for node in empty:
+        node.start()
+    wait_for(lambda: all(node.healthy() for node in empty))
+    wait_for_refusal(first.start(), "to keep this node's data")
+    wait_for_alarm(empty[0], "belongs to another cluster")
+    for node in machines.nodes:
+        node.kill()
+    start_alone(first)
+    assert job_names(first) == {"j0"}
+
+
+def test_a_member_is_started_in_wrong_ways(nodes, sink, tmp_path):
+    follower, other = nodes.followers()
+    follower.stop()
+    unused = f"127.0.0.1:{free_ports(1)[0]}"
+    check_does_not_start(replace(follower, flags=("--standby",)), "cannot be started on standby")
+    copy = shutil.copytree(follower.data_dir, tmp_path / "copy")
+    check_does_not_start(replace(follower, data_dir=copy, raft=unused), f"started at {unused}")
+    assert "may still have a majority" in chronos(follower, "recover").stderr
+    for peers in ([], [other.raft], [other.raft, unused]):
+        follower.peers = peers
+        wait_for_voters(follower.start(), 3)
+        check_keeps_firing(sink)
+        wait_for_voters(other, 3)
+        follower.stop()
+
+
+def test_a_member_returns_with_an_old_copy_of_its_disk(nodes, sink, tmp_path):
+    follower = nodes.followers()[0]
+    follower.stop()
+    copy = shutil.copytree(follower.data_dir, tmp_path / "copy")
+    wait_for(follower.start().healthy)
+    follower.request("POST", "/api/v1/jobs", json=job("new", sink.url, enabled=False))
+    follower.stop()
+    follower.data_dir = copy
+    wait_for(follower.start().healthy)
+    assert job_names(follower) == {"j0", "new"}
+    check_keeps_firing(sink)
+
+
+def test_a_disk_from_before_the_cluster_grew_returns(machines, tmp_path):
+    first = machines.nodes[0]
+    start_alone(first)
+    first.stop()
+    copy = shutil.copytree(first.data_dir, tmp_path / "copy")
+    wait_for_refusal(first.start(), "has not reached its new peers")
+    for node in machines.nodes[1:]:
+        wait_for(node.start().healthy)
+    wait_for_voters(first, 3)
+    first.stop()
+    first.data_dir = copy
+    wait_for_refusal(first.start(), "outdated copy of its data")
+    assert machines.leader() is not first
+
+
+def test_old_nodes_return_after_a_restore(nodes, sink):
+    restored, *old = nodes.nodes
+    archive = back_up(restored)
+    nodes.stop()
+    chronos(restored, "restore", archive, "--replace").check_returncode()
+    start_alone(restored)
+    restored.request("POST", "/api/v1/jobs", json=job("new", sink.url, enabled=False))
+    for node in old:
+        wait_for_refusal(node.start(), "a restore or recovery has replaced")
+    wait_for_alarm(restored, "belongs to another cluster")
+    assert job_names(restored) == {"j0", "new"}
+    assert not any(node.healthy() for node in old)
+
+
+def test_two_restores_at_once_become_one_cluster(nodes):
+    first, second, third = nodes.nodes
+    archive = back_up(first)
+    nodes.stop()
+    for node in (first, second):
+        chronos(node, "restore", archive, "--replace").check_returncode()
+    shutil.rmtree(third.data_dir)
+    first.start()
+    second.start()
+    wait_for_voters(first, 2)
+    wait_for_voters(third.start(), 3)
+    assert len({node.status()["cluster_id"] for node in nodes.nodes}) == 1
+    assert job_names(third) == {"j0"}
+
+
+def test_one_member_is_restored_while_its_cluster_runs(nodes, sink):
+    follower = nodes.followers()[0]
+    identifier = follower.status()["cluster_id"]
+    chronos(follower, "restore", back_up(follower), "--replace").check_returncode()
+    wait_for_voters(follower.start(), 3)
+    assert follower.status()["cluster_id"] == identifier
+    check_keeps_firing(sink)
+
+
+def test_a_removal_that_loses_the_quorum_and_a_removed_node_that_returns(nodes, sink):
+    dead, alive = nodes.followers()
+    dead.kill()
+    wait_for(lambda: not all(node["connected"] for node in nodes.leader().status()["nodes"]))
+    with pytest.raises(AssertionError, match="would lose its quorum"):
+        alive.request("DELETE", f"/api/v1/cluster/members/{alive.name}")
+    alive.request("DELETE", f"/api/v1/cluster/members/{dead.name}")
+    wait_for_refusal(dead.start(), "was removed from the cluster")
+    check_keeps_firing(sink)
+    wait_for_voters(alive, 2)
+
+    dead.kill()
+    shutil.rmtree(dead.data_dir)
+    dead.name = alive.name
+    wait_for_refusal(dead.start(), "is waiting to be added")
+    wait_for_alarm(alive, "has the same node ID as")
+
+
+def test_one_survivor_recovers_and_the_others_join(nodes):
+    survivor, *lost = nodes.nodes
+    identifier = survivor.status()["cluster_id"]
+    for node in lost:
+        node.kill()
+        shutil.rmtree(node.data_dir)
+    wait_for_refusal(survivor, "knows no leader")
+    survivor.kill()
+    chronos(survivor, "recover").check_returncode()
+    wait_for_voters(survivor.start(), 1)
+    with pytest.raises(AssertionError, match="last node cannot be removed"):
+        survivor.request("DELETE", f"/api/v1/cluster/members/{survivor.name}")
+    for node in lost:
+        wait_for(node.start().healthy)
+        assert job_names(node) == {"j0"}
+    wait_for_voters(survivor, 3)
+    assert survivor.status()["cluster_id"] not in ("", identifier)
