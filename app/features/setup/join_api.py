@@ -22,6 +22,7 @@ from app.features.setup.inheritance import inherited_settings
 from app.features.setup.protocol import PATH, SIGNATURE, JoinRequest, JoinResponse, Token
 from app.features.setup.tokens import node_urls, open_token, valid_tokens
 from app.node.context import NodeContext
+from app.node.datadir import KEYS
 from app.writes.refused import Refused
 from engine.core.certificates import leaf_certificate
 from engine.core.clock import SECOND_US
@@ -92,6 +93,7 @@ async def _admit_node(node: NodeContext, join: JoinRequest, actor: Caller) -> Jo
         response,
         caller_host=actor.address,
         ca_key=(node.data_dir / CA_KEY).read_text("ascii") if response.ca_certificate else "",
+        keyring=(node.data_dir / KEYS).read_text("ascii"),
         membership=membership,
         settings=settings,
         local_settings=local_settings,

@@ -150,6 +150,8 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
             if has_other_data:
                 _notify(f"the previous data is now in {datadir.set_aside(data_dir)}")
             write_membership(data_dir / "raft", joined)
+        if not (data_dir / datadir.KEYS).exists():
+            write_generated(data_dir / datadir.KEYS, offer.keyring)
         if offer.ca_key:
             write_generated(data_dir / generated.CA_KEY, offer.ca_key)
             write_generated(data_dir / generated.CA_CERTIFICATE, offer.ca_certificate)

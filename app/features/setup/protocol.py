@@ -101,6 +101,7 @@ class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):
         ca_certificate: the generated CA, if the cluster uses one.
         node_certificates: otherwise, the certificates of the nodes that serve HTTPS.
         caller_host: the address from which the request came.
+        keyring: the key file, without which a new node would reject sessions at first.
         membership: the cluster's `Membership`, whose module a worker does not import.
         settings: the settings that a node inherits, with dotted keys.
         local_settings: the keys of the responding node's settings that are not inherited.
@@ -111,6 +112,7 @@ class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):
     node_certificates: str
     caller_host: str = ""
     ca_key: str = ""
+    keyring: str = ""
     membership: Any = None
     settings: dict[str, Any] = {}
     local_settings: list[str] = []

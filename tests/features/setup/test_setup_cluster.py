@@ -106,7 +106,7 @@ def test_a_single_node_keeps_its_data_through_init_restarts_and_a_restore(site, 
         first.scheme = "http"
         first.run("serve", *first.identity()).wait_until_healthy()
         job = {"name": "tick", "schedule": "@every 1s", "webhook": {"url": sink.url}}
-        first.request("POST", "/api/v1/jobs", json=job)
+        first.request("POST", "/api/v1/jobs", json=job | {"enabled": True})
         old_run = wait_for(first.executions)[0]["id"]
         assert first.stop() == 0
         first.scheme = "https"

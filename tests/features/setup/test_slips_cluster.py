@@ -97,7 +97,7 @@ def test_worker_token_for_a_node(first, new, refusal):
     assert "need a node token" in refusal(token, "--raft", new.raft)
     assert "is wrong" in refusal(altered(token, role="node"))
     response = request_join(Token.parse(token), name="w", raft_address=new.raft, key_hash="0" * 64)
-    assert not any((response.ca_key, response.settings, response.membership))
+    assert not any((response.ca_key, response.keyring, response.settings, response.membership))
     assert len(first.status()["nodes"]) == 1
 
 
