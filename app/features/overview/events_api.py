@@ -10,7 +10,7 @@ from fastapi import Depends, Header, Query
 from starlette.requests import Request
 from starlette.responses import Response, StreamingResponse
 
-from app.api.deps import actor_of, services_of
+from app.api.deps import actor_of, node_services, services_of
 from app.api.envelope import documents, errors
 from app.api.middleware.timeouts import STALLED
 from app.api.problems import Refusal, Reply, answer, invalid
@@ -179,8 +179,9 @@ async def _stream(
 ) -> AsyncIterator[bytes]:
     """Stream the events after a position. A reader that falls behind gets a gap event."""
     yield b"retry: %d\n\n" % RETRY_MS
+    node = node_services(request).node  # a removed node would stay silent forever
     with hub.follower(actor_of(request)) as follower:
-        while not hub.stopped and STALLED not in request.scope:
+        while node.is_serving() and not hub.stopped and STALLED not in request.scope:
             happenings, missed = hub.after(position)
             if missed:
                 yield b"event: gap\ndata: " + orjson.dumps({"text": _GAP}) + b"\n\n"
