@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
+from msgspec.structs import replace
 
 from app.console.widgets.format import plain
 from engine.raft.pysync.node import PeerStatus
@@ -36,7 +37,7 @@ def test_single_node_offers_no_leadership_transfer_and_no_release(node: PageNode
     app = node.pages.open("cluster.cluster")
     assert_rendered(app)
     assert not {HANDOVER, "Release"} & set(buttons(app))
-    assert "no other node to hand leadership over to" in texts(app)
+    assert "there is no failover" in texts(app)
 
 
 def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
@@ -48,6 +49,14 @@ def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
     assert "(manual?topic=operations/recovery&section=disk-failures)" in app.error[0].value
     assert "The clock was adjusted by -90 s while this node was the leader" in app.warning[0].value
     assert list(app.dataframe[0].value["clock"]) == ["+0.000 s", "-1.500 s", "–"]
+
+
+def test_a_joining_node_is_shown_and_can_be_chosen_for_removal(node: PageNode) -> None:
+    node.set_status((replace(PEERS[1], name="new", is_voter=False),))
+    app = node.pages.open("cluster.cluster")
+    assert "is joining: waiting for it to connect" in app.info[0].value
+    choice = press(app, "Remove node").selectbox(key="remove_node")
+    assert (choice.value, choice.options[1]) == (None, "new (unreachable)")
 
 
 def test_standby_node_is_released_with_the_chosen_option(node: PageNode) -> None:

@@ -67,16 +67,16 @@ class ChangingWorld(World):
             return
         leader = self.rng.choice(leaders)
         nodes = self.rng.sample(self.names, self.rng.choice((1, 1, 2, 3)))
-        if self.rng.random() < 0.2:  # the network splits at the worst moment
+        if splits := self.rng.random() < 0.2:
             others = sorted(self.replicas[leader].latest.voters - {leader})
             nodes = self.rng.sample(others, self.rng.randint(len(others) // 2, len(others)))
-            for a, b in self.pairs():
-                if (a in nodes) != (b in nodes):
-                    self.blocked.add(frozenset((a, b)))
-                    self.links.cut(a, b)
         for node in nodes:
             with contextlib.suppress(MembershipError):
                 self.replicas[leader].change_members(lambda m, node=node: _toggled(m, node))
+        for a, b in self.pairs() if splits else ():  # before the changes reach the other side
+            if (a in nodes) != (b in nodes):
+                self.blocked.add(frozenset((a, b)))
+                self.links.cut(a, b)
 
     def check_majority(self):
         """Check that no committed membership or entry is ever replaced or missing on a leader."""
