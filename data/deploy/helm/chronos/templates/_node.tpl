@@ -64,7 +64,8 @@
 {{- if and (lt $after $majority) (ne $ready $after) }}
 {{- fail (printf "going from %d nodes to %d would lose the quorum: first run chronosctl cluster leave for the pods from number %d up, and wait until they are not ready" $before $after $after) }}
 {{- end }}
-{{- if and $before (gt $after (mul 2 $before)) (not $ready) }}
+{{- $oldVolume := lookup "v1" "PersistentVolumeClaim" $.Release.Namespace (printf "data-%s-%d" .metadata.name $before) }}
+{{- if and $before (gt $after (mul 2 $before)) (not $ready) (not $oldVolume) }}
 {{- fail "no node is ready, so the new nodes could start an empty cluster of their own: wait until one is ready" }}
 {{- end }}
 {{- $restore := include "chronos.restore" $ }}
