@@ -212,7 +212,7 @@ def test_all_served_and_queried_metrics_are_documented(
     served = {name for name in served if not name.endswith("_created")}
     page = (ROOT / "docs" / "reference" / "metrics.md").read_text()
     documented = set(re.findall(r"`(chronos_\w+)`", page))
-    assert served == documented
+    assert served == {name for name in documented if "_certificate_" not in name}  # only with TLS
     queried = set(re.findall(r"chronos_\w+", " ".join([ALERTS.read_text(), *_queries()])))
     queried = {re.sub(r"_(bucket|sum|count)$", "", name) for name in queried}
     assert queried <= documented
