@@ -35,7 +35,8 @@ def read_generated(path: Path) -> dict[str, Any]:
     try:
         return dict(json.loads(path.read_bytes()))
     except (OSError, ValueError, TypeError) as error:
-        if not os.path.exists(path):  # an unusable data directory is reported by its user
+        # An unusable data directory is reported when it is locked.
+        if isinstance(error, FileNotFoundError) or not os.path.isdir(path.parent):
             return {}
         hint = "check that it is valid JSON and belongs to this user"
         raise InvalidDocument([Problem(str(path), f"cannot be read: {error}", hint)]) from None

@@ -61,7 +61,16 @@ class NodeOptions:
     def current_settings(self) -> dict[str, Any]:
         """Return the directory's generated settings, or else those of a new cluster."""
         new = {SECRET: secrets.token_urlsafe(), "auth.type": "api_key"}
-        data_dir = self.load(new).cluster.data_dir
+        if self.host and self.host.count(":") == 1:
+            raise SetupError("--address takes only a host; set the ports with --http and --raft")
+        config = self.load(new)
+        data_dir = config.cluster.data_dir
+        for address in (config.server.http.address, config.cluster.raft.address):
+            if split_address(address)[0] in ("0.0.0.0", "::"):  # noqa: S104  # refused
+                raise SetupError(
+                    f"other machines cannot connect to {address}; use this machine's address, and "
+                    "set server.http.listen to listen on all interfaces"
+                )
         if (data_dir / generated.WORKER).exists():
             raise SetupError(f"{data_dir} belongs to a worker; choose another with --data-dir")
         if datadir.running_node_address(data_dir) is not None:

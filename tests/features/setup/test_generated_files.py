@@ -48,6 +48,13 @@ def test_damaged_settings_do_not_start_a_node_without_logins(tmp_path):
         load(tmp_path)
 
 
+@pytest.mark.parametrize("host", ["0.0.0.0", "::", "127.0.0.1:8080", "https://localhost"])
+def test_an_address_that_cannot_be_advertised_is_refused(tmp_path, host):
+    with pytest.raises(SetupError, match="address"):
+        init_node(NodeOptions(None, tmp_path, None, host, None, None))
+    assert not list(tmp_path.iterdir())
+
+
 def test_a_backup_omits_the_generated_secrets_and_a_restore_keeps_them(tmp_path):
     data_dir, archive = tmp_path / "data", tmp_path / "backup.tar.gz"
     before = init(data_dir)
