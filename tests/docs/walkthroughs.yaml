@@ -21,6 +21,8 @@ getting-started/demo:
   skip: {"": the tutorial runs the same commands}
 getting-started/high-availability:
   skip: {"": tests/features/setup runs these commands}
+getting-started/install:
+  skip: {"": needs Kubernetes; tests/cluster runs the chart's procedures}
 getting-started/migrate-from-crontab:
   setup: job default/NAME && echo '0 3 * * * /srv/backup.sh' > user && echo '0 3 * * * root /srv/backup.sh' > crontab
   replace: {crontab -l: cat user, /etc/crontab: ./crontab}
