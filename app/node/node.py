@@ -222,10 +222,11 @@ class Node:
         replication = self._replication
         try:
             self.history.start()
+            is_restart = self.raft.status().is_voter and self.raft.status().last_log_index > 1
             self._dispatch.start()
             replication.live.start()
             await asyncio.to_thread(replication.start_raft)
-            self._tasks += self._start_tasks()
+            self._tasks += self._start_tasks(is_restart=is_restart)
             self._features.enter_lifespans()
             self._api.start()
             self._hang_detector.start()
@@ -272,7 +273,7 @@ class Node:
                     await replication.hand_over.before_stop(lambda: True)  # it may be elected again
         await commands.terminate_all()
 
-    def _start_tasks(self) -> list[asyncio.Task[None]]:
+    def _start_tasks(self, *, is_restart: bool) -> list[asyncio.Task[None]]:
         """Start the tasks that every node runs, whether it leads or not; leadership first."""
         replication, dispatch = self._replication, self._dispatch
         key_usage = self._context.callers.last_use
@@ -294,7 +295,6 @@ class Node:
                 ),
             ),
             spawn("catch-up", self._catch_up.run),
-            spawn("start-report", report, may_return=True),
             spawn(
                 "keyring",
                 partial(
@@ -311,6 +311,8 @@ class Node:
             spawn("access-attempts", replication.attempts.run),
             *self._features.start_node_services(),
         ]
+        if is_restart:  # a node that joins does not start the cluster
+            tasks.append(spawn("start-report", report, may_return=True))
         if peers_file := replication.config.cluster.raft.peers_file:
             from app.node.peers_file import follow_peers_file
 

@@ -132,7 +132,7 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
     return ""
 
 
-def find_conflicts(own: Hello, peers: Collection[Hello]) -> Iterator[str]:
+def conflict_alarms(own: Hello, peers: Collection[Hello]) -> Iterator[str]:
     """Yield an alarm for each peer that belongs to another cluster or has this node's name."""
     for peer in _foreign(own, peers):
         yield (

@@ -17,9 +17,10 @@ from app.manual_links import ALARMS, ERRORS, OTHER_ALARMS, alarm_topic, error_to
 from app.node.control import HELD
 from engine.core.extras import explain
 from engine.model.ownership import SUSPENSION_ALARM
+from engine.raft.membership import JOIN_AGAIN
 
 ROOT = Path(__file__).parents[2]
-ALARM_FUNCTION = re.compile(r"\w*alarms|time_alarm|find_health_problem")
+ALARM_FUNCTION = re.compile(r"\w*alarms|time_alarm|find_health_problem|find_obstacle|_check_rivals")
 
 
 def _text(node: ast.AST | None, names: dict[str, str]) -> str:
@@ -43,6 +44,8 @@ def _alarms_in(node: ast.AST, names: dict[str, str]) -> Iterator[str]:
             names[name] = _text(value, names)
         case ast.Call(ast.Name("HealthProblem"), [_, reason, hint]):
             yield f"{_text(reason, names)}: {_text(hint, names)}"
+        case ast.Return(ast.JoinedStr() as value):
+            yield _text(value, names)
         case ast.Yield(value) | ast.Return(ast.List([value]) | ast.ListComp(value)):
             yield _text(value, names)
     for child in ast.iter_child_nodes(node):
@@ -57,7 +60,11 @@ def _alarms() -> set[str]:
         source = file.read_text(encoding="utf-8")
         for node in ast.walk(ast.parse(source)) if "alarms(" in source else ():
             if isinstance(node, ast.FunctionDef) and ALARM_FUNCTION.fullmatch(node.name):
-                alarms.update(_alarms_in(node, {"SUSPENSION_ALARM": SUSPENSION_ALARM}))
+                alarms.update(
+                    _alarms_in(
+                        node, {"SUSPENSION_ALARM": SUSPENSION_ALARM, "JOIN_AGAIN": JOIN_AGAIN}
+                    )
+                )
     return {alarm for alarm in alarms if alarm.strip("…: ")}
 
 

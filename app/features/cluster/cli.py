@@ -48,7 +48,10 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     nodes = [node | {"clock": _clock(node)} for node in data["nodes"]]
     # The last column is added separately, because `rows` truncates long cells.
     table = columns_of([*zip(rows(nodes, COLUMNS), ["TASKS", *map(_tasks, nodes)], strict=True)])
-    show(data, output, [*fields(plain), *_alarm_lines(data), "", *table])
+    progress = [
+        f"{node['node_id']} is {node['progress']}" for node in nodes if node.get("progress")
+    ]
+    show(data, output, [*fields(plain), *_alarm_lines(data), *progress, "", *table])
 
 
 def _clock(node: dict[str, Any]) -> str:

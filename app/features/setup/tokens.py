@@ -59,6 +59,8 @@ async def create_token(
     cluster_id = node.replication.raft.membership.cluster_id
     if not cluster_id:
         raise Refused("CONFLICT", "the cluster has no ID yet; upgrade and start all nodes first")
+    if role == "node" and not node.peer_tokens:
+        raise Refused("CONFLICT", "this node has no Raft secret; stop it, and run chronos init")
     name = f"join-{secrets.token_hex(4)}"
     text = Token(role, cluster_id, name, node_urls(node), secrets.token_bytes(24)).text()
     await node.keyring.ready()

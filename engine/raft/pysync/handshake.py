@@ -14,7 +14,7 @@ from msgspec.structs import replace
 from engine.raft.hello import (
     DIVERGED,
     Hello,
-    find_conflicts,
+    conflict_alarms,
     find_obstacle,
     find_rival,
     has_diverged,
@@ -200,7 +200,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             log.error("this node %s", obstacle)
             self.step_down()
         self.obstacle = obstacle
-        self.conflicts = tuple(find_conflicts(own, self.heard.values()))
+        self.conflicts = tuple(conflict_alarms(own, self.heard.values()))
         is_cleared = self._has_checked_rivals or self.is_standby
         self._may_lead = is_cleared and not obstacle and own.address in self.latest.voters
         self._send_hellos()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from tests.cluster.job_load import JOBS, check_nothing_missed, start_jobs, stop_jobs
-from tests.kit.cluster import Cluster, Node, cluster, free_ports, target, wait_for
+from tests.kit.cluster import Cluster, Node, cluster, free_ports, job, target, wait_for
 from tests.kit.machines import open_site
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -16,6 +16,8 @@ def test_grow_to_five_replace_the_leader_and_shrink_to_three(tmp_path):
         nodes = Cluster(tmp_path, 0)
         nodes.nodes = site.machines
         token = site.machine("n1").init().printed_token()
+        at_start = job("at-start", sink.url, schedule="@reboot")  # must not run
+        nodes.leader().request("POST", "/api/v1/jobs", json=at_start)
         start_jobs(nodes, sink.url)
         wait_for_fires(sink)
 
