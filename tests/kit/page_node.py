@@ -83,6 +83,7 @@ class PageNode:
                 silence_s=0.0,
                 clock_offset_us=0,
                 peers=peers,
+                is_voter=True,
             )
             described = describe(
                 raft=raft,

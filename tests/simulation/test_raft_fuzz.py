@@ -83,6 +83,10 @@ def test_no_seed_with_membership_changes_violates_an_invariant(third: int, scrat
         assert violation is None, f"python -m tests.simulation membership --seed {seed}"
 
 
+def test_a_rejoining_node_leads_if_it_has_more_entries_than_its_only_peer(tmp_path) -> None:
+    assert broken_by(1134, tmp_path, ChangingWorld) is None
+
+
 def test_changes_that_are_not_serialized_lose_a_commit(scratch: Any, monkeypatch) -> None:
     monkeypatch.setattr(Members, "is_changing_members", lambda _: False)
     violations = (broken_by(seed, next(scratch), ChangingWorld) or "" for seed in range(300))

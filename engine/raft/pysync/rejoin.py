@@ -18,8 +18,9 @@ A node rejoins if its files were quarantined, or if it is blank and learns of an
 because it cannot know that it is new. In a brand-new cluster there is no existing log, so no node
 rejoins.
 
-In a cluster of two, the node does vote after the first step, or no leader could ever be elected.
-That is safe because a majority of two is both nodes, so the peer has every committed entry.
+In a cluster of two, the node takes part in elections after the first step, or there could never be
+a leader. That is safe because a majority of two is both nodes, so the peer has every committed
+entry.
 
 A learner has made no promises. It needs responses only from a majority of the voters, none of which
 counts it as a voter, so a dead node does not block its own replacement.
@@ -85,8 +86,8 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
     def _onTick(self, timeToWait: float = 0.0) -> None:  # noqa: N802, N803  # the library's name
         if self.rejoining:
-            # The node must not stand for election, even if it restarted while rejoining.
-            self._stand_at(now() + self.conf.raftMaxTimeout)
+            if self.pending_peers or self.journal.is_empty or not self._has_one_peer:
+                self._stand_at(now() + self.conf.raftMaxTimeout)
             self._query_terms()
         super()._onTick(timeToWait)
 
@@ -138,7 +139,7 @@ class Rejoin(SyncObj):  # type: ignore[misc]  # the library has no type hints
         elif (
             (kind == "append_entries" and message["term"] >= self.raftCurrentTerm)
             or kind == "apply_command_response"
-            or (kind in _VOTE_REQUESTS and self._has_one_peer)
+            or self._has_one_peer
         ):
             super()._SyncObj__onMessageReceived(node, message)
 
