@@ -111,7 +111,9 @@ class Api:
             self._sessions[user] = await self._services.callers.sessions.begin(
                 user.name, (), "hash"
             )
-        session = self._sessions.pop(user) if route.name == "log_out" else self._sessions[user]
+        session = self._sessions[user]
+        if route.name in ("log_out", "rotate_encryption_key"):
+            self._sessions.clear()
         (method,) = route.methods - {"HEAD"}
         return await self._client.request(
             "HEAD" if route.name == "follow_events" else method,  # the stream never ends

@@ -255,6 +255,8 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
 def test_a_volume_snapshot_of_one_node_starts_as_a_cluster_of_one(lost, restored, tmp_path):
     """This is the Helm chart's backup: a crash-consistent volume, including the key file."""
     data_dir = shutil.copytree(lost.killed.data_dir, tmp_path / "volume")
+    result = CliRunner().invoke(chronos, ["recover", "--data-dir", str(data_dir), "--force"])
+    assert result.exit_code == 0, result.output
     node = start_alone(restored, lost.killed, data_dir, "--standby")
     node.request("DELETE", "/api/v1/backups/night")
     node.request("POST", "/api/v1/cluster/release", json={"from_now": True})
