@@ -19,12 +19,13 @@ from engine.core.authorities import client_context
 from engine.core.hosts import is_this_machine
 
 
-def connection_options(*urls: str, ca_file: Path | None = None) -> dict[str, Any]:
-    """Return the proxy and TLS arguments for an httpx client that connects to `urls`.
+def connection_options(url: str, *others: str, ca_file: Path | None = None) -> dict[str, Any]:
+    """Return the proxy and TLS arguments for an httpx client that connects to these URLs.
 
     Connections to this machine bypass any proxy. CA certificates are loaded only for HTTPS, because
     loading them takes a tenth of a second. They include `ca_file` and those saved for the URLs.
     """
+    urls = url, *others
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if any(url.startswith("https:") for url in urls):
         context = client_context()

@@ -52,7 +52,8 @@ def write_generated(path: Path, content: str | Mapping[str, Any]) -> None:
 def generated_settings(data_dir: Path) -> dict[str, Any]:
     """Return a data directory's generated settings, with dotted keys."""
     settings = read_generated(data_dir / SETTINGS)
-    if settings and (data_dir / NODE_CERTIFICATE).exists():  # not stored: the directory may move
+    if "cluster.node_id" in settings and (data_dir / CA_CERTIFICATE).exists():
+        # These paths are not stored, because the directory may move.
         keys = ("server.http.tls.cert_file", "server.http.tls.key_file")
         return dict.fromkeys(keys, data_dir / NODE_CERTIFICATE) | settings
     return settings

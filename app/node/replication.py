@@ -20,12 +20,29 @@ from engine.history.queries.history import Queries
 from engine.history.store import History
 from engine.model.jobs.job import Job
 from engine.raft.cluster_time import ClusterTime
-from engine.raft.membership import Member, Membership, MembershipError, open_membership
+from engine.raft.membership import (
+    Member,
+    Membership,
+    MembershipError,
+    open_membership,
+    read_membership,
+)
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.cluster import MEMBERSHIP_LEVEL, Roster
+
+
+def _check_logins(config: Config) -> None:
+    """Refuse to serve a cluster of `chronos init` openly just because its settings are missing."""
+    data_dir, auth = config.cluster.data_dir, config.auth
+    is_open_by_default = auth.type == "none" and "type" not in auth.model_fields_set
+    if is_open_by_default and read_membership(data_dir / "raft").membership.requires_login:
+        raise MembershipError(
+            "this data belongs to a cluster with TLS and logins, whose settings are missing; run "
+            f"chronos init --no-start --data-dir {data_dir}, or set auth.type yourself"
+        )
 
 
 class Replication:
@@ -51,6 +68,7 @@ class Replication:
         on_over: Callable[[], None],
     ):
         cluster, raft = config.cluster, config.cluster.raft
+        _check_logins(config)
         membership = open_membership(
             cluster.data_dir / "raft",
             Member(raft.address, cluster.node_id),

@@ -48,6 +48,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         cluster_id: identifies the cluster to users, backups and cold storage.
         predecessors: the clusters that this one was restored or recovered from, newest first.
         restored_us: when it was restored or recovered, or 0. Older resources are inherited.
+        requires_login: whether `chronos init` turned on logins. Backups lack that setting.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
             ID, and when a single node changes its address, because that node may be a copy.
         parent_log_id: the log that this one continues, if any; "" for one of an older release.
@@ -61,6 +62,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     cluster_id: str = ""
     predecessors: tuple[str, ...] = ()
     restored_us: int = 0
+    requires_login: bool = False
     log_id: str = ""
     parent_log_id: str | None = None
     former_members: tuple[str, ...] = ()
@@ -101,6 +103,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
             predecessors=tuple(filter(None, (self.cluster_id, *self.predecessors))),
             restored_us=SystemClock().now_us(),
             log_id=new_identifier(),
+            requires_login=self.requires_login,
             parent_log_id=self.log_id,
             former_members=tuple(sorted(self.addresses)),
         )

@@ -174,7 +174,7 @@ class Door:
             egress=opener.egress,
             epoch=lambda: view.epoch,
             level=view.level,
-            peers=Peers(list, ""),
+            peers=Peers(view.members, cluster.raft.address),
             is_standby=lambda: self.is_held,
             peer_tokens=(),
             leader=SimpleNamespace(is_here=True),

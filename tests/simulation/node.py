@@ -102,7 +102,7 @@ class Feed(HistoryFeed):
 
     def gap(self, held: int, through: int) -> None:
         self._node.gaps += 1
-        self._through = max(self._through, through)
+        self.gap_end = max(self.gap_end, through)
         if not self._is_filling_gap:
             self._is_filling_gap = True
             self._node.spawn(self._fill_soon())
@@ -118,10 +118,10 @@ class Feed(HistoryFeed):
         rows = self._node.rows
         peers = self._node.group.in_touch() if self._node.linked else []
         for peer in peers:
-            if peer.rows.watermark >= self._through:
+            if peer.rows.watermark >= self.gap_end:
                 after = rows.watermark
                 rows.durable += [
-                    index for index in peer.rows.durable if after < index <= self._through
+                    index for index in peer.rows.durable if after < index <= self.gap_end
                 ]
                 return True
         return False

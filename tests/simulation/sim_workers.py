@@ -57,6 +57,9 @@ class SimLink:
     def __init__(self, world: World, name: str):
         self._world, self._name = world, name
 
+    def learn_members(self, urls) -> None:
+        """Ignore the URLs, because every call goes to a random node."""
+
     async def call(
         self, method: str, path: str, body: Any, answer: type[Any], *, patience_s: float = 0.0
     ) -> Any:

@@ -83,8 +83,16 @@ def test_no_seed_with_membership_changes_violates_an_invariant(third: int, scrat
         assert violation is None, f"python -m tests.simulation membership --seed {seed}"
 
 
-def test_a_rejoining_node_leads_if_it_has_more_entries_than_its_only_peer(tmp_path) -> None:
-    assert broken_by(1134, tmp_path, ChangingWorld) is None
+@pytest.mark.parametrize(
+    "seed",
+    [
+        pytest.param(1134, id="a rejoining node has more entries than its only peer"),
+        pytest.param(1466, id="r21 a response arrives after its node has restarted"),
+        pytest.param(1505, id="a node with a higher term does not count the leader as a voter"),
+    ],
+)
+def test_rare_situations_with_membership_changes(seed, tmp_path) -> None:
+    assert broken_by(seed, tmp_path, ChangingWorld) is None
 
 
 def test_changes_that_are_not_serialized_lose_a_commit(scratch: Any, monkeypatch) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from app.features.backups.ownership import OWNER_FILE
 from app.features.backups.pieces import Chain, Identity, NotInBackup, chains_of
 from app.features.backups.storage import Storage
 from engine.core.clock import rfc3339
@@ -14,7 +15,7 @@ def writer_of(storage: Storage, chain: Chain) -> Membership:
 
 
 def select_chains(storage: Storage, selected: str = "") -> list[Chain]:
-    """Return the selected chain, by default the newest, preceded by those that it continues.
+    """Return the selected chain, by default the owner's newest, after those that it continues.
 
     Raises:
         NotInBackup: there is no such chain, or none is selected and rival clusters wrote some.
@@ -33,7 +34,9 @@ def select_chains(storage: Storage, selected: str = "") -> list[Chain]:
         return is_same_log or earlier.last_us <= later.states[0].at_us
 
     newest = [chain for chain in chains if not any(continues(other, chain) for other in chains)]
-    chosen = [chain for chain in chains if chain.name == selected] if selected else newest
+    owner = storage.read_identity(OWNER_FILE).cluster_id if len(newest) > 1 else ""
+    owned = [chain for chain in newest if owner and writers[chain.name].cluster_id == owner]
+    chosen = [chain for chain in chains if chain.name == selected] if selected else owned or newest
     if len(chosen) != 1:
         problem = f"no chain {selected}" if selected else "backups of several clusters"
         choices = " or ".join(

@@ -13,7 +13,7 @@ from app.api.deps import Key, actor_of, confirm_read, find_job, node_of, service
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.secrets.rotation import rotate_key
+from app.features.secrets.rotation_writes import rotate_key
 from app.features.secrets.schemas import EncryptionKeyRotation, JobsToMove, MovedSecretList
 from app.features.secrets.writes import SecretExtractor
 from engine.model.credentials.references import replace_spec_secrets

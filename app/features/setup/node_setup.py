@@ -19,13 +19,20 @@ from app.config import generated
 from app.config.environment import machine_name
 from app.config.generated import nested, read_generated, write_generated
 from app.config.load import Config, is_loopback, load_config, split_address
-from app.features.setup.certificates import create_ca, renew_certificate
+from app.features.setup.certificates import create_ca
 from app.features.setup.client import request_join
 from app.features.setup.inheritance import explicit_settings, inherited_settings
 from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.node import datadir
 from app.node.ports import check_ports
-from engine.raft.membership import Membership, StoredMembership, read_membership, write_membership
+from engine.raft.membership import (
+    Member,
+    Membership,
+    StoredMembership,
+    open_membership,
+    read_membership,
+    write_membership,
+)
 
 SECRET: Final = "cluster.raft.secret"  # a setting's name
 NAME: Final = "cluster.node_id"
@@ -99,8 +106,20 @@ def init_node(options: NodeOptions) -> Config:
     with datadir.lock_data_dir(data_dir):
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
             create_ca(data_dir)
+        _require_login(config)
         _save(config, settings, [])
     return config
+
+
+def _require_login(config: Config) -> None:
+    """Record in a single node's membership that a restore must not turn logins off."""
+    folder = config.cluster.data_dir / "raft"
+    stored = open_membership(
+        folder, Member(config.cluster.raft.address, config.cluster.node_id), ()
+    )
+    if not (old := stored.membership).requires_login:
+        new = msgspec.structs.replace(old, version=old.version + 1, requires_login=True)
+        write_membership(folder, msgspec.structs.replace(stored, membership=new))
 
 
 def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
@@ -211,10 +230,9 @@ def _report_settings(config: Config, offer: JoinResponse) -> None:
 
 
 def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
-    """Write the node's certificate and settings, and let this user's clients trust the CA."""
+    """Write the node's settings, and let this user's clients trust the CA."""
     data_dir, http, raft = config.cluster.data_dir, config.server.http, config.cluster.raft
     if (authority := data_dir / generated.CA_CERTIFICATE).exists():
-        renew_certificate(config)
         try:
             for url in (f"https://{http.address}", *urls):
                 save_authority(url, authority.read_text("ascii"))

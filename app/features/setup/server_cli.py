@@ -8,6 +8,7 @@ from typing import Annotated
 import typer
 
 from app.cli.serve import ConfigFile, DataDir, Http, NodeId, Raft, report_errors, serve
+from app.config.generated import CA_KEY
 from app.config.load import Config
 from app.features.setup.protocol import SetupError, Token
 from app.features.workers.agent_cli import DATA, Commands, Labels, worker
@@ -115,7 +116,12 @@ def join(
 
 
 def _start_node(config: Config, *, no_start: bool) -> None:
+    from app.features.setup.certificates import renew_certificate
+
     node = config.cluster
+    if (node.data_dir / CA_KEY).exists():
+        with report_errors():
+            renew_certificate(config)
     if no_start:
         _print_start_command("serve", node.data_dir, config.file)
     else:

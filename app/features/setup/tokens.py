@@ -34,14 +34,15 @@ def valid_tokens(node: NodeContext) -> dict[str, Resource]:
     return {
         key.name: key
         for key in node.view.resources("key")
-        if FIELD in key.own and key.body.get("enabled", True) and not _is_outdated(node, key)
+        if FIELD in key.own and not _is_outdated(node, key)
     }
 
 
 def _is_outdated(node: NodeContext, key: Resource) -> bool:
-    """Return whether a token has expired, or is older than a restore or a key rotation."""
+    """Return whether a token has expired, was edited, or predates a restore or key rotation."""
     return (
-        key.own["cluster_id"] != node.replication.raft.membership.cluster_id
+        key.version > 1
+        or key.own["cluster_id"] != node.replication.raft.membership.cluster_id
         or not key.own[FIELD].startswith(node.view.active_key())
         or is_past(key.body.get("expires_at", ""), node.clock.now_us())
     )

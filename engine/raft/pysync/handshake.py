@@ -160,8 +160,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
                 self.step_down()  # its votes and acknowledgements came from other majorities
             self._commit_membership(peer.committed)
         is_follower = peer.address in self.latest.addresses and peer.log_id == own.log_id
-        if self._isLeader() and is_follower and peer.term > own.term and peer.latest == own.latest:
-            # It ignores this leader, and as a learner it would never stand for election.
+        if self._isLeader() and is_follower and peer.term > own.term:
+            # It ignores this leader, and may never ask for its vote.
             self._SyncObj__setCurrentTerm(peer.term, None)
             self.step_down()
         self._admit_peers()

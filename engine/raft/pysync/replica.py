@@ -21,6 +21,8 @@ from engine.raft.pysync.votes import Votes
 
 # Imported for their side effects: they replace the library's poller and encryptor.
 from engine.raft.pysync import poller, seal  # isort: skip  # noqa: F401
+import secrets
+
 from engine.raft.membership import Member, Membership, open_membership
 from engine.raft.pysync.handshake import Handshake
 from engine.raft.pysync.library import MEMBERSHIP
@@ -113,6 +115,8 @@ class Replica(Handshake, Members, Clocks, Rejoin, Flow, Votes, Append, Apply, Sn
             transportClass=transport,
         )
         self._SyncObj__serializer = store
+        # R21: a response to a command that was forwarded before a restart must match no new one.
+        self._SyncObj__commandsLocalCounter = secrets.randbits(62)
         self.journal.flushes.slow_s = self.conf.raftMinTimeout
         store.applied = lambda: int(self.raftLastApplied)
         store.shipping = lambda: bool(self._isLeader())

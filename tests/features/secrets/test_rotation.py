@@ -26,7 +26,7 @@ async def send(client, path, method="POST", **body):
 
 
 async def test_the_old_key_neither_reads_current_values_nor_issues_tokens(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.features.secrets.rotation.BATCH_BYTES", 1)
+    monkeypatch.setattr("app.features.secrets.rotation_writes.BATCH_BYTES", 1)
     async with open_door(tmp_path / "node") as (door, client):
         view, keyring = door.store.view, door.keyring
         await send(client, "secrets", name="hook", value="s3cret")

@@ -74,6 +74,22 @@ def test_revoked_token(first, refusal):
     wait_for(lambda: name in str(first.request("GET", "/api/v1/audit")))
 
 
+def test_edited_token(first, refusal):
+    token = first.create_token()
+    name = Token.parse(token).name
+    first.request("PUT", f"/api/v1/keys/{name}", json={"name": name, "roles": ["admin"]})
+    assert "was revoked" in refusal(token)
+
+
+def test_missing_generated_files_do_not_turn_off_tls_or_logins(new):
+    assert new.run("init", *new.identity(), "--no-start").wait() == 0
+    (new.data_dir / "setup/node.pem").unlink()
+    assert new.run("serve").wait() == 2
+    shutil.rmtree(new.data_dir / "setup")
+    assert new.run("serve", *new.identity()).wait() == 1
+    assert "chronos init --no-start" in new.log()
+
+
 def test_token_from_before_a_key_rotation(site, new):
     other = site.machine("other").init()
     other.request("POST", "/api/v1/secrets/-/rotate-key")
