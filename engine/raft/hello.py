@@ -3,15 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
-from typing import Final
 
 import msgspec
 
 from engine.raft.membership import JOIN_AGAIN, Membership
-
-DIVERGED: Final = (
-    f"has run alone from an outdated copy of its data, while the cluster has grown: {JOIN_AGAIN}"
-)
 
 
 class Hello(msgspec.Struct, frozen=True, kw_only=True):
@@ -80,14 +75,22 @@ def should_adopt(own: Hello, peer: Hello) -> bool:
     return is_newer and own.shares_log(peer)
 
 
-def has_diverged(own: Hello, peer: Hello) -> bool:
-    """Return whether a peer has a change that the only voter made but does not remember."""
-    return (
+def find_exclusion(own: Hello, peer: Hello) -> str:
+    """Return why a node's data must never be used again, if a peer's hello proves that."""
+    if (
         own.latest.voters == {own.address}
         and own.log_id == peer.log_id
         and peer.committed.version >= own.committed.version
         and peer.committed not in (own.committed, own.latest)
-    )
+    ):
+        return f"has run alone from an outdated copy of its data: {JOIN_AGAIN}"
+    is_replaced = peer.succeeds(own) and peer.address in own.latest.addresses
+    if is_replaced and not peer.is_tentative and not own.is_empty:
+        return (
+            f"has the data of {own.cluster}, which a restore or recovery has replaced with "
+            f"{peer.cluster}: {JOIN_AGAIN}"
+        )
+    return ""
 
 
 def find_rival(own: Hello, peers: Collection[Hello]) -> str:
@@ -122,12 +125,6 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
             return (
                 f"is waiting to be added to {peer.cluster} at {peer.address}: list it in "
                 "cluster.raft.peers on all of that cluster's nodes, or use chronos join"
-            )
-        is_replaced = peer.succeeds(own) and peer.address in own.latest.addresses
-        if is_replaced and not peer.is_tentative and not own.has_leader:
-            return (
-                f"has the data of {own.cluster}, which a restore or recovery has replaced with "
-                f"{peer.cluster}: {JOIN_AGAIN}"
             )
     return ""
 

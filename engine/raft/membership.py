@@ -114,13 +114,13 @@ class StoredMembership(msgspec.Struct, frozen=True):
 
     Attributes:
         address: the node that owns the data directory; "" until a restored one is started.
-        is_diverged: whether the node has run alone from an outdated copy of its data.
+        exclusion: why this data must not be used again, except through a recovery.
         inode: that of the node's `raft` folder, which differs in a copy.
     """
 
     membership: Membership = Membership()
     address: str = ""
-    is_diverged: bool = False
+    exclusion: str = ""
     inode: int = 0
 
 
@@ -166,7 +166,7 @@ def open_membership(
     membership = stored.membership
     if not membership.version and peers:
         members = (node, *(Member(peer, peer) for peer in peers))
-        return StoredMembership(Membership(members=members), node.address)
+        return replace(stored, membership=Membership(members=members), address=node.address)
     has_moved = stored.address not in ("", node.address)
     if membership.voters - {stored.address} and (has_moved or is_standby):
         attempt = f"at {node.address}" if has_moved else "on standby"

@@ -14,16 +14,18 @@ from engine.raft.membership import Member, Membership, new_identifier
 
 Hellos = Mapping[str, Hello]
 
+NO_IDENTITY = (
+    "the cluster has no ID yet; it gets one once all nodes in cluster.raft.peers are upgraded, "
+    "connected and have the same list"
+)
+
 
 def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
     """Return why a leader must not write a membership now, or "" if it may."""
     current = leader.latest
     same_log = {address for address, hello in hellos.items() if hello.log_id == leader.log_id}
     if not wanted.log_id or (current.version == 1 and not wanted.voters <= same_log):
-        return (
-            "the cluster has no ID yet; it gets one once all nodes in cluster.raft.peers are "
-            "upgraded, connected and have the same list"
-        )
+        return NO_IDENTITY
     if wanted.voters == current.voters:
         return ""
     if len(wanted.voters ^ current.voters) > 1:
@@ -93,7 +95,7 @@ def _changes_in_settings(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
         return
     for peers in lists.values():
         agrees = [lists[address] == peers for address in peers if address in lists]
-        if all(agrees) and (2 * len(agrees) > len(voters) or len(voters) == 2):
+        if all(agrees) and (2 * len(agrees) > len(voters) or len(current.voters) == 2):
             yield from map(current.without, sorted(static - peers))
 
     listed_by_all = frozenset.intersection(*lists.values())

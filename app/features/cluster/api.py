@@ -71,11 +71,14 @@ async def remove_member(request: Request, node: str) -> Reply[RemainingMembers]:
 
     services = services_of(request)
     members = services.node.status()["nodes"]
-    if not any(node in (member["node_id"], member.get("address")) for member in members):
+    found = [member for member in members if node in (member["node_id"], member.get("address"))]
+    if len(found) > 1:
+        raise Refused("CONFLICT", f"several nodes are named {node}; use the Raft address")
+    if not found:
         names = ", ".join(member["node_id"] for member in members)
         raise Refused("NOT_FOUND", f"{node[:60]!r} is not a node of this cluster; it has {names}")
     changes = services.context.get(MemberChanges)
-    membership = await changes.remove(node, actor=str(actor_of(request)))
+    membership = await changes.remove(found[0]["address"], actor=str(actor_of(request)))
     return answer({"nodes": sorted(member.name for member in membership.members)})
 
 

@@ -16,6 +16,7 @@ from engine.core.english import counted
 from engine.core.errors import NotReady
 from engine.model.runs.execution import Status
 from engine.raft.membership import Member, Membership, MembershipError
+from engine.raft.reconfiguration import NO_IDENTITY
 from engine.state.command_leases import is_node_command
 
 PATH: Final = "/internal/members"
@@ -54,10 +55,13 @@ class MemberChanges:
             Refused: the change is not safe.
             NotReady: it was not committed in time.
         """
+        if not self._raft.membership.version:
+            raise Refused("CONFLICT", NO_IDENTITY)
         leader, document = self._node.leader, msgspec.to_builtins(change)
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(TIMEOUT_S):
-                while True:
+                # A node that has removed itself may not reach the leader any more.
+                while change.address or self._raft.membership.find(change.node):
                     with contextlib.suppress(NotReady):
                         if leader.is_here:
                             done = await self.step(change)
@@ -66,6 +70,7 @@ class MemberChanges:
                         if done is not None:
                             return msgspec.convert(done, Membership)
                     await asyncio.sleep(RETRY_S)
+                return self._raft.membership
         raise NotReady(
             "the change of members was not committed in time; see chronosctl cluster status, "
             "and run chronos recover if a majority of the nodes is lost"
@@ -77,16 +82,16 @@ class MemberChanges:
             return None
         membership = self._raft.membership
         try:
-            if membership.version and self._next(change, membership) == membership:
-                if change.actor:
-                    event = AccessEvent("remove_node", change.actor, target=change.node)
-                    self._node.replication.attempts.note(event)
+            if self._next(change, membership) == membership:
                 return membership
             if not change.address and (member := membership.find(change.node)):
                 self._check_no_commands(member)
             await asyncio.wrap_future(self._raft.change_members(partial(self._next, change)))
         except MembershipError as error:
             raise Refused("CONFLICT", str(error)) from None
+        if change.actor and (removed := membership.find(change.node)):
+            event = AccessEvent("remove_node", change.actor, target=removed.name)
+            self._node.replication.attempts.note(event)
         return None
 
     def _next(self, change: MemberChange, membership: Membership) -> Membership:

@@ -51,7 +51,9 @@ def request_join(token: Token, **fields: Any) -> JoinResponse:
         except (httpx.HTTPError, httpx.InvalidURL, ValueError, SetupError) as error:
             failures[str(error) or type(error).__name__] = url
     reasons = "".join(f"\n  {url}: {reason}" for reason, url in failures.items())
-    raise SetupError(f"cannot join the cluster:{reasons}")
+    raise SetupError(
+        f"cannot join the cluster:{reasons}\nIf its nodes have changed, use a new token."
+    )
 
 
 def _exchange(url: str, token: Token, body: bytes) -> JoinResponse:

@@ -19,7 +19,7 @@ from app.config import generated
 from app.config.environment import machine_name
 from app.config.generated import nested, read_generated, write_generated
 from app.config.load import Config, is_loopback, load_config, split_address
-from app.features.setup.certificates import create_ca
+from app.features.setup.certificates import create_ca, renew_certificate
 from app.features.setup.client import request_join
 from app.features.setup.inheritance import explicit_settings, inherited_settings
 from app.features.setup.protocol import JoinResponse, SetupError, Token
@@ -146,7 +146,7 @@ def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:
         known.log_id == membership.log_id
         and stored.address == config.cluster.raft.address
         and stored.address in membership.addresses
-        and not stored.is_diverged
+        and not stored.exclusion
     )
     if is_member and is_set_up:
         return config
@@ -230,9 +230,10 @@ def _report_settings(config: Config, offer: JoinResponse) -> None:
 
 
 def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
-    """Write the node's settings, and let this user's clients trust the CA."""
+    """Write the node's certificate and settings, and let this user's clients trust the CA."""
     data_dir, http, raft = config.cluster.data_dir, config.server.http, config.cluster.raft
     if (authority := data_dir / generated.CA_CERTIFICATE).exists():
+        renew_certificate(config)
         try:
             for url in (f"https://{http.address}", *urls):
                 save_authority(url, authority.read_text("ascii"))

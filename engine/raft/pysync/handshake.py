@@ -12,12 +12,11 @@ from typing import Any, Final
 from msgspec.structs import replace
 
 from engine.raft.hello import (
-    DIVERGED,
     Hello,
     conflict_alarms,
+    find_exclusion,
     find_obstacle,
     find_rival,
-    has_diverged,
     should_adopt,
 )
 from engine.raft.pysync.append import Message
@@ -111,7 +110,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             node
             for node, hello in self.greetings.items()
             if node.id in members
-            and not self.stored.is_diverged
+            and not self.stored.exclusion
             and (own.shares_log(hello) if hello else not self.committed.is_confirmed)
         }
 
@@ -149,10 +148,10 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         """Act on the hello of a peer or a visitor."""
         self.heard[peer.address], self.heard_at[peer.address] = peer, now()
         own = self.hello()
-        if has_diverged(own, peer):
-            self.step_down()
-            if not self.stored.is_diverged:
-                self._store_membership(replace(self.stored, is_diverged=True))
+        if self.stored.exclusion:
+            return
+        if exclusion := find_exclusion(own, peer):
+            self._store_membership(replace(self.stored, exclusion=exclusion))
         elif should_adopt(own, peer):
             if own.is_empty and own.log_id != peer.log_id:
                 self.begin_rejoin(f"{peer.address} lists it as a member")
@@ -193,9 +192,9 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             since = now() - HELLO_TIMEOUTS * self.conf.raftMaxTimeout
             self.heard = {a: hello for a, hello in self.heard.items() if self.heard_at[a] > since}
         peers = [self.heard[node.id] for node in self._contacts if node.id in self.heard]
-        obstacle = DIVERGED if self.stored.is_diverged else find_obstacle(own, peers)
+        obstacle = self.stored.exclusion or find_obstacle(own, peers)
         if not self._has_checked_rivals and not self.is_standby:
-            obstacle = self._check_rivals(own, peers) or obstacle
+            obstacle = obstacle or self._check_rivals(own, peers)
         if obstacle and obstacle != self.obstacle:
             log.error("this node %s", obstacle)
             self.step_down()

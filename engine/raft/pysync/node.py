@@ -119,7 +119,7 @@ class RaftNode:
             raise type(damage)(
                 f"{damage}. This node has no peers to recover the data from. Restore a "
                 "backup (chronos restore), or remove the damaged files to start with "
-                "what is left"
+                "what is left. If it was one of several nodes, use chronos join --replace"
             ) from damage
         self.quarantined_files += quarantine_files(folder, "raft.*", self._time.now_us())
         log.critical("%s. Quarantined files: %s", damage, ", ".join(self.quarantined_files))

@@ -185,7 +185,10 @@ def test_old_nodes_return_after_a_restore(nodes, sink):
         wait_for_refusal(node.start(), "a restore or recovery has replaced")
     wait_for_alarm(restored, "belongs to another cluster")
     assert job_names(restored) == {"j0", "new"}
-    assert not any(node.healthy() for node in old)
+    for node in nodes.nodes:
+        node.kill()
+    for node in old:  # they remember it
+        wait_for_refusal(node.start(), "a restore or recovery has replaced")
 
 
 def test_two_restores_at_once_become_one_cluster(nodes):

@@ -87,7 +87,7 @@ class ChangingWorld(World):
                 and self.versions.setdefault(committed.version, committed) != committed
             ):
                 raise Broken(f"two different memberships of version {committed.version}")
-            if replica.stored.is_diverged:
+            if replica.stored.exclusion:
                 raise Broken(f"{name} has diverged")
             index = replica.raftCommitIndex
             if index >= first:
