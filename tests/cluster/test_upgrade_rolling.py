@@ -46,6 +46,7 @@ def test_nodes_of_two_builds_run_together_and_are_upgraded_one_by_one(tmp_path: 
             wait_for(lambda own=node_levels, least=least: levels(nodes) == (own, {least}))  # type: ignore[misc]
             versions = sorted(row["version"] for row in node.status()["nodes"])
             assert versions == ["0.1.0"] * (3 - done) + [VERSION] * done
+            wait_for(lambda n=node, done=done: bool(n.status()["cluster_id"]) == (done == 3))
             if done < 3:
                 with pytest.raises(AssertionError, match="canaries"):
                     node.request("POST", CANARY, json=CANARY_REQUEST)

@@ -130,6 +130,21 @@ def test_empty_peers_have_already_formed_their_own_cluster(machines, sink):
     assert job_names(first) == {"j0"}
 
 
+def test_a_single_node_is_upgraded_and_given_two_peers_at_once(machines, sink):
+    first = machines.nodes[0]
+    program, first.program = first.program, ("tests.cluster.older_node",)
+    start_alone(first)
+    start_jobs(machines, sink.url, 1)
+    wait_for(lambda: first.status()["nodes"][0]["http_address"], what="it has registered")
+    first.stop()
+    (first.data_dir / "raft/membership.json").unlink()
+    first.program = program
+    assert first.start().process.wait(PATIENCE_S) == 1
+    assert "start it once without cluster.raft.peers" in first.log()
+    start_alone(first)
+    assert job_names(first) == {"j0"}
+
+
 def test_a_member_is_started_in_wrong_ways(nodes, sink, tmp_path):
     follower, other = nodes.followers()
     follower.stop()

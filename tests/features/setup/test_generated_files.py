@@ -58,10 +58,9 @@ def test_an_address_that_cannot_be_advertised_is_refused(tmp_path, host):
 def test_a_backup_omits_the_generated_secrets_and_a_restore_keeps_them(tmp_path):
     data_dir, archive = tmp_path / "data", tmp_path / "backup.tar.gz"
     before = init(data_dir)
-    (data_dir / "raft").mkdir()
     back_up(data_dir, archive, "1")
     with tarfile.open(archive) as tar:
-        assert tar.getnames() == ["manifest.json"]
+        assert tar.getnames() == ["raft/membership.json", "manifest.json"]
     restore(archive, data_dir, replace=True)
     assert load(data_dir).model_dump() == before.model_dump()
 
