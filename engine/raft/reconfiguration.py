@@ -37,12 +37,14 @@ def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
         for member in wanted.members
         if member.is_voter and not (member.address in same_log and hellos[member.address].is_ready)
     ]
-    if 2 * len(absent) >= len(wanted.voters):
-        return (
-            "the cluster would lose its quorum, because these nodes are down or catching up: "
-            f"{', '.join(absent)}; start or remove them first"
-        )
-    return ""
+    return quorum_refusal(absent) if 2 * len(absent) >= len(wanted.voters) else ""
+
+
+def quorum_refusal(absent: list[str]) -> str:
+    return (
+        "the cluster would lose its quorum, because these nodes are down or catching up: "
+        f"{', '.join(absent)}; start or remove them first"
+    )
 
 
 def automatic_changes(leader: Hello, hellos: Hellos) -> Iterator[Membership]:

@@ -35,6 +35,20 @@ def wait_until_caught_up(nodes: Cluster, node: Node) -> None:
     wait_for(shown, what=f"{node.name} has caught up")
 
 
+def remove_member(node: Node, name: str) -> None:
+    """Remove a member, trying again while a busy machine makes the others look down."""
+
+    def is_removed() -> bool:
+        try:
+            return bool(node.request("DELETE", f"/api/v1/cluster/members/{name}"))
+        except AssertionError as error:
+            if "would lose its quorum" not in str(error):
+                raise
+            return False
+
+    wait_for(is_removed, what=f"{name} is removed")
+
+
 def check_nothing_missed(arrivals: list[Arrival], jobs: int = JOBS) -> None:
     seconds: dict[str, set[int]] = defaultdict(set)
     keys: dict[tuple[str, str], set[str]] = defaultdict(set)

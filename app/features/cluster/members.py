@@ -16,11 +16,12 @@ from engine.core.english import counted
 from engine.core.errors import NotReady
 from engine.model.runs.execution import Status
 from engine.raft.membership import Member, Membership, MembershipError
-from engine.raft.reconfiguration import NO_IDENTITY
+from engine.raft.reconfiguration import NO_IDENTITY, quorum_refusal
 from engine.state.command_leases import is_node_command
 
 PATH: Final = "/internal/members"
 RETRY_S: Final = 0.1
+CONFIRM_POLLS: Final = 30
 TIMEOUT_S: Final = 20.0
 
 
@@ -86,6 +87,7 @@ class MemberChanges:
                 return membership
             if not change.address and (member := membership.find(change.node)):
                 self._check_no_commands(member)
+                await self._confirm_quorum(membership.without(member.address).voters)
             await asyncio.wrap_future(self._raft.change_members(partial(self._next, change)))
         except MembershipError as error:
             raise Refused("CONFLICT", str(error)) from None
@@ -110,6 +112,21 @@ class MemberChanges:
         if not change.replace:
             raise MembershipError(f"{taken}; if it is lost, join with --replace")
         return membership.without(member.address)
+
+    async def _confirm_quorum(self, voters: set[str]) -> None:
+        """Require a majority of these nodes to store a new entry, since one may just have died."""
+        await self._node.gate.proposer.barrier()
+        index = self._node.view.applied_index
+        for _ in range(CONFIRM_POLLS):
+            status = self._raft.status()
+            if status.role != "leader":
+                raise NotReady("the leader has changed")
+            peers = [peer for peer in status.peers if peer.address in voters]
+            behind = [peer.name for peer in peers if (peer.match_index or 0) < index]
+            if not behind or 2 * len(behind) < len(voters):
+                return
+            await asyncio.sleep(RETRY_S)
+        raise MembershipError(quorum_refusal(behind))
 
     def _is_connected(self, member: Member) -> bool:
         peers = self._raft.status().peers

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.cluster.job_load import JOBS, check_nothing_missed, start_jobs, stop_jobs
+from tests.cluster.job_load import JOBS, check_nothing_missed, remove_member, start_jobs, stop_jobs
 from tests.kit.cluster import Cluster, Node, cluster, free_ports, job, target, wait_for
 from tests.kit.machines import open_site
 
@@ -36,7 +36,7 @@ def test_grow_to_five_replace_the_leader_and_shrink_to_three(tmp_path):
 
         for choose in (nodes.leader, lambda: nodes.followers()[0]):
             leaving = choose()
-            leaving.request("DELETE", f"/api/v1/cluster/members/{leaving.name}")
+            remove_member(leaving, leaving.name)
             leaving.wait_for_output("was removed from the cluster")
             assert leaving.stop() == 0
             wait_for_members(nodes)

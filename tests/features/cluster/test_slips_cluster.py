@@ -5,7 +5,9 @@ Slips with join tokens are in `tests/features/setup`.
 
 from __future__ import annotations
 
+import os
 import shutil
+import signal
 import subprocess
 import sys
 from dataclasses import replace
@@ -13,7 +15,7 @@ from dataclasses import replace
 import httpx
 import pytest
 
-from tests.cluster.job_load import check_nothing_missed, start_jobs
+from tests.cluster.job_load import check_nothing_missed, remove_member, start_jobs
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, free_ports, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -232,11 +234,11 @@ def test_one_member_is_restored_while_its_cluster_runs(nodes, sink):
 
 def test_a_removal_that_loses_the_quorum_and_a_removed_node_that_returns(nodes, sink):
     dead, alive = nodes.followers()
-    dead.kill()
-    wait_for(lambda: not all(node["connected"] for node in nodes.leader().status()["nodes"]))
+    os.kill(dead.pid, signal.SIGSTOP)  # its links stay open
     with pytest.raises(AssertionError, match="would lose its quorum"):
         alive.request("DELETE", f"/api/v1/cluster/members/{alive.name}")
-    alive.request("DELETE", f"/api/v1/cluster/members/{dead.name}")
+    dead.kill()
+    remove_member(alive, dead.name)
     wait_for_refusal(dead.start(), "was removed from the cluster")
     check_keeps_firing(sink)
     wait_for_voters(alive, 2)
