@@ -15,10 +15,10 @@ pytestmark = pytest.mark.slow
 
 BUDGETS = {
     "calls per fire": 153,
-    "empty node: own modules": 910,
+    "empty node: own modules": 928,
     "empty node: libraries": 35,
     "empty node: library modules": 474,
-    "chronosctl job list: own modules": 53,
+    "chronosctl job list: own modules": 54,
     "chronosctl job list: libraries": 9,
     "chronosctl job list: library modules": 98,
 }

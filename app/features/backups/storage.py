@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 import shutil
 import tempfile
 from collections.abc import Iterator
@@ -23,8 +22,6 @@ from engine.raft.membership import Membership
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
-_CLUSTER_DATA: Final = re.compile(r"(\d{8}T\d{6}Z|days)/")
-"""Matches the files of backup chains and the manifests of cold storage."""
 
 
 class StorageAccessError(ChronosError):
@@ -74,12 +71,14 @@ class Storage:
             ForeignLocation: it belongs to another cluster.
         """
         owner = self.read_identity(OWNER_FILE).cluster_id
-        self._claimant.check(
-            self._location.path,
-            owner,
-            has_data=lambda: any(_CLUSTER_DATA.match(name) for name, _ in self.files()),
-        )
+        self._claimant.check(self._location.path, owner, lambda: [name for name, _ in self.files()])
         return owner
+
+    def check_readable(self) -> None:
+        """Raise `ForeignLocation` unless the data is this cluster's own or a predecessor's."""
+        owner = self.read_identity(OWNER_FILE).cluster_id
+        if not self._claimant.is_inherited and owner not in self._claimant.cluster.predecessors:
+            self.check_owner()
 
     def claim(self) -> None:
         """Make sure that this cluster owns the location, or raise `ForeignLocation`."""

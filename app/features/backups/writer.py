@@ -236,7 +236,7 @@ class BackupWriter:
         """
         location = await self._locations.find(spec)
         folder, cluster = self._folder / backup.name, self._membership()
-        claimant = Claimant.of(cluster, backup, has_written=bool(archived.chain))
+        claimant = Claimant.of(cluster, backup, filter(None, [archived.chain]))
         await asyncio.to_thread(_recreate_directory, folder)
         async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
             carrier = BackupUploader(

@@ -21,6 +21,7 @@ from engine.core.containment import describe_error, report_item_failure, report_
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
 from engine.dispatch.egress import Egress
+from engine.history.retention.cold_cache import DAYS
 from engine.history.retention.policy import ClockStability
 from engine.history.store import History
 from engine.model.kinds.depot import DepotSpec
@@ -124,8 +125,8 @@ class ColdStorageManager:
         location = await self._locations.find(spec)
         self._folder.mkdir(parents=True, exist_ok=True)
         cluster, days = self._membership(), self._history.cold_storage.days().values()
-        has_written = any(day.depot == resource.name for day in days)
-        claimant = Claimant.of(cluster, resource, has_written=has_written)
+        pieces = [piece.name for day in days for piece in day.pieces]
+        claimant = Claimant.of(cluster, resource, pieces or (f"{DAYS}/{day.day}" for day in days))
         storage = await asyncio.to_thread(Storage, location, self._folder, claimant)
         depot = self._depots.get(resource.name) or Depot(
             resource.name,
@@ -137,14 +138,11 @@ class ColdStorageManager:
         )
         depot.storage = storage
         self._depots[resource.name] = depot
-        is_writing = spec.enabled and not self._history.is_standby()
-        if is_writing and resource.created_us >= cluster.restored_us:
-            # Only a predecessor's attempts may become part of this cluster's history.
-            await asyncio.to_thread(storage.check_owner)
+        await asyncio.to_thread(storage.check_readable)
         await asyncio.to_thread(
             depot.load_manifests, {entry.name for entry in self._view.resources(DEPOT)}
         )
-        if is_writing:
+        if spec.enabled and not self._history.is_standby():
             await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
             now = self._clock.now_us()
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))

@@ -41,9 +41,10 @@ def storage_at(location, claimant=None):
     [
         (ORIGINAL, Claimant(RESTORED)),
         (ORIGINAL, Claimant(OLD_RELEASE)),
-        (RESTORED, Claimant(ORIGINAL, has_written=True)),
-        (None, Claimant(RESTORED, has_written=True)),
+        (RESTORED, Claimant(ORIGINAL, own_files=(chain_name(SECOND_US),))),
+        (None, Claimant(RESTORED, own_files=(chain_name(SECOND_US),))),
         (None, Claimant(ORIGINAL)),
+        (None, Claimant(ORIGINAL, own_files=(chain_name(2 * SECOND_US),))),
     ],
 )
 def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
@@ -59,6 +60,14 @@ def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
         with pytest.raises(ForeignLocation):
             change()
     assert sorted(storage.files()) == files
+
+
+def test_only_the_owner_and_its_successors_read_a_location(tmp_path):
+    storage_at(tmp_path).set_owner(RESTORED)
+    for reader in (RESTORED, RESTORED.successor()):
+        storage_at(tmp_path, Claimant(reader)).check_readable()
+    with pytest.raises(ForeignLocation):
+        storage_at(tmp_path, Claimant(SIBLING)).check_readable()
 
 
 def test_a_restored_cluster_claims_a_location_of_its_own(tmp_path):
