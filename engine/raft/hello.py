@@ -54,7 +54,11 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
 
     def succeeds(self, other: Hello) -> bool:
         """Return whether this node's cluster was restored or recovered from the other's."""
-        return self.committed.parent_log_id == other.log_id
+        return other.log_id in self.committed.former_log_ids
+
+    def shares_origin(self, other: Hello) -> bool:
+        """Return whether both nodes' clusters were restored or recovered from the same one."""
+        return not set(self.committed.former_log_ids).isdisjoint(other.committed.former_log_ids)
 
 
 def should_adopt(own: Hello, peer: Hello) -> bool:
@@ -88,7 +92,8 @@ def find_exclusion(own: Hello, peer: Hello) -> str:
     if is_replaced and not peer.is_tentative and not own.is_empty:
         return (
             f"has the data of {own.cluster}, which a restore or recovery has replaced with "
-            f"{peer.cluster}: {JOIN_AGAIN}"
+            f"{peer.cluster}: {JOIN_AGAIN}; to keep this data instead, stop that cluster and run "
+            "chronos recover here"
         )
     return ""
 
@@ -99,9 +104,7 @@ def find_rival(own: Hello, peers: Collection[Hello]) -> str:
         if own.succeeds(peer):
             is_rival = peer.has_leader
         elif peer.is_tentative and not peer.has_leader:
-            is_restored = own.committed.parent_log_id is not None
-            is_twin = is_restored and own.committed.parent_log_id == peer.committed.parent_log_id
-            is_rival = not is_twin or peer.address < own.address
+            is_rival = not own.shares_origin(peer) or peer.address < own.address
         else:
             is_rival = True
         if is_rival:

@@ -51,8 +51,8 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
         requires_login: whether `chronos init` turned on logins. Backups lack that setting.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
             ID, and when a single node changes its address, because that node may be a copy.
-        parent_log_id: the log that this one continues, if any; "" for one of an older release.
-        former_members: the parent log's addresses, until this log's first leader has checked that
+        former_log_ids: the logs that this one continues; "" stands for one of an older release.
+        former_members: the members of those logs, until this log's first leader has checked that
             they have no leader.
         known_peers: the addresses in `cluster.raft.peers` that the cluster has already acted on.
     """
@@ -64,7 +64,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     restored_us: int = 0
     requires_login: bool = False
     log_id: str = ""
-    parent_log_id: str | None = None
+    former_log_ids: tuple[str, ...] = ()
     former_members: tuple[str, ...] = ()
     known_peers: tuple[str, ...] = ()
 
@@ -104,8 +104,8 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
             restored_us=SystemClock().now_us(),
             log_id=new_identifier(),
             requires_login=self.requires_login,
-            parent_log_id=self.log_id,
-            former_members=tuple(sorted(self.addresses)),
+            former_log_ids=(self.log_id, *self.former_log_ids),
+            former_members=tuple(sorted(self.addresses.union(self.former_members))),
         )
 
 
@@ -179,11 +179,13 @@ def open_membership(
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     inode = folder.stat().st_ino
     if not membership.version:
-        membership = replace(membership.successor(), parent_log_id=None, restored_us=0)
+        membership = replace(membership.successor(), former_log_ids=(), restored_us=0)
     elif has_moved and stored.inode not in (0, inode):
         membership = membership.successor()
-    elif has_moved and not membership.former_members:
-        membership = replace(membership, log_id=new_identifier(), parent_log_id=membership.log_id)
+    elif has_moved:
+        membership = replace(membership, log_id=new_identifier())
+    elif not stored.address and not membership.former_members:  # an older backup names none
+        membership = replace(membership, former_members=(node.address,))
     if stored.address != node.address:
         membership = replace(membership, members=(node,))
     opened = replace(stored, membership=membership, address=node.address, inode=inode)

@@ -52,7 +52,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self.obstacle = self.rival = ""
         self.conflicts: tuple[str, ...] = ()
         self._contacts: set[Any] = set()
-        self._sent_hello: Hello | None = None
+        self.sent_hello: Hello | None = None
         self._review_at = self._repeat_at = self._first_review_at = 0.0
         self._may_lead = self._has_checked_rivals = False
         super().__init__(*args, **kwargs)
@@ -127,7 +127,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def _send_hellos(self) -> None:
         """Send this node's hello if it has changed, and regularly as a sign of life."""
         own = self.hello()
-        has_changed, self._sent_hello = own != self._sent_hello, own
+        has_changed, self.sent_hello = own != self.sent_hello, own
         if has_changed or now() >= self._repeat_at:
             self._repeat_at = now() + self.conf.raftMinTimeout
             for node, hello in list(self.greetings.items()):
@@ -191,7 +191,12 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         if not own.is_empty:  # an empty node must not found a cluster while its peer restarts
             since = now() - HELLO_TIMEOUTS * self.conf.raftMaxTimeout
             self.heard = {a: hello for a, hello in self.heard.items() if self.heard_at[a] > since}
-        peers = [self.heard[node.id] for node in self._contacts if node.id in self.heard]
+        contacts = {node.id for node in self._contacts}
+        peers = [
+            peer
+            for peer in self.heard.values()
+            if peer.address in contacts or own.address in peer.latest.addresses
+        ]
         obstacle = self.stored.exclusion or find_obstacle(own, peers)
         if not self._has_checked_rivals and not self.is_standby:
             obstacle = obstacle or self._check_rivals(own, peers)
@@ -210,15 +215,18 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
         Return its obstacle, if it has one.
         """
-        has_unmet_peers = own.new_peers or own.address in own.committed.former_members
-        if own.latest.voters == {own.address} and has_unmet_peers:
+        is_restored = bool(own.committed.former_members)
+        if own.latest.voters == {own.address} and (own.new_peers or is_restored):
             self.rival = self.rival or find_rival(own, peers)
             if self.rival:
                 return self.rival
             is_early = (
                 now() - self._first_review_at < RIVAL_WAIT_TIMEOUTS * self.conf.raftMaxTimeout
             )
-            if is_early and sum(peer.is_empty for peer in peers) < len(self._contacts):
+            # Members that joined after the backup are unknown here, but they will visit.
+            awaits_visits = is_restored and self.encryptor
+            is_uncertain = sum(peer.is_empty for peer in peers) < len(self._contacts)
+            if is_early and (awaits_visits or is_uncertain):
                 return ""
             silent = own.peers - self.heard.keys() - {own.address}
             if own.new_peers and 2 * len(silent) >= len(own.peers):

@@ -257,9 +257,10 @@ class RaftNode:
     @property
     def is_redundant_restore(self) -> bool:
         """Whether this restored node's peers run the original cluster, or another restore of it."""
-        parent, peers = self.membership.parent_log_id, list(self._replica.heard.values())
-        is_running = any(parent in (peer.log_id, peer.committed.parent_log_id) for peer in peers)
-        return bool(self._replica.rival) and is_running
+        own, peers = self._replica.sent_hello, list(self._replica.heard.values())
+        if own is None or not self._replica.rival:
+            return False
+        return any(own.succeeds(peer) or own.shares_origin(peer) for peer in peers)
 
     def change_members(self, change: Callable[[Membership], Membership]) -> Future[None]:
         """Try to change the members; see `Members.change_members`."""

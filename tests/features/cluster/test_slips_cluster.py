@@ -196,6 +196,7 @@ def test_old_nodes_return_after_a_restore(nodes, sink):
     archive = back_up(restored)
     nodes.stop()
     chronos(restored, "restore", archive, "--replace").check_returncode()
+    chronos(restored, "recover").check_returncode()  # needless, and gives it yet another ID
     start_alone(restored)
     restored.request("POST", "/api/v1/jobs", json=job("new", sink.url, enabled=False))
     for node in old:
@@ -206,6 +207,22 @@ def test_old_nodes_return_after_a_restore(nodes, sink):
         node.kill()
     for node in old:  # they remember it
         wait_for_refusal(node.start(), "a restore or recovery has replaced")
+
+
+def test_a_backup_from_before_the_growth_is_restored_on_a_member(machines, sink):
+    first = machines.nodes[0]
+    start_alone(first)
+    archive = back_up(first)
+    wait_for_refusal(first.start(), "has not reached its new peers")
+    for node in machines.nodes[1:]:
+        wait_for(node.start().healthy)
+    wait_for_voters(first, 3)
+    start_jobs(machines, sink.url, 1)
+    first.stop()
+    chronos(first, "restore", archive, "--replace").check_returncode()
+    first.peers = []
+    wait_for_refusal(first.start(), "to keep this node's data")
+    check_keeps_firing(sink)
 
 
 def test_two_restores_at_once_become_one_cluster(nodes):

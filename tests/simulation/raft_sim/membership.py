@@ -108,6 +108,7 @@ class ChangingWorld(World):
         end, acked = self.clock[0] + calm, len(self.acked)
         while self.clock[0] < end:
             for name in self.names:
+                self.replace_if_foreign(name)
                 if name not in self.replicas:
                     self.start(name)
             for name, replica in self.replicas.items():
@@ -117,6 +118,14 @@ class ChangingWorld(World):
             if len(self.acked) > acked and self.well():
                 return
         raise Broken(f"stuck after healing: {[r.hello() for r in self.replicas.values()]}")
+
+    def replace_if_foreign(self, name):
+        """Erase a learner that was removed before it got the ID, as `join --replace` does."""
+        replica, membership = self.replicas.get(name), self.membership
+        is_learner = name in membership.addresses - membership.voters
+        if replica and is_learner and replica.latest.log_id != membership.log_id:
+            self.crash(name, power=False)
+            shutil.rmtree(self.folder / name)
 
     def well(self):
         members = self.membership.addresses
