@@ -48,7 +48,7 @@ PREVIOUS: Final = "previous"
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
 NOT_REPLACED: Final = (LOCK, KEYS, STAGING, PREVIOUS, generated.FOLDER, ".config", "lost+found")
-"""What belongs to the machine. `.config` exists if the directory is a service user's home."""
+"""The machine's own files. `.config` exists if the directory is a service user's home."""
 NODE_FILE_PATTERNS: Final = (
     LOCK,
     "raft",

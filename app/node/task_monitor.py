@@ -29,7 +29,7 @@ MISSES_MAX: Final = 6
 
 
 class NodeReport(msgspec.Struct, frozen=True):
-    """What only a node itself knows. Chronos 0.1.2 reports just the failing tasks.
+    """A node's report about itself. Chronos 0.1.2 reports just the failing tasks.
 
     Attributes:
         progress: what the node still lacks, while it is catching up.

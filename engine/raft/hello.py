@@ -1,4 +1,4 @@
-"""What nodes report to each other about their cluster, and what a node concludes from it."""
+"""The hellos in which nodes describe their cluster, and the rules that act on them."""
 
 from __future__ import annotations
 

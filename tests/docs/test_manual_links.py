@@ -20,7 +20,9 @@ from engine.model.ownership import SUSPENSION_ALARM
 from engine.raft.membership import JOIN_AGAIN
 
 ROOT = Path(__file__).parents[2]
-ALARM_FUNCTION = re.compile(r"\w*alarms|time_alarm|find_health_problem|find_obstacle|_check_rivals")
+ALARM_FUNCTION = re.compile(
+    r"\w*alarms|time_alarm|find_health_problem|find_obstacle|find_exclusion|_check_rivals"
+)
 
 
 def _text(node: ast.AST | None, names: dict[str, str]) -> str:

@@ -95,7 +95,7 @@ class JoinRequest(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):
-    """What a newcomer receives. A worker gets only the first three fields.
+    """The response to a join. A worker gets only the first three fields.
 
     Attributes:
         ca_certificate: the generated CA, if the cluster uses one.
