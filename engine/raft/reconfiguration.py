@@ -24,7 +24,9 @@ def refusal(leader: Hello, wanted: Membership, hellos: Hellos) -> str:
     """Return why a leader must not write a membership now, or "" if it may."""
     current = leader.latest
     same_log = {address for address, hello in hellos.items() if hello.log_id == leader.log_id}
-    if not wanted.log_id or (current.version == 1 and not wanted.voters <= same_log):
+    # A node can still lose an identity that it has only appended, and would then be shut out.
+    has_stored_id = {address for address in same_log if hellos[address].committed.version}
+    if not wanted.log_id or (current.version == 1 and not wanted.voters <= has_stored_id):
         return NO_IDENTITY
     if wanted.voters == current.voters:
         return ""

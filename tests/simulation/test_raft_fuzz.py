@@ -89,6 +89,7 @@ def test_no_seed_with_membership_changes_violates_an_invariant(third: int, scrat
         pytest.param(1134, id="a rejoining node has more entries than its only peer"),
         pytest.param(1466, id="r21 a response arrives after its node has restarted"),
         pytest.param(1505, id="a node with a higher term does not count the leader as a voter"),
+        pytest.param(4867, id="a node loses the entry with the cluster ID in a power failure"),
     ],
 )
 def test_rare_situations_with_membership_changes(seed, tmp_path) -> None:
