@@ -150,10 +150,10 @@ class SimNode:
         self.applied = 0
         self.snapshots: list[tuple[list[bytes], int]] = []
         self._world, self._sim, self.referee = world, world.loop, world.referee
-        self._members = tuple(f"raft-{k + 1}" for k in range(world.count))
+        self._members = {f"raft-{k + 1}": f"n{k + 1}" for k in range(world.count)}
         self._registration = RegisterNode(
             node=self.id,
-            raft_address=self._members[number],
+            raft_address=f"raft-{number + 1}",
             http_address=f"http-{number + 1}",
             version=VERSION,
             level=LEVEL,
@@ -174,7 +174,7 @@ class SimNode:
         clock = self.clock
         self.feed = Feed(self)
         self.replica = Replica(watermark=lambda: self.rows.watermark, on_gap=self.feed.gap)
-        self.replica.view.roster = Roster(self._members)
+        self.replica.view.roster = Roster(tuple(self._members), self._members)
         self.port = Port(self.group, self)
         self.store = RaftStore(self.port, self.replica, clock)  # type: ignore[arg-type]
         self.outbox = Outbox(self.id, self.store)
