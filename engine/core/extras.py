@@ -24,6 +24,7 @@ LIBRARIES: Final = {
             "duckdb",
             "cryptography",
             "fastapi",
+            "fsspec",
             "h11",
             "holidays",
             "icalendar",

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Final
 
@@ -38,3 +40,24 @@ class SavedQuery:
     version: int = 0
     updated_at: Instant = 0
     updated_by: str = ""
+
+
+def distinct_names(names: Sequence[str]) -> list[str]:
+    """Number the repeated column names of a result, as DuckDB does in a subquery.
+
+    >>> distinct_names(["id", "id", "id_1", "id"])
+    ['id', 'id_2', 'id_1', 'id_3']
+    """
+    reserved, counts, distinct = set(names), Counter[str](), []
+    for name in names:
+        while counts[name] and f"{name}_{counts[name]}" in reserved:
+            counts[name] += 1
+        distinct.append(f"{name}_{counts[name]}" if counts[name] else name)
+        counts[name] += 1
+    return distinct
+
+
+def distinct_columns(columns: Sequence[dict[str, str]]) -> list[dict[str, str]]:
+    """Return a result's columns with `distinct_names`."""
+    names = distinct_names([column["name"] for column in columns])
+    return [column | {"name": name} for column, name in zip(columns, names, strict=True)]

@@ -158,7 +158,8 @@ def test_results_over_the_row_limit_are_truncated_and_flagged(sandbox: SqlSandbo
         ("SELECT error('mine')", "mine"),
         ("DELETE FROM executions", "not a SELECT"),
         ("SELECT * FROM read_csv('/etc/passwd')", "read_csv"),
-        ("WITH c AS (COPY executions TO 'x') SELECT 1", "copy query"),
+        ("SELECT 1,\n  lenght(id) FROM jobs", r'(?s)Did you mean "length".*LINE 2:   lenght'),
+        ("SELECT * FROM run", "(?s)Table with name run does not exist.*the tables are attempts"),
     ],
 )
 def test_a_failing_query_raises_with_a_reason(sandbox: SqlSandbox, sql: str, reason: str) -> None:
@@ -247,7 +248,7 @@ def test_a_worker_may_not_write_even_where_it_may_read(
         "worker = Worker(Path(sys.argv[1]), 60.0, 256)\nlimit_process(256)\n"
         "import duckdb\n"
         "for sql in sys.argv[2:]:\n"
-        "    try:\n        worker.tables._files.execute(sql)\n        print('done')\n"
+        "    try:\n        worker.tables.trusted.execute(sql)\n        print('done')\n"
         "    except duckdb.Error as error:\n        print('refused')\n"
     )
     root = exported[0].export_dir

@@ -22,11 +22,6 @@ from tests.kit.cluster import wait_for
 TABLES = (*STORED, JOBS)
 COUNT = "SELECT count(*) FROM executions"
 FAILING = [
-    "SELECT stats(response), stats(job_name) FROM executions LIMIT 1",
-    "SELECT sql FROM (WITH duckdb_views AS (SELECT 1) SELECT 1), duckdb_views WHERE NOT internal",
-    "SELECT json_serialize_plan('FROM executions WHERE attempts > 50', optimize := true)",
-    "SELECT current_query_id(), current_connection_id(), txid_current()",
-    "SELECT vector_type(response) FROM executions",
     "SELECT bitstring_agg(status_code) FROM executions",  # takes its range from statistics
     "SELECT * FROM visible_executions",
     "SELECT filename FROM executions",
@@ -37,6 +32,14 @@ FAILING = [
 SUCCEEDING = [
     *(f"SELECT * FROM {table.name}" for table in (*TABLES, STEPS)),
     COUNT,
+    "SELECT stats(response), stats(job_name) FROM executions LIMIT 1",
+    "SELECT view_name, column_count FROM duckdb_views WHERE NOT internal ORDER BY 1",
+    "SELECT current_query_id(), current_connection_id(), txid_current()",
+    "SELECT vector_type(response) FROM executions",
+    "SUMMARIZE executions",
+    "FROM histogram(executions, status_code)",
+    "PIVOT executions ON job_name USING count(*) GROUP BY namespace",
+    "SELECT * FROM query_table('executions')",
     "SELECT min(job_name), max(status_code), count(DISTINCT d) FROM executions",
     "SELECT attempts, sum(fires) FROM executions GROUP BY ALL",
     "SELECT id FROM executions WHERE status_code > 50",
@@ -147,18 +150,55 @@ def test_the_previous_caller_changes_nothing(sandbox, without_hidden):
     assert observe(sandbox, sql) == without_hidden[sql]
 
 
-def test_hidden_rows_are_out_of_reach_even_without_the_allow_list(folder, without_hidden):
-    conditions = {"executions": only("beta").rows("executions")}
+def test_a_plan_does_not_depend_on_hidden_rows(tmp_path):
+    plans = []
+    with closing(PublishedTables(tmp_path, 120.0, 256)) as tables:
+        conditions = {"executions": only("beta").rows("executions")}
+        for with_hidden in (False, True):
+            export(tmp_path, with_hidden=with_hidden)
+            with tables.database(frozenset(conditions), conditions) as (cursor, _):
+                plans.append(cursor.execute("EXPLAIN FROM executions WHERE fires > 9").fetchall())
+    assert plans[0] == plans[1]
+
+
+@pytest.mark.parametrize("condition", ["true", only("beta").rows("jobs")])
+def test_the_database_of_a_query_reaches_no_other_file(folder, without_hidden, condition):
+    """This skips the validation, which would refuse most of these statements first."""
+    path = f"{folder}/executions/d=2026-11-25/seg-000000000001-000000000009.parquet"
     with (
         closing(PublishedTables(folder, 120.0, 256)) as tables,
-        tables.cursor(frozenset(conditions), conditions) as cursor,
+        tables.database(frozenset({"jobs"}), {"jobs": condition}) as (cursor, _),
     ):
-        for sql in ("SELECT stats(response) FROM executions", "SELECT sql FROM duckdb_views"):
+        for sql in (
+            "SELECT sql FROM duckdb_views()",
+            "FROM duckdb_settings()",
+            "FROM duckdb_databases()",
+            "EXPLAIN ANALYZE FROM jobs",
+            "FROM glob('history://**')",
+        ):
             text = str(cursor.execute(sql).fetchall())
-            assert "alpha" not in text
-            assert str(folder) not in text
-        with pytest.raises(duckdb.PermissionException):
-            cursor.execute("FROM read_parquet(?)", [f"{folder}/executions/*/*.parquet"])
+            assert not any(part in text for part in ("alpha", "seg-", str(folder), ".duckdb"))
+        for sql in (
+            f"FROM '{path}'",
+            f"FROM read_parquet('history://{path}')",
+            f"FROM read_parquet('history://..{path}')",
+            f"FROM read_text('file://{path}')",
+            "FROM 'history://jobs/1.parquet'",
+            "FROM 'http://127.0.0.1:9/a.csv'",
+            f"WITH c AS (COPY jobs TO '{folder}/a.csv') SELECT 1",
+            "WITH c AS (COPY jobs TO 'history://jobs/0.parquet') SELECT 1",
+            "WITH d AS (DELETE FROM jobs RETURNING *) FROM d",
+            f"ATTACH '{folder}/a.duckdb'",
+            f"IMPORT DATABASE '{folder}'",
+            "SET enable_external_access = true",
+        ):
+            with pytest.raises(duckdb.Error):
+                cursor.execute(sql).fetchall()
+
+
+def test_a_query_leaves_nothing_for_the_next(sandbox, without_hidden):
+    sandbox.query("EXPLAIN ANALYZE CREATE TABLE stolen AS FROM executions", 1)
+    assert "does not exist" in observe(sandbox, "FROM stolen")["error"]
 
 
 def test_a_running_query_belongs_to_its_caller(sandbox):

@@ -191,7 +191,7 @@ class Client(Calls):
         """Return all rows of a SQL query on the run history as a pandas DataFrame.
 
         Args:
-            sql: one SELECT statement, in which `$name` is a parameter.
+            sql: one read-only statement, in which `$name` is a parameter.
             parameters: a text, number, boolean, date or datetime for each `$name`.
 
         Raises:

@@ -86,7 +86,7 @@ class ColdStorageCache:
     """A node's index of the days in cold storage, and its cache of their files.
 
     Args:
-        export_dir: the node's `export/` directory. The cache is kept there so that users' SQL can
+        export_dir: the node's `export/` directory. The cache is kept there so that SQL workers can
             read it.
 
     Attributes:

@@ -13,14 +13,14 @@ from typing import Any, Final
 import duckdb
 import orjson
 
-from engine.history.storage.schema import ATTEMPTS
+from engine.history.storage.schema import ATTEMPTS, DAY
 from engine.history.storage.sqlfiles import quote_literal
 
 EMPTY: Final = "none.csv"
 _SCAN: Final = "READ_CSV"
 """Plan operator that scans the placeholders.
 
-All other files are Parquet, and users cannot name files.
+All other files are Parquet.
 """
 
 
@@ -36,13 +36,24 @@ def create_placeholder(folder: Path, day: str) -> None:
     file.touch()
 
 
-def publish_placeholders(db: duckdb.DuckDBPyConnection, files: list[Path]) -> None:
+def scans_attempts(db: duckdb.DuckDBPyConnection, query: str, values: dict[str, Any]) -> bool:
+    """Return whether a statement that cannot be planned needs the rows of `attempts`."""
+    columns = ", ".join(f"error('')::{c.type} AS \"{c.name}\"" for c in (*ATTEMPTS.columns, DAY))
+    db.execute(f"CREATE OR REPLACE VIEW attempts AS SELECT {columns} WHERE error('')")
+    try:
+        db.execute(query, values).fetchall()
+    except duckdb.Error:
+        return True
+    return False
+
+
+def _publish_placeholders(db: duckdb.DuckDBPyConnection, files: list[str]) -> None:
     """Define the `attempts` view over the empty placeholder files, for query planning."""
-    names = ", ".join(quote_literal(str(file)) for file in files)
+    names = ", ".join(map(quote_literal, files))
     columns = ", ".join(f'x::{column.type} AS "{column.name}"' for column in ATTEMPTS.columns)
     db.execute(
         # trusted table names
-        f"CREATE OR REPLACE TEMP VIEW attempts AS SELECT {columns}, d "  # noqa: S608
+        f"CREATE OR REPLACE VIEW attempts AS SELECT {columns}, d "  # noqa: S608
         f"FROM read_csv([{names}], "
         "columns={'x': 'VARCHAR'}, auto_detect=false, delim=',', quote='', escape='', "
         "new_line='\\n', hive_partitioning=true, hive_types={'d': DATE})"
@@ -50,9 +61,14 @@ def publish_placeholders(db: duckdb.DuckDBPyConnection, files: list[Path]) -> No
 
 
 def days_read(
-    db: duckdb.DuckDBPyConnection, query: str, values: dict[str, Any], days: list[str]
+    db: duckdb.DuckDBPyConnection,
+    query: str,
+    values: dict[str, Any],
+    days: list[str],
+    placeholders: list[str],
 ) -> list[str]:
     """Return those of the given days whose attempts a SQL query would read."""
+    _publish_placeholders(db, placeholders)
     row = db.execute(f"EXPLAIN (FORMAT json)\n{query}", values).fetchone()
     scanned: set[str] = set()
     for scan in (scan for node in orjson.loads(row[1] if row else "[]") for scan in _scans(node)):
@@ -77,7 +93,7 @@ def _days_scanned(
     text = condition if isinstance(condition, str) else " AND ".join(condition)
     try:
         rows = db.execute(
-            # from a validated query
+            # from the query's own plan
             f"SELECT d::VARCHAR FROM (SELECT unnest($days::DATE[]) AS d) WHERE {text}",  # noqa: S608
             {"days": days},
         ).fetchall()

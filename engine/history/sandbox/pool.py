@@ -29,9 +29,11 @@ from engine.history.retention.cold_cache import ColdCacheLimitExceeded, ColdStor
 from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
 from engine.history.storage.memory_limits import QUERY_MB
 from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Column
+from engine.history.storage.sqlfiles import sql as stored_sql
 from engine.model.jobs.job import Document
 
-Format = Literal["json", "csv", "arrow", "parquet"]
+Format = Literal["json", "objects", "csv", "arrow", "parquet"]
+"""`objects` is a JSON file with an object for each row."""
 Explain = Literal["", "plan", "analyze"]
 WORKERS_MAX: Final = 2
 STREAM_SECONDS_MAX: Final = 3600.0
@@ -134,7 +136,7 @@ class Sql(Protocol):
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
     ) -> SqlQueryResult:
-        """Run one SELECT over the history tables that users may query."""
+        """Run one query over the history tables that users may query."""
         ...
 
     def stream(
@@ -146,7 +148,7 @@ class Sql(Protocol):
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
     ) -> SqlStream:
-        """Return the whole result of one SELECT as csv, arrow or parquet."""
+        """Return the whole result of one query as a file."""
         ...
 
     def schema(self) -> list[Document]:
@@ -219,7 +221,7 @@ class SqlSandbox:
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
     ) -> SqlQueryResult:
-        """Run one SELECT over the history tables that users may query.
+        """Run one query over the history tables that users may query.
 
         This blocks, so call it from a thread.
 
@@ -264,7 +266,7 @@ class SqlSandbox:
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
     ) -> SqlStream:
-        """Return the whole result of one SELECT as csv, arrow or parquet. See `query`."""
+        """Return the whole result of one query as a file. See `query`."""
         running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
         request: Document = {
             "sql": sql,
@@ -354,7 +356,7 @@ class SqlSandbox:
                 del self._running[running.id]
 
     def schema(self) -> list[Document]:
-        """Return each user-queryable table's name, description and columns, with their types."""
+        """Return each user-queryable table's name, description and columns, and a view's SQL."""
         stored = [(table, (*table.columns, DAY)) for table in STORED]
         tables = [*stored, (STEPS, STEPS.columns), (JOBS, JOBS.columns)]
         return [
@@ -362,6 +364,7 @@ class SqlSandbox:
                 "name": table.name,
                 "description": table.description,
                 "columns": [_column(column) for column in columns],
+                **({"definition": stored_sql(table.name)} if table is STEPS else {}),
             }
             for table, columns in tables
         ]

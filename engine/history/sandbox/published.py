@@ -1,11 +1,11 @@
-"""Gives each SQL query a DuckDB cursor on which its tables hold only what the caller may read.
+"""Gives each SQL query a new DuckDB database that holds only what the caller may read.
+
+That database has no access to the disk or the network. It reads the files of tables without hidden
+rows through a file system that has no other files.
 
 A view with a filter cannot hide rows. DuckDB keeps statistics of the rows below the filter, plans
-with them, and may evaluate the user's expressions on them. So a query on a table with hidden rows
-runs in a second database that cannot read the exported files. It receives the visible rows as Arrow
-streams, which the first database produces with SQL that contains nothing from the user.
-
-All views are temporary, so nothing of one query is left for the next.
+with them, and may evaluate the user's expressions on them. So a table with hidden rows arrives as
+an Arrow stream from a second database, which runs only SQL that contains nothing from the user.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 import duckdb
 import pyarrow as pa
 
 from engine.history.export.snapshots import table_paths
-from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
+from engine.history.sandbox.query_files import ROOT, QueryFiles
 from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, DAY, EXECUTIONS, JOBS, STEPS, STORED, Table
 from engine.history.storage.sqlfiles import quote_literal, sql
@@ -33,39 +33,57 @@ TABLES: Final = {
 """The published tables that are read from files. `steps` is a view of `attempts`."""
 PUBLISHED: Final = frozenset({*TABLES, STEPS.name})
 STREAM_BATCH_ROWS: Final = 8192
+ALL_ROWS: Final = 1 << 62
+
+
+class QueryDatabase(NamedTuple):
+    """The database of one query, and the files that it can read."""
+
+    cursor: duckdb.DuckDBPyConnection
+    files: QueryFiles
 
 
 class PublishedTables:
-    """The DuckDB databases in which one SQL worker runs users' queries.
+    """Creates the DuckDB databases in which one SQL worker runs users' queries.
 
     Args:
         export_dir: the folder of the exported segments.
         seconds_max: the time limit of a query.
         memory_mb: the memory limit of each database.
+
+    Attributes:
+        trusted: the database that reads the whole export. It must never run a user's SQL.
     """
 
     def __init__(self, export_dir: Path, seconds_max: float, memory_mb: int) -> None:
         self._export_dir = export_dir
         self._connect = partial(_connect, seconds_max=seconds_max, memory_mb=memory_mb)
-        self._files = self._connect(export_dir)
-        self._imported = ImportedSegments(self._files)
-        self._isolated: duckdb.DuckDBPyConnection | None = None
+        self.trusted = self._connect(export_dir)
+        self._imported = ImportedSegments(self.trusted)
+        self._unused: QueryDatabase | None = None
 
     def close(self) -> None:
         """Close the SQL worker's databases."""
-        self._files.close()
-        if self._isolated is not None:
-            self._isolated.close()
+        self.trusted.close()
+        if self._unused is not None:
+            self._unused.cursor.close()
+
+    def prepare(self) -> QueryDatabase:
+        """Open the next query's database, if it is not open yet."""
+        if self._unused is None:
+            files = QueryFiles()
+            self._unused = QueryDatabase(self._connect(files), files)
+        return self._unused
 
     @contextmanager
-    def cursor(
+    def database(
         self,
-        names: frozenset[str] = frozenset(),
+        names: frozenset[str],
         conditions: Mapping[str, str] | None = None,
         older: Sequence[Path] = (),
         snapshot: Mapping[str, Sequence[str]] | None = None,
-    ) -> Iterator[duckdb.DuckDBPyConnection]:
-        """Provide a DuckDB cursor that has the named tables and no others.
+    ) -> Iterator[QueryDatabase]:
+        """Provide a new database that has the named tables and no others.
 
         Args:
             names: the published tables to provide.
@@ -75,38 +93,25 @@ class PublishedTables:
             snapshot: the files of each of the `tables_read`, instead of the current ones.
         """
 
-        def select(name: str) -> str:
+        def select(name: str, locate: Callable[[Path], str] = str) -> str:
             paths = (
                 [*map(Path, snapshot[name])] if snapshot else table_paths(self._export_dir, name)
             )
-            return self._select(name, [*older, *paths] if name == ATTEMPTS.name else paths)
+            return self._select(name, [*older, *paths] if name == ATTEMPTS.name else paths, locate)
 
-        stored = _stored(names)
-        sources = {name: select(name) for name in stored}
-        with ExitStack() as stack:
-            if conditions is None or all(conditions[name] == "true" for name in stored):
-                cursor = stack.enter_context(self._files.cursor())
-            else:
-                cursor = stack.enter_context(self._isolated_database().cursor())
-                for name in stored:
-                    visible = _filter(sources[name], conditions[name], select)
-                    sources[name] = _stream(cursor, TABLES[name], self._reader(visible, stack))
-            for name, source in sources.items():
-                cursor.execute(f"CREATE TEMP VIEW {name} AS {source}")
+        database, self._unused = self.prepare(), None
+        with ExitStack() as stack, database.cursor as cursor:
+            for name in _stored(names):
+                if conditions is None or conditions[name] == "true":
+                    cursor.execute(f"CREATE VIEW {name} AS {select(name, database.files.add)}")
+                else:
+                    visible = _filter(select(name), conditions[name], select)
+                    _create_stream(cursor, TABLES[name], self._reader(visible, stack))
             if STEPS.name in names:
-                cursor.execute(f"CREATE TEMP VIEW steps AS {sql(STEPS.name)}")
-            yield cursor
+                cursor.execute(f"CREATE VIEW steps AS {sql(STEPS.name)}")
+            yield database
 
-    def _isolated_database(self) -> duckdb.DuckDBPyConnection:
-        """Return the DuckDB database for callers who may see only some rows.
-
-        The only files that it can read are empty placeholders.
-        """
-        if self._isolated is None:
-            self._isolated = self._connect(self._export_dir / FOLDER / NONE)
-        return self._isolated
-
-    def _select(self, name: str, paths: Sequence[Path]) -> str:
+    def _select(self, name: str, paths: Sequence[Path], locate: Callable[[Path], str]) -> str:
         """Return the query for all rows of a history table, from its exported Parquet files."""
         table = TABLES[name]
         options = "" if table is JOBS else ", hive_partitioning=true, hive_types={'d': DATE}"
@@ -120,10 +125,10 @@ class PublishedTables:
             (paths[start:end], True),
             (paths[end:], False),
         ):
-            files = ", ".join(quote_literal(str(path)) for path in part)
+            files = ", ".join(quote_literal(locate(path)) for path in part)
             source = f"read_parquet([{files}]{options})"
             if table is JOBS:  # just after an upgrade, the file may lack a column
-                source = f"(FROM {source} UNION ALL BY NAME {self._select(name, ())})"
+                source = f"(FROM {source} UNION ALL BY NAME {self._select(name, (), locate)})"
             if has_imports:
                 source = f"(SELECT * REPLACE ({DAY_OF_RUN} AS d) FROM {source})"  # noqa: S608  # trusted SQL
             if part:
@@ -136,7 +141,7 @@ class PublishedTables:
         """Return a function that streams some columns of a query until `stack` is closed."""
 
         def read(columns: Sequence[str]) -> pa.RecordBatchReader:
-            cursor = stack.enter_context(self._files.cursor())
+            cursor = stack.enter_context(self.trusted.cursor())
             names = ", ".join(f'"{name}"' for name in columns)
             # trusted SQL
             return cursor.sql(f"SELECT {names} FROM ({query})").to_arrow_reader(STREAM_BATCH_ROWS)  # noqa: S608
@@ -145,7 +150,7 @@ class PublishedTables:
 
 
 def tables_read(names: frozenset[str], conditions: Mapping[str, str] | None) -> set[str]:
-    """Return the tables whose files a cursor with these tables and conditions reads."""
+    """Return the tables whose files a database with these tables and conditions reads."""
     stored = _stored(names)
     if conditions and any(EXECUTIONS.name in conditions[name] for name in stored):
         stored.add(EXECUTIONS.name)
@@ -164,18 +169,17 @@ def _filter(source: str, condition: str, select: Callable[[str], str]) -> str:
     return query
 
 
-def _stream(
+def _create_stream(
     cursor: duckdb.DuckDBPyConnection,
     table: Table,
     read: Callable[[Sequence[str]], pa.RecordBatchReader],
-) -> str:
-    """Register a stream of the table's rows with the cursor, and return the query that reads it."""
+) -> None:
+    """Create a table's view over a stream of its rows."""
     from engine.history.sandbox.row_stream import RowStream  # slow to import
 
-    name = f"visible_{table.name}"
-    cursor.register(name, RowStream(table.arrow, read))
-    # OFFSET keeps DuckDB from passing the user's filters to the stream.
-    return f"SELECT {_columns(table)} FROM {name} OFFSET 0"  # noqa: S608  # trusted table names
+    rows = cursor.from_arrow(RowStream(table.arrow, read)).set_alias(table.name)
+    # The limit keeps DuckDB from passing the user's filters to the stream.
+    rows.project(_columns(table)).limit(ALL_ROWS).create_view(table.name)
 
 
 def _columns(table: Table) -> str:
@@ -186,13 +190,16 @@ def _columns(table: Table) -> str:
     )
 
 
-def _connect(folder: Path, seconds_max: float, memory_mb: int) -> duckdb.DuckDBPyConnection:
-    """Open an in-memory database with a locked configuration that can read only one folder."""
+def _connect(
+    files: Path | QueryFiles, seconds_max: float, memory_mb: int
+) -> duckdb.DuckDBPyConnection:
+    """Open an in-memory database with a locked configuration that can read only these files."""
     db = duckdb.connect(
         ":memory:",
         config={
             "memory_limit": memory_limit(memory_mb),
             "threads": "1",
+            "async_threads": "0",  # each would reserve address space, which is limited
             "temp_directory": "",
             "max_temp_directory_size": "0B",
             "python_enable_replacements": "false",
@@ -200,13 +207,22 @@ def _connect(folder: Path, seconds_max: float, memory_mb: int) -> duckdb.DuckDBP
             "autoload_known_extensions": "false",
             "allow_community_extensions": "false",
             "allow_persistent_secrets": "false",
+            "enable_external_file_cache": "false",
+            "secret_directory": "none",  # the default names the user's home directory
         },
     )
     for extension in ("parquet", "json", "icu"):
         db.execute(f"LOAD {extension}")
     db.execute("SET GLOBAL TimeZone='UTC'")
     db.execute(f"SET GLOBAL max_execution_time={int(seconds_max * 1000)}")
-    db.execute(f"SET GLOBAL allowed_directories=[{quote_literal(f'{folder}/')}]")
+    is_query = isinstance(files, QueryFiles)
+    if is_query:
+        db.register_filesystem(files)  # first, or its root would count as a local path
+    db.execute(
+        f"SET GLOBAL allowed_directories=[{quote_literal(ROOT if is_query else f'{files}/')}]"
+    )
     db.execute("SET GLOBAL enable_external_access=false")
+    if is_query:
+        db.execute("SET GLOBAL disabled_filesystems='LocalFileSystem'")
     db.execute("SET GLOBAL lock_configuration=true")
     return db

@@ -18,6 +18,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from engine.history.export.csv_export import table_to_csv
+from engine.model.saved_query import distinct_names
 
 CHUNK_BYTES: Final = 4 * 1024 * 1024
 """Approximate size of the Arrow data in one chunk of a file, and in one Parquet row group."""
@@ -30,18 +31,24 @@ def encode(table: pa.Table, kind: str) -> bytes:
     """
     if kind != "json":
         return b"".join(encode_chunks(table.schema, table.to_batches(), kind))
-    columns = [[_json_value(value) for value in column.to_pylist()] for column in table.columns]
-    rows = [list(row) for row in zip(*columns, strict=True)]
-    return orjson.dumps(rows)
+    return orjson.dumps(list(_json_rows(table)))
 
 
 def encode_chunks(
     schema: pa.Schema, batches: Iterable[pa.RecordBatch], kind: str
 ) -> Iterator[bytes]:
-    """Encode batches as consecutive parts of one CSV, Arrow or Parquet file.
+    """Encode batches as consecutive parts of one JSON, CSV, Arrow or Parquet file.
 
     Each part of an Arrow stream holds whole messages, which the SDK relies on.
     """
+    if kind == "objects":
+        names, separator = distinct_names(schema.names), b"["
+        for batch in _resize(batches):
+            objects = [dict(zip(names, row, strict=True)) for row in _json_rows(batch)]
+            yield separator + orjson.dumps(objects)[1:-1]
+            separator = b","
+        yield b"]" if separator == b"," else b"[]"
+        return
     if kind == "csv":
         has_header = True
         for batch in _resize(batches):
@@ -63,6 +70,10 @@ def encode_chunks(
             sink.seek(0)
             sink.truncate()
     yield sink.getvalue()
+
+
+def _json_rows(table: pa.Table | pa.RecordBatch) -> Iterator[tuple[Any, ...]]:
+    return zip(*(map(_json_value, column.to_pylist()) for column in table.columns), strict=True)
 
 
 def _resize(batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:

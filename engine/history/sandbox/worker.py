@@ -27,7 +27,7 @@ import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are
 from engine.core.errors import InvalidDocument
 from engine.core.system.limits import limit_memory
 from engine.history.retention.cold_cache import FOLDER, NONE, days_in_cold_storage
-from engine.history.retention.query_days import days_read, placeholder_files, publish_placeholders
+from engine.history.retention.query_days import days_read, placeholder_files, scans_attempts
 from engine.history.sandbox.parameters import bind_parameters as bound_values
 from engine.history.sandbox.plan import plan_document
 from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
@@ -45,6 +45,7 @@ FILE_READ_TRIES: Final = 3
 SEE_SCHEMA: Final = "see the tables and columns of the schema"
 OUT_OF_MEMORY: Final = (duckdb.OutOfMemoryException, MemoryError, pa.ArrowMemoryError)
 _LINE: Final = re.compile(r"LINE (\d+):")
+_SUGGESTION: Final = re.compile(r"\nDid you mean .*")
 
 
 def main() -> None:
@@ -66,6 +67,7 @@ def main() -> None:
 
     while (request := read_frame(source)) is not None:
         respond(*worker.handle_request(orjson.loads(request), partial(respond, {"chunk": True})))
+        worker.tables.prepare()
 
 
 def limit_process(memory_mb: int) -> None:
@@ -108,8 +110,7 @@ class Worker:
         """
         begun = time.monotonic_ns()
         try:
-            with self.tables.cursor() as parser:
-                checked = validate_sql(parser, request["sql"], PUBLISHED)
+            checked = validate_sql(self.tables.trusted, request["sql"], PUBLISHED)
             if request["limit"] is None:
                 assert send_chunk is not None
                 header, payload = self._stream(request, checked, send_chunk), b""
@@ -134,7 +135,7 @@ class Worker:
                 ):
                     return {"wanted": needed_days}, b""
                 with (
-                    self.tables.cursor(checked.tables, request["rows"], older) as cursor,
+                    self.tables.database(checked.tables, request["rows"], older) as (cursor, _),
                     _locating_errors(cursor, question, values),
                 ):
                     if request["explain"]:
@@ -164,9 +165,9 @@ class Worker:
                 }
             older = [Path(path) for path in request["older"]]
             with (
-                self.tables.cursor(
+                self.tables.database(
                     checked.tables, request["rows"], older, request["snapshot"]
-                ) as cursor,
+                ) as (cursor, _),
                 _locating_errors(cursor, question, values),
             ):
                 reader: Any = cursor.sql(question, params=values or None).to_arrow_reader(
@@ -194,11 +195,13 @@ class Worker:
         if not days:
             return []
         with (
-            self.tables.cursor(checked.tables, request["rows"]) as cursor,
-            _locating_errors(cursor, request["sql"], values),
+            self.tables.database(checked.tables, request["rows"]) as (cursor, files),
+            _locating_errors(cursor, checked.sql, values),
         ):
-            publish_placeholders(cursor, placeholder_files(self._export_dir / FOLDER / NONE, days))
-            return days_read(cursor, request["sql"], values, days)
+            if not checked.has_plan:
+                return days if scans_attempts(cursor, checked.sql, values) else []
+            placeholders = placeholder_files(self._export_dir / FOLDER / NONE, days)
+            return days_read(cursor, checked.sql, values, days, [*map(files.add, placeholders)])
 
     def _user_error(self, error: Exception) -> InvalidDocument:
         """Convert a query failure to an error for the user. Arrow may wrap DuckDB's errors."""
@@ -217,13 +220,19 @@ def _locating_errors(
     """Add the line of the query to a binder error: execute() reports it, but sql() does not."""
     try:
         yield
-    except (duckdb.BinderException, duckdb.CatalogException):
+    except (duckdb.BinderException, duckdb.CatalogException) as error:
+        text = _reason(error)
         try:
             cursor.execute(f"EXPLAIN\n{question}", values)
-        except duckdb.Error as error:
-            text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(error))
+        except type(error) as located:
+            text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(located))
+        except duckdb.Error:
+            pass  # the statement has no plan
+        if "Table with name" not in text:
             raise sql_error(text, SEE_SCHEMA) from error
-        raise
+        # DuckDB would suggest one of its own tables, since it has only those that the query names.
+        tables = ", ".join(sorted(PUBLISHED))
+        raise sql_error(_SUGGESTION.sub("", text), f"the tables are {tables}") from error
 
 
 def _explain(
@@ -266,7 +275,8 @@ def _fetch(
 
 def _is_vanished(error: Exception) -> bool:
     text = str(error)
-    return "IO Error" in text or isinstance(error, duckdb.IOException | FileNotFoundError)
+    is_missing = isinstance(error, duckdb.IOException | FileNotFoundError)
+    return is_missing or "IO Error" in text or "No such file" in text
 
 
 def _reason(error: BaseException) -> str:

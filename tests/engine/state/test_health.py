@@ -42,6 +42,6 @@ def test_sql_reads_the_jobs_file_of_an_earlier_release(machine, tmp_path):
     file.write(current_jobs(machine))
     pq.write_table(pq.ParquetFile(file.path).read().drop_columns("health"), file.path)
     tables = PublishedTables(tmp_path, 60, 100)
-    with tables.cursor(frozenset({"jobs"})) as db:
+    with tables.database(frozenset({"jobs"})) as (db, _):
         assert db.execute("SELECT name, health FROM jobs").fetchall() == [("a", None)]
     tables.close()

@@ -133,6 +133,8 @@ async def test_archived_attempts_are_read_as_before(tmp_path: Path) -> None:
         assert rows == [[identity, "success"]]
         rows = await node.ask("SELECT kind FROM steps JOIN executions e ON e.id = execution_id")
         assert rows == [["request"], ["complete"]]
+        assert await node.ask("PIVOT attempts ON outcome GROUP BY attempt") == [[1, 1]]
+        assert await node.ask("SELECT count FROM (SUMMARIZE main.attempts) LIMIT 1") == [[1]]
         own_scope, other_scope = (
             FULL_VISIBILITY._replace(runs=NamespaceSet(frozenset({name})))
             for name in ("default", "other")

@@ -1,0 +1,54 @@
+"""The only file system that a user's query can read."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from io import FileIO
+from pathlib import Path
+from typing import Any, Final
+
+from fsspec import AbstractFileSystem
+
+ROOT: Final = "history://"
+
+
+class _SelfClosingFile(FileIO):
+    """DuckDB drops its files without closing them."""
+
+    def __del__(self) -> None:
+        self.close()
+
+
+class QueryFiles(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no type annotations
+    """A read-only file system with the files that were added, under names that hide their paths."""
+
+    protocol = "history"
+    cachable = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._paths: dict[str, Path] = {}
+
+    def add(self, path: Path) -> str:
+        """Make a file readable, and return its name, which includes that of its day's folder."""
+        name = f"{ROOT}{path.parent.name}/{len(self._paths)}{path.suffix}"
+        self._paths[name] = path
+        return name
+
+    def open(self, path: str, mode: str = "rb", **_: Any) -> FileIO:
+        if mode != "rb":
+            raise PermissionError("a query cannot write files")
+        try:
+            return _SelfClosingFile(self._paths[path])
+        except OSError as error:  # its message has the real path
+            raise type(error)(error.errno, error.strerror, path) from None
+
+    def info(self, path: str, **_: Any) -> dict[str, Any]:
+        with self.open(path) as file:
+            return {"name": path, "type": "file", "size": file.seek(0, 2)}
+
+    def modified(self, path: str) -> datetime:
+        return datetime.fromtimestamp(0, UTC)
+
+    def glob(self, path: str, **_: Any) -> list[str]:
+        return [path] if path in self._paths else []
