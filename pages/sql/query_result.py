@@ -26,13 +26,16 @@ from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock
 from app.console.widgets.layout import card
+from app.console.widgets.rows import link_column
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from engine.core.english import counted
+from engine.model.saved_query import distinct_columns
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+LINKED_IDS: Final = {"exe_": "execution", "job_": "job"}
 PANELS_PER_ROW: Final = 3
 MARKER_POINTS_MAX: Final = 60
 """Lines with up to this many x values get markers, so that a single point is visible."""
@@ -41,7 +44,8 @@ MARKER_POINTS_MAX: Final = 60
 def query_result_card(console: Console, query: dict[str, Any]) -> None:
     """Show the query result in `answer`. Downloads rerun its `sql` with its `parameters`."""
     result: types.SqlRows = query["answer"]
-    table = pd.DataFrame(result["rows"], columns=[column["name"] for column in result["columns"]])
+    columns = distinct_columns(result["columns"])
+    table = pd.DataFrame(result["rows"], columns=[column["name"] for column in columns])
     rows = counted(result["row_count"], "row")
     count = f"the first {rows}" if result["truncated"] else rows
     with card("Result", f"{count} in {result['elapsed_ms']:.0f} ms", key="r"):
@@ -54,18 +58,32 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
                 "`chronosctl sql --file` for larger results.",
                 icon=":material/warning:",
             )
-        query["shown_chart"] = _chart(table, result["columns"], query)
-        if table.empty:
-            st.caption("No rows match.")
-        else:
-            names = ", ".join(map(str, table.columns))
-            st.dataframe(
-                table, key="sql_table", hide_index=True, alt=f"The query result, {rows}: {names}"
-            )
+        _rows(console, table)
         st.caption(_freshness(result["as_of"], console.zone))
+        query["shown_chart"] = _chart(table, columns, query)
         with downloads:
             _report_downloads(console, query)
             _data_downloads(console, query)
+
+
+def _rows(console: Console, table: pd.DataFrame) -> None:
+    """Show a result's rows. The IDs of runs and jobs open their pages."""
+    if table.empty:
+        st.caption("No rows match.")
+        return
+    links = {
+        name: link_column(console, page, [*table[name]], key=f"sql_{page}_{index}")
+        for index, name in enumerate(table.columns)
+        for prefix, page in LINKED_IDS.items()
+        if all(isinstance(cell, str) and cell.startswith(prefix) for cell in table[name])
+    }
+    st.dataframe(
+        table,
+        key="sql_table",
+        hide_index=True,
+        column_config=links,
+        alt=f"The query result, {counted(len(table), 'row')}: {', '.join(table.columns)}",
+    )
 
 
 def _freshness(as_of: str | None, zone: str) -> str:
@@ -83,6 +101,8 @@ def _chart(
     """Show a chart of a query result with its controls, and return what it shows."""
     numbers = [str(name) for name in table.select_dtypes("number").columns]
     if not numbers or table.shape[1] < 2 or table.empty:
+        return None
+    if not st.toggle("Show chart", value=True, key="sql_show_chart"):
         return None
     types = {column["name"]: column["type"] for column in columns}
     chart = _chart_controls(table, types, numbers, query.get("chart") or {})

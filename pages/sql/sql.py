@@ -14,7 +14,7 @@ from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, header
-from app.features.sql.calls import translate_question
+from app.features.sql.calls import EXPLAIN_COLUMNS, translate_question
 from engine.core.ids import new_query_id
 from engine.model.parameter import names_in
 from pages.sql import library
@@ -273,6 +273,9 @@ def _outcome(console: Console) -> None:
             st.code(request["answer"]["plan"]["text"], language=None)
             with st.expander("Plan as JSON"):
                 st.json(request["answer"]["plan"]["tree"])
+    elif [column["name"] for column in request["answer"]["columns"]] == EXPLAIN_COLUMNS:
+        with card("Plan", key="plan"):
+            st.code("".join(str(plan) for _, plan in request["answer"]["rows"]), language=None)
     else:
         query_result_card(console, request)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import sys
 from pathlib import Path
-from typing import Annotated
+from typing import Annotated, Final
 
 import typer
 
@@ -19,16 +19,22 @@ app = typer.Typer(
     help="Generate reports, and download those that jobs generated.", no_args_is_help=True
 )
 
+FORMATS: Final = ("json", "html", "pdf", "xlsx", "csv", "parquet")
+Format = Annotated[
+    str | None,
+    typer.Option(
+        "--format",
+        help=f"Output format: {', '.join(FORMATS)}. Defaults to the file's extension, or html.",
+    ),
+]
+
 
 def export(
     context: typer.Context,
     report: Annotated[
         str, typer.Argument(help="Type of report: weekly, reliability, failures or capacity.")
     ],
-    form: Annotated[
-        str,
-        typer.Option("--format", help="Output format: json, html, pdf, xlsx, csv or parquet."),
-    ] = "html",
+    form: Format = None,
     since: Annotated[
         str | None,
         typer.Option(
@@ -66,6 +72,7 @@ def export(
         "slo": slo,
         "table": table,
     }
+    form = form or _format_of(output)
     with connected(context) as client:
         data = generate_report(client, report, params, form)
     if form == "json":
@@ -106,10 +113,7 @@ def get(
         str,
         typer.Argument(help="ID of the report's run, as listed by `chronosctl report written`."),
     ],
-    form: Annotated[
-        str,
-        typer.Option("--format", help="Output format: json, html, pdf, xlsx, csv or parquet."),
-    ] = "html",
+    form: Format = None,
     output: OutputFile = None,
     table: Annotated[
         str | None, typer.Option(help="For csv and parquet, the single table to export.")
@@ -117,8 +121,13 @@ def get(
 ) -> None:
     """Download a report that a job generated, in any format."""
     with connected(context) as client:
-        data = written_report(client, execution, form, table)
+        data = written_report(client, execution, form or _format_of(output), table)
     _write_output(data, output)
+
+
+def _format_of(output: Path | None) -> str:
+    extension = output.suffix.removeprefix(".").lower() if output else ""
+    return extension if extension in FORMATS else "html"
 
 
 def _write_output(data: bytes, output: Path | None) -> None:

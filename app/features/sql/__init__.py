@@ -6,6 +6,7 @@ FEATURE = Feature(
     requires=("reports",),
     routes=(
         Routes("report_api:router", under=("/api/v1/sql/report",)),
+        Routes("files_api:router", under=("/api/v1/sql/tables", "/api/v1/sql/queries")),
         Routes("api:router", under=("/api/v1/sql",)),
         Routes("saved_queries_api:router", under=("/api/v1/queries",)),
     ),

@@ -16,6 +16,8 @@ MEDIA: Final = {
     "arrow": "application/vnd.apache.arrow.stream",
     "parquet": "application/vnd.apache.parquet",
 }
+EXPLAIN_COLUMNS: Final = ["explain_key", "explain_value"]
+"""The columns of an `EXPLAIN` statement's result. The second has the drawing of a plan."""
 REPORT_TIMEOUT_S: Final = 130.0
 """Timeout for reports, which a node first queries and then renders for up to a minute."""
 MODEL_TIMEOUT_S: Final = 150.0

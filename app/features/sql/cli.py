@@ -14,14 +14,16 @@ from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, w
 from app.cli.session import NOT_REACHABLE, connected, print_notice, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError, IncompleteResult
-from app.features.sql.calls import MEDIA, download_report, download_result
+from app.features.sql.calls import EXPLAIN_COLUMNS, MEDIA, download_report, download_result
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from app.formats.document import write_yaml
 from app.formats.text import STDIN
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.files import open_atomically
 from engine.core.ids import new_query_id
 from engine.model.jobs.job import Document
+from engine.model.saved_query import distinct_names
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -84,8 +86,7 @@ def sql(
     statement: Annotated[
         str,
         typer.Argument(
-            help="The SELECT statement to run. Use @FILE to read it from a file, or - for "
-            "standard input."
+            help="The query to run. Use @FILE to read it from a file, or - for standard input."
         ),
     ],
     limit: Limit = None,
@@ -189,6 +190,23 @@ def delete(context: typer.Context, name: Name) -> None:
     with connected(context) as client:
         client.queries.delete(name)
     write(f"{name} deleted")
+
+
+@app.command("export-database")
+def export_database(
+    context: typer.Context,
+    file: Annotated[Path, typer.Argument(help="File to write, such as history.duckdb.")],
+) -> None:
+    """Write all tables and views to a DuckDB file, with the rows that you may see."""
+    from app.features.sql import database_file  # needs DuckDB
+
+    with connected(context) as client:
+        try:
+            for table, count in database_file.export_database(client, file):
+                print_notice(f"{table}: {counted(count, 'row')}")
+        except IncompleteResult as error:
+            refuse(f"{file} was not written, because {error}", NOT_REACHABLE)
+    write(f"{file} written")
 
 
 @app.command()
@@ -336,7 +354,10 @@ def show_sql_result(data: types.SqlRows, output: Output) -> None:
         return
     head = [column["name"] for column in data["columns"]]
     lines = columns_of([head, *([cell(value) for value in row] for row in data["rows"])])
-    records = [dict(zip(head, row, strict=True)) for row in data["rows"]]
+    if head == EXPLAIN_COLUMNS:
+        lines = [line for _, plan in data["rows"] for line in str(plan).splitlines()]
+    names = distinct_names(head)
+    records = [dict(zip(names, row, strict=True)) for row in data["rows"]]
     show(records, output, lines)
     if data["truncated"]:
         _warn_truncated(len(records))

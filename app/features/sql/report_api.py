@@ -22,6 +22,7 @@ from app.features.sql.report_limits import REPORT_ROWS_MAX
 from app.features.sql.schemas import SqlReportRequest
 from app.features.sql.sql_query import parse_sql_query
 from engine.core.clock import rfc3339
+from engine.model.saved_query import distinct_columns
 
 router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
@@ -72,7 +73,7 @@ async def export_sql_report(request: Request) -> Response:
         body.title,
         query.sql,
         query.parameters,
-        QueryResult(result.columns, result.rows or [], result.truncated, as_of),
+        QueryResult(distinct_columns(result.columns), result.rows or [], result.truncated, as_of),
         ChartOptions(**body.chart.model_dump()) if body.chart else ChartOptions(),
     )
     rendered = await run_in_threadpool(services.context.get(reporter).draw, report, body.format)

@@ -26,7 +26,7 @@ def table_statistics(sandbox: Sql, tables: list[Document]) -> list[Document]:
 def _with_statistics(sandbox: Sql, table: Document) -> Document:
     names = [column["name"] for column in table["columns"]]
     counted = _count(sandbox, table["name"], names)
-    samples = _samples(sandbox, table["name"])
+    samples = {} if counted["rows"] == 0 else _samples(sandbox, table["name"])
     columns = [
         {**column, "samples": samples.get(column["name"], [])} for column in table["columns"]
     ]

@@ -76,6 +76,7 @@ def _paths(route: Route, team: Team) -> Iterator[str]:
         "name": [f"{team.name}-known"],
         "category": ["reporting"],
         "action": ["acknowledge"],
+        "extension": ["json"],
         "framework": ["soc2"],
         "form": ["crontab", "kubernetes"] if collection == "exports" else ["curl"],
     }

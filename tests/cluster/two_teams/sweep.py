@@ -122,7 +122,9 @@ class Sweep:
             query = {"sql": f"SELECT * FROM {table['name']}", "limit": 10_000}
             assert self.send(Request("POST", "sql", query)).is_success, self.received[-1]
         statistics = "SELECT stats(response)::VARCHAR, stats(job_name)::VARCHAR FROM executions"
-        self.send(Request("POST", "sql", {"sql": statistics}))
+        for sql in (statistics, "SUMMARIZE jobs", "PIVOT executions ON job_name GROUP BY status"):
+            self.send(Request("POST", "sql", {"sql": sql}))
+        self.send(Request("GET", "sql/tables/executions.csv"))
         self.send(Request("POST", "assistant/query", {"input": "which jobs failed today?"}))
 
     def report(self) -> str:

@@ -17,6 +17,8 @@ CASES = {
         {"sql": "SELECT job_name, duration_ms FROM executions", "format": "xlsx"},
         is_expensive=True,
     ),
+    "download_table": Case("sql/tables/executions.csv", is_expensive=True),
+    "download_query": Case("sql/queries/$query.json", is_expensive=True),
     "cancel_sql": Case("sql/finished", status=404),
     "create_query": Case("queries", {"name": "$new_name", "sql": "SELECT 1"}),
     "read_query": Case("queries/$query"),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import zipfile
 from pathlib import Path
 
@@ -52,3 +53,15 @@ def test_invalid_report_options_are_refused(
     assert result.exit_code != 0
     assert message in " ".join(result.stderr.split())
     assert not (tmp_path / name).exists()
+
+
+def test_json_output_keeps_columns_with_the_same_name(run: Run) -> None:
+    result = run("sql", "SELECT 1 AS id, 2 AS id", "-o", "json")
+    assert json.loads(result.stdout) == [{"id": 1, "id_1": 2}]
+
+
+@pytest.mark.slow
+def test_the_extension_selects_the_format_of_a_built_in_report(run: Run, tmp_path: Path) -> None:
+    file = tmp_path / "slo.PDF"
+    assert run("report", "generate", "reliability", "-o", str(file)).exit_code == 0
+    assert file.read_bytes().startswith(b"%PDF")

@@ -41,3 +41,21 @@ def test_saved_queries_follow_the_namespace_and_open_in_the_editor(module_pages:
     assert "Run" in buttons(at)
     assert at.session_state["sql_text"] == "SELECT 'ops'"
     wait_for(lambda: at.run().dataframe, what="the query has ended")
+
+
+def result_of(pages: Pages, sql: str):
+    at = press(pages.open("sql.sql", sql=sql), "Run")
+    wait_for(lambda: "Cancel" not in buttons(at.run()), what="the query has ended")
+    assert not at.exception
+    return at
+
+
+def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pages) -> None:
+    at = result_of(module_pages, "SELECT 'exe_1' AS id, 2 AS id, 3 AS id")
+    assert at.dataframe[0].value.to_dict("records") == [{"id": "exe_1", "id_1": 2, "id_2": 3}]
+    assert "Chart type" in [box.label for box in at.selectbox]
+    assert "Chart type" not in [box.label for box in at.toggle[0].set_value(False).run().selectbox]
+
+
+def test_explain_shows_a_drawing_of_the_plan(module_pages: Pages) -> None:
+    assert "Range" in result_of(module_pages, "EXPLAIN FROM range(3)").code[0].value

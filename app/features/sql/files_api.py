@@ -1,0 +1,74 @@
+"""URLs from which other tools read a whole table or a saved query's result as a file."""
+
+from __future__ import annotations
+
+from typing import Annotated, Any, Final, Literal
+
+from fastapi import Depends, Query
+from starlette.requests import Request
+from starlette.responses import Response
+
+from app.api.deps import confirm_read, services_of
+from app.api.envelope import documents
+from app.api.problems import invalid, not_found
+from app.api.routing import ApiRouter
+from app.features.sql.calls import MEDIA
+from app.features.sql.freshness import wait_for_export
+from app.features.sql.saved_queries import find_query
+from app.features.sql.streaming import StreamedResult
+from engine.core.ids import new_query_id
+from engine.model.jobs.job import Document
+from engine.model.query_document import query_parameter_values
+
+router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
+
+Extension = Literal["parquet", "csv", "json", "arrow"]
+MEDIA_TYPES: Final = MEDIA | {"json": "application/json"}
+RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
+    **documents(200, None, 400, 404, 503),
+    200: {"content": {media: {} for media in MEDIA_TYPES.values()}, "description": "All rows."},
+}
+
+
+@router.get("/tables/{name}.{extension}", responses=RESPONSES)
+async def download_table(request: Request, name: str, extension: Extension) -> Response:
+    """Return all rows of a table that the caller may see. JSON is an array of objects."""
+    tables = [table["name"] for table in services_of(request).sandbox.schema()]
+    if name not in tables:
+        raise not_found("table", name, "one of " + ", ".join(sorted(tables)))
+    return await _stream(request, f"FROM {name}", {}, extension)
+
+
+@router.get(
+    "/queries/{name}.{extension}", responses=RESPONSES, dependencies=[Depends(confirm_read)]
+)
+async def download_query(
+    request: Request,
+    name: str,
+    extension: Extension,
+    param: Annotated[
+        list[str] | None, Query(description="Value for one of its parameters, as name=value.")
+    ] = None,
+) -> Response:
+    """Return all rows of a saved query. JSON is an array of objects."""
+    query = find_query(services_of(request).view, name)
+    if query is None:
+        raise not_found("saved query", name, "a name from GET /api/v1/queries")
+    parameters = query_parameter_values(query, _arguments(param or []))
+    return await _stream(request, query.sql, parameters, extension)
+
+
+def _arguments(pairs: list[str]) -> Document:
+    arguments = {name.lower(): value for name, _, value in (pair.partition("=") for pair in pairs)}
+    if len(arguments) < len(pairs) or not all("=" in pair for pair in pairs):
+        raise invalid("param", "must give each parameter one value", "param=days=30")
+    return arguments
+
+
+async def _stream(request: Request, sql: str, values: Document, extension: Extension) -> Response:
+    await wait_for_export(request)
+    query_id = new_query_id()
+    stream = services_of(request).sandbox.stream(
+        sql, "objects" if extension == "json" else extension, parameters=values, query_id=query_id
+    )
+    return StreamedResult(stream, MEDIA_TYPES[extension], query_id)
