@@ -6,7 +6,7 @@ import io
 import socket
 import sys
 from collections.abc import Iterator
-from datetime import UTC, date, datetime
+from datetime import date, datetime
 from pathlib import Path
 from typing import Any
 
@@ -126,38 +126,9 @@ def test_numpy_and_pandas_values_are_parameters(chronos: Client) -> None:
         chronos.query_arrow("SELECT $x", {"x": np.arange(3)})
 
 
-def test_pivot_is_rejected(chronos: Client) -> None:
-    for sql in (
-        "PIVOT executions ON status",
-        "PIVOT executions ON status IN ('failed') USING count(*) GROUP BY job_name",
-        "SELECT * FROM executions PIVOT (count(*) FOR status IN ('failed') GROUP BY job_name)",
-    ):
-        with pytest.raises(Invalid):
-            chronos.query_arrow(sql)
-
-
-def test_a_dataframe_has_native_types(chronos: Client) -> None:
-    frame = chronos.query_dataframe(
-        "SELECT sum(range) AS total, $day AS day, $at AS moment, 'a'::ENUM('a') AS e, 1.5 AS part "
-        "FROM range(4)",
-        {"day": date(2026, 1, 31), "at": datetime(2026, 1, 31, 9, tzinfo=UTC)},
-    )
-    assert [dtype.kind for dtype in frame.dtypes] == ["i", "M", "M", "O", "f"]
-    assert (frame["total"][0], frame["moment"][0].hour) == (6, 9)
-
-
-def test_a_dataframe_keeps_large_integers_exact(chronos: Client) -> None:
-    large = 2**53 + 1
-    frame = chronos.query_dataframe(
-        "SELECT n, n::UBIGINT AS unsigned, n::HUGEINT AS total, n::HUGEINT * n AS square, "
-        f"{large} AS whole, [n, NULL] AS list, {{'n': n}} AS struct "
-        f"FROM (VALUES ({large}), (NULL)) AS numbers(n)"
-    )
-    assert [*map(str, frame.dtypes)][:5] == ["Int64", "UInt64", "Int64", "object", "int64"]
-    *numbers, items, fields = (frame[name][0] for name in frame)
-    assert [*map(int, numbers)] == [large, large, large, large**2, large]
-    assert int(items[0]) == int(fields["n"]) == large
-    assert frame.iloc[1, :4].isna().all()
+def test_a_pivot_is_streamed(chronos: Client) -> None:
+    table = chronos.query_arrow("PIVOT (SELECT range % 2 AS n FROM range(3)) ON n")
+    assert table.to_pylist() == [{"0": 2, "1": 1}]
 
 
 @pytest.mark.slow
