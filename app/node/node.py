@@ -225,7 +225,7 @@ class Node:
             is_restart = self.raft.status().is_voter and self.raft.status().last_log_index > 1
             self._dispatch.start()
             replication.live.start()
-            await asyncio.to_thread(replication.start_raft)
+            await asyncio.to_thread(self.raft.start, least=self.history.watermark)
             self._tasks += self._start_tasks(is_restart=is_restart)
             self._features.enter_lifespans()
             self._api.start()

@@ -12,6 +12,7 @@ from app.config.load import Config, split_address
 from engine.core.errors import ChronosError
 
 PORTS_SEARCHED_MAX: Final = 200
+CONNECT_TIMEOUT_S: Final = 2.0
 PORT_WAIT_S: Final = 2.0
 """Seconds to wait for a port that a stopping node may still hold."""
 
@@ -80,3 +81,12 @@ def free_ports(first: str, count: int = 1) -> list[str]:
         if all(free[start : start + count]):
             return candidates[start : start + count]
     return candidates[:count]
+
+
+def is_listening(address: str) -> bool:
+    """Return whether something accepts connections at an address."""
+    try:
+        socket.create_connection(split_address(address), CONNECT_TIMEOUT_S).close()
+    except OSError:
+        return False
+    return True

@@ -10,6 +10,7 @@ from app.config.load import Config
 from app.node.datadir import KEYS
 from app.node.event_stream import LiveHub
 from app.node.history_feed import HistoryFeed
+from app.node.identity import open_node_membership
 from app.node.keyring import Keyring
 from app.node.leader_calls import LeaderClient
 from app.node.leadership_transfer import LeadershipTransfer
@@ -20,18 +21,12 @@ from engine.history.queries.history import Queries
 from engine.history.store import History
 from engine.model.jobs.job import Job
 from engine.raft.cluster_time import ClusterTime
-from engine.raft.membership import (
-    Member,
-    Membership,
-    MembershipError,
-    open_membership,
-    read_membership,
-)
+from engine.raft.membership import Membership, MembershipError, read_membership
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.state.messages.cluster import NodeRegistered
-from engine.state.view.cluster import MEMBERSHIP_LEVEL, Roster
+from engine.state.view.cluster import Roster
 
 
 def _check_logins(config: Config) -> None:
@@ -69,12 +64,7 @@ class Replication:
     ):
         cluster, raft = config.cluster, config.cluster.raft
         _check_logins(config)
-        membership = open_membership(
-            cluster.data_dir / "raft",
-            Member(raft.address, cluster.node_id),
-            raft.peers,
-            is_standby=cluster.standby,
-        ).membership
+        membership = open_node_membership(config).membership
         others = membership.voters - {raft.address}
         self.config = config
         self.machine_clock = clock
@@ -147,21 +137,6 @@ class Replication:
     def is_alone(self) -> bool:
         """Return whether the cluster has no other member, not even one that is joining."""
         return not self.raft.status().peers
-
-    def start_raft(self) -> None:
-        """Load the log, and start taking part in the cluster. Blocks."""
-        may_merge = not self.raft.membership.version and self.peer_count() > 1
-        check = self._refuse_older_single_node if may_merge else None
-        self.raft.start(least=self.history.watermark, check=check)
-
-    def _refuse_older_single_node(self) -> None:
-        """Protect data without a cluster ID, which two or more empty peers could outvote."""
-        nodes = self.view.nodes()
-        if len(nodes) == 1 and nodes[0].level < MEMBERSHIP_LEVEL and self.view.count_jobs()[0]:
-            raise MembershipError(
-                f"{self.config.cluster.data_dir} has the data of a single node of an older "
-                "release; start it once without cluster.raft.peers, and then add the other nodes"
-            )
 
     def _on_membership(self, membership: Membership) -> None:
         names = {member.address: member.name for member in membership.members}

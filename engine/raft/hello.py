@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
+from typing import Final
 
 import msgspec
 
 from engine.raft.membership import JOIN_AGAIN, Membership
+
+_KEEP_DATA: Final = "to keep this node's data instead, stop that cluster and"
 
 
 class Hello(msgspec.Struct, frozen=True, kw_only=True):
@@ -43,6 +46,11 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         return f"the cluster {identifier}" if identifier else "a cluster without an ID"
 
     @property
+    def is_restored(self) -> bool:
+        """Whether the node was restored or recovered, and has not led since."""
+        return bool(self.committed.former_members)
+
+    @property
     def new_peers(self) -> frozenset[str]:
         """The addresses in the node's settings that its cluster has not acted on."""
         return self.peers.difference(self.committed.known_peers, self.committed.addresses)
@@ -59,6 +67,17 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     def shares_origin(self, other: Hello) -> bool:
         """Return whether both nodes' clusters were restored or recovered from the same one."""
         return not set(self.committed.former_log_ids).isdisjoint(other.committed.former_log_ids)
+
+    def supersedes(self, other: Hello) -> bool:
+        """Return whether this node's cluster is a later restore or recovery of the other's data.
+
+        The other's log may have begun after the backup. A backup of an older release could be of
+        any cluster.
+        """
+        own, theirs = self.committed, other.committed
+        is_related = "" in own.former_log_ids or theirs.cluster_id in own.predecessors
+        is_later = own.restored_us > theirs.restored_us and not other.succeeds(self)
+        return self.succeeds(other) or (is_later and (is_related or self.shares_origin(other)))
 
 
 def should_adopt(own: Hello, peer: Hello) -> bool:
@@ -88,12 +107,11 @@ def find_exclusion(own: Hello, peer: Hello) -> str:
         and peer.committed not in (own.committed, own.latest)
     ):
         return f"has run alone from an outdated copy of its data: {JOIN_AGAIN}"
-    is_replaced = peer.succeeds(own) and peer.address in own.latest.addresses
+    is_replaced = peer.supersedes(own) and peer.address in own.latest.addresses
     if is_replaced and not peer.is_tentative and not own.is_empty:
         return (
             f"has the data of {own.cluster}, which a restore or recovery has replaced with "
-            f"{peer.cluster}: {JOIN_AGAIN}; to keep this data instead, stop that cluster and run "
-            "chronos recover here"
+            f"{peer.cluster}: {JOIN_AGAIN}; {_KEEP_DATA} run chronos recover here"
         )
     return ""
 
@@ -108,10 +126,10 @@ def find_rival(own: Hello, peers: Collection[Hello]) -> str:
         else:
             is_rival = True
         if is_rival:
+            remedy = "run chronos recover here" if own.is_restored else "restart this node"
             return (
                 f"has the data of {own.cluster}, but its peer {peer.address} runs {peer.cluster}: "
-                "to keep this node's data, stop the nodes of that cluster and restart this one; "
-                f"otherwise {JOIN_AGAIN}"
+                f"{JOIN_AGAIN}; {_KEEP_DATA} {remedy}"
             )
     return ""
 
@@ -128,6 +146,12 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
             return (
                 f"is waiting to be added to {peer.cluster} at {peer.address}: list it in "
                 "cluster.raft.peers on all of that cluster's nodes, or use chronos join"
+            )
+        is_founder = own.latest.voters == {own.address} and not own.committed.restored_us
+        if is_founder and peer.committed.is_confirmed and own.address in peer.committed.addresses:
+            return (
+                f"has the address of a member of {peer.cluster}, but not that member's data: "
+                f"run chronos join --replace, or stop {peer.address} if its cluster is obsolete"
             )
     return ""
 

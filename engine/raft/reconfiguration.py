@@ -97,9 +97,11 @@ def _changes_in_settings(leader: Hello, hellos: Hellos) -> Iterator[Membership]:
     }
     if not lists:
         return
+    # Of two nodes, only the one that stays gets a new list. The other must show that it is new.
+    is_pair = len(current.voters) == 2 and current.voters in lists.values()
     for peers in lists.values():
         agrees = [lists[address] == peers for address in peers if address in lists]
-        if all(agrees) and (2 * len(agrees) > len(voters) or len(current.voters) == 2):
+        if all(agrees) and (2 * len(agrees) > len(voters) or is_pair):
             yield from map(current.without, sorted(static - peers))
 
     listed_by_all = frozenset.intersection(*lists.values())

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import socket
-from typing import Annotated, Final
+from typing import Annotated
 
 import typer
 from msgspec.structs import replace
 
 from app.cli.serve import ConfigFile, DataDir, report_errors
-from app.config.load import Config, load_config, split_address
+from app.config.load import Config, load_config
 from app.node.datadir import lock_data_dir
+from app.node.ports import is_listening
 from engine.raft.membership import (
     Membership,
     MembershipError,
@@ -18,8 +18,6 @@ from engine.raft.membership import (
     read_membership,
     write_membership,
 )
-
-CONNECT_TIMEOUT_S: Final = 2.0
 
 
 def recover(
@@ -58,7 +56,7 @@ def _recover(config: Config, *, force: bool) -> Membership:
         stored = read_membership(folder)
         voters = stored.membership.voters or {raft.address, *raft.peers}
         others = sorted(voters - {stored.address or raft.address})
-        running = [] if force else [address for address in others if _is_listening(address)]
+        running = [] if force else [address for address in others if is_listening(address)]
         if running and 2 * (len(running) + 1) > len(voters):
             raise MembershipError(
                 f"the cluster may still have a majority, because {', '.join(running)} can be "
@@ -69,11 +67,3 @@ def _recover(config: Config, *, force: bool) -> Membership:
         recovered = replace(stored.membership.successor(), known_peers=tuple(known_peers))
         write_membership(folder, StoredMembership(recovered))
     return recovered
-
-
-def _is_listening(address: str) -> bool:
-    try:
-        socket.create_connection(split_address(address), CONNECT_TIMEOUT_S).close()
-    except OSError:
-        return False
-    return True

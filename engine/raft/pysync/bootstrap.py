@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from contextlib import suppress
 from pathlib import Path
 
+from engine.core.errors import ChronosError
 from engine.raft.pysync import snapshots
 from engine.raft.pysync.journal import Journal
+from engine.raft.pysync.library import REGULAR, Damaged
+from engine.raft.pysync.replica import Machine
 
 
 def write_initial_state(folder: Path, index: int, state: Iterable[bytes]) -> None:
@@ -31,3 +35,17 @@ def has_whole_log(folder: Path) -> bool:
     journal = Journal(folder / "raft.journal")
     journal._destroy()
     return not journal.is_empty and not journal.rejoining
+
+
+def replay_log(folder: Path, machine: Machine) -> None:
+    """Apply a stopped node's snapshot and journal, up to any damage, which its start reports."""
+    with suppress(Damaged, ChronosError):
+        applied = 0
+        if (folder / "raft.snapshot").exists():
+            with snapshots.open_snapshot(folder / "raft.snapshot") as (_, (_, applied, _), state):
+                machine.restore(state, applied)
+        journal = Journal(folder / "raft.journal")
+        journal._destroy()
+        for command, index, _ in journal[:]:
+            if index > applied and command[:1] == REGULAR:
+                machine.apply(index, command[1:])

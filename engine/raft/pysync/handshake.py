@@ -37,7 +37,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         greetings: the hello on each open link, or None if it has had none.
         heard: the recent hello of each address, also of visitors.
         obstacle: why this node takes no part in a cluster, if it does not.
-        rival: the obstacle of a tentative node that has given way. It lasts until a restart.
+        rival: the obstacle of a tentative node that has given way.
     """
 
     name: str
@@ -215,24 +215,25 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
 
         Return its obstacle, if it has one.
         """
-        is_restored = bool(own.committed.former_members)
-        if own.latest.voters == {own.address} and (own.new_peers or is_restored):
+        if own.latest.voters == {own.address} and (own.new_peers or own.is_restored):
             self.rival = self.rival or find_rival(own, peers)
+            if self.rival and own.is_restored:  # after a power failure, it might start first
+                self._store_membership(replace(self.stored, exclusion=self.rival))
             if self.rival:
                 return self.rival
             is_early = (
                 now() - self._first_review_at < RIVAL_WAIT_TIMEOUTS * self.conf.raftMaxTimeout
             )
             # Members that joined after the backup are unknown here, but they will visit.
-            awaits_visits = is_restored and self.encryptor
+            awaits_visits = own.is_restored and self.encryptor
             is_uncertain = sum(peer.is_empty for peer in peers) < len(self._contacts)
             if is_early and (awaits_visits or is_uncertain):
                 return ""
             silent = own.peers - self.heard.keys() - {own.address}
             if own.new_peers and 2 * len(silent) >= len(own.peers):
                 return (
-                    f"has not reached its new peers {', '.join(sorted(silent))}: start them with "
-                    "empty data directories, or remove them from cluster.raft.peers"
+                    f"has not reached its new peers {', '.join(sorted(silent))}: start them, or "
+                    "remove them from cluster.raft.peers"
                 )
         self._has_checked_rivals = True
         return ""

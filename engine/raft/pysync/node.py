@@ -170,13 +170,12 @@ class RaftNode:
 
     # Methods for any thread
 
-    def start(self, *, least: int = 0, check: Callable[[], None] | None = None) -> None:
+    def start(self, *, least: int = 0) -> None:
         """Restore the state machine from the snapshot in this thread, then start the tick thread.
 
         Args:
             least: the index of an entry known to have been applied on this node. A log that ends
                 before it has lost entries.
-            check: called once the log is applied, before any peer is contacted. It may raise.
 
         Raises:
             RuntimeError: the node was already started.
@@ -193,9 +192,6 @@ class RaftNode:
             self._set_replica(self._quarantine_and_rejoin(damage))
             self._stopped = False
             self._replica.load(0)
-        if check is not None:
-            self._replica._SyncObj__applyLogEntries()
-            check()
         self._thread = critical_thread("raft", self._run)
         self._thread.start()
 

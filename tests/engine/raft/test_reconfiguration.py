@@ -16,6 +16,8 @@ from engine.raft.reconfiguration import automatic_changes
         ("ABCDE", "", {"A": "ABC", "B": "ABC", "C": "ABC"}, "DE"),
         ("ABCDE", "", {"A": "ABC", "B": "ABC", "D": "ABCDE"}, ""),
         ("AB", "", {"A": "A", "B": "AB"}, "B"),
+        ("AB", "", {"A": "A", "B": "B"}, ""),
+        ("AB", "", {"A": "ABC", "B": "B"}, ""),
         ("AB", "C", {"A": "A", "B": "ABC", "C": "C"}, ""),
         ("A", "B", {"A": "A", "B": "B"}, ""),
     ],

@@ -223,6 +223,53 @@ def test_a_backup_from_before_the_growth_is_restored_on_a_member(machines, sink)
     first.peers = []
     wait_for_refusal(first.start(), "to keep this node's data")
     check_keeps_firing(sink)
+    for node in machines.nodes:  # after a power failure, the refused node starts first
+        node.kill()
+    wait_for_refusal(first.start(), "run chronos recover here")
+
+
+def test_old_nodes_return_after_a_second_restore_of_one_backup(machines):
+    first, *others = machines.nodes
+    start_alone(first)
+    archive = back_up(first)
+    chronos(first, "restore", archive, "--replace").check_returncode()
+    wait_for_refusal(first.start(), "has not reached its new peers")
+    for node in others:
+        wait_for(node.start().healthy)
+    wait_for_voters(first, 3)
+    machines.stop()
+    chronos(first, "restore", archive, "--replace").check_returncode()
+    start_alone(first)
+    for node in others:
+        wait_for_refusal(node.start(), "a restore or recovery has replaced")
+
+
+def test_a_member_loses_its_disk_and_has_no_peers_in_its_settings(nodes, sink):
+    follower = nodes.followers()[0]
+    follower.stop()
+    shutil.rmtree(follower.data_dir)
+    follower.peers = []
+    wait_for_refusal(follower.start(), "but not that member's data")
+    check_keeps_firing(sink)
+
+
+def test_a_member_of_an_older_release_is_upgraded_without_its_peers(machines):
+    program = machines.nodes[0].program
+    for node in machines.nodes:
+        node.program = ("tests.cluster.older_node",)
+    machines.start()
+    follower = machines.followers()[0]
+    wait_for(lambda: all(node["http_address"] for node in follower.status()["nodes"]))
+    machines.stop()
+    alone = replace(follower, program=program, peers=[])
+    assert alone.start().process.wait(PATIENCE_S) == 1
+    alone.process = None
+    assert "start it with its former settings" in alone.log()
+    refused = chronos(alone, "init", "--no-start", "--http", alone.http, "--raft", alone.raft)
+    assert "start it with its former settings" in refused.stderr
+    chronos(alone, "recover").check_returncode()
+    wait_for(alone.start().healthy)
+    alone.stop()
 
 
 def test_two_restores_at_once_become_one_cluster(nodes):

@@ -1,0 +1,57 @@
+"""Decides which cluster a data directory belongs to when its node starts."""
+
+from __future__ import annotations
+
+from app.config.load import Config
+from app.node.ports import is_listening
+from engine.raft.membership import (
+    FILE,
+    Member,
+    MembershipError,
+    StoredMembership,
+    open_membership,
+)
+from engine.raft.replica import Replica
+from engine.state.view.cluster import MEMBERSHIP_LEVEL
+
+
+def open_node_membership(config: Config) -> StoredMembership:
+    """Return the membership with which a node starts.
+
+    Raises:
+        MembershipError: the data directory must not be started in this way. It is unchanged.
+    """
+    cluster, folder = config.cluster, config.cluster.data_dir / "raft"
+    if (folder / "raft.journal").exists() and not (folder / FILE).exists():
+        _check_older_data(config)
+    node = Member(cluster.raft.address, cluster.node_id)
+    return open_membership(folder, node, cluster.raft.peers, is_standby=cluster.standby)
+
+
+def _check_older_data(config: Config) -> None:
+    """Compare the configured peers with the nodes that registered in a log without members.
+
+    A member must not found a second cluster, and empty peers must not outvote a single node.
+    """
+    from engine.raft.pysync.bootstrap import replay_log  # only needed during an upgrade
+
+    cluster, raft = config.cluster, config.cluster.raft
+    replica = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
+    replay_log(cluster.data_dir / "raft", replica)
+    nodes = replica.view.nodes()
+    is_older_single = len(nodes) == 1 and nodes[0].level < MEMBERSHIP_LEVEL
+    if is_older_single and len(raft.peers) > 1 and replica.view.count_jobs()[0]:
+        raise MembershipError(
+            f"{cluster.data_dir} has the data of a single node of an older release; start it once "
+            "without cluster.raft.peers, and then add the other nodes"
+        )
+    if raft.peers or len(nodes) <= 1:
+        return
+    # The log also lists nodes that were removed or renamed, but those neither run nor led last.
+    others = sorted({node.raft_address for node in nodes} - {raft.address})
+    if others and (replica.view.leader_node != cluster.node_id or any(map(is_listening, others))):
+        raise MembershipError(
+            f"{cluster.data_dir} belongs to a cluster with the nodes {', '.join(others)}; start it "
+            "with its former settings, including cluster.raft.peers. If those nodes are lost or "
+            "were removed, run chronos recover"
+        )
