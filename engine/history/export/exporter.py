@@ -31,6 +31,7 @@ from engine.history.export.segments import Segment, day_folders, read_day, segme
 from engine.history.export.snapshots import SNAPSHOTS
 from engine.history.retention.policy import ClockStability, Prunable, Retention, prune
 from engine.history.storage.derived import DerivedTableUpdater
+from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.progress import WriteProgress
 from engine.history.storage.rounds import pause_s
 from engine.history.storage.schema import INJECTIONS, STORED, Table
@@ -51,7 +52,7 @@ MERGE_AT: Final = 16  # number of small segments in a day that triggers a merge
 SMALL_BYTES: Final = 16 * 1024 * 1024
 # a finished day up to this size is merged into one file
 CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024
-PARQUET_OPTIONS: Final = "FORMAT parquet, COMPRESSION zstd, COMPRESSION_LEVEL 1"
+PARQUET_OPTIONS: Final = "COMPRESSION_LEVEL 1"
 """Level 1 is faster than the default, and its files of history rows are no larger."""
 NEW_SEGMENT_OPTIONS: Final = f"{PARQUET_OPTIONS}, DICTIONARY_SIZE_LIMIT 0"
 """Dictionaries take time and save no space in a small segment. A merge adds them."""
@@ -414,4 +415,4 @@ def _write_parquet(
     path.parent.mkdir(parents=True, exist_ok=True)
     with atomic_path(path, fsync=True) as temporary:
         target = quote_literal(str(temporary))
-        cursor.execute(f"COPY ({source}) TO {target} ({options})")
+        cursor.execute(f"COPY ({source}) TO {target} ({parquet_options()}, {options})")

@@ -17,6 +17,7 @@ from engine.core.ids import Instant
 from engine.history.export.rewrite import mark_for_rewrite
 from engine.history.export.segments import segment_path
 from engine.history.retention.cold_cache import Day, Piece, sha256_of
+from engine.history.storage.memory_limits import parquet_options, rows_that_fit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
 from engine.history.storage.sqlfiles import quote_literal
 
@@ -117,8 +118,8 @@ def write_rows(
     ends = db.execute(
         # trusted table names
         f"SELECT max(raft_index) FROM (SELECT raft_index, row_number() OVER "  # noqa: S608
-        f"(ORDER BY raft_index, raft_pos) // {ROWS_MAX} AS part FROM {source} "
-        f"WHERE {OF_DAY}) GROUP BY part ORDER BY part",
+        f"(ORDER BY raft_index, raft_pos) // {rows_that_fit(ROWS_MAX)} AS part "
+        f"FROM {source} WHERE {OF_DAY}) GROUP BY part ORDER BY part",
         {"day": day},
     ).fetchall()
     pieces, after = [], -1
@@ -136,7 +137,7 @@ def write_rows(
         target = quote_literal(str(path))
         db.execute(
             f"COPY (SELECT {', '.join(table.names)} {rows} ORDER BY raft_index, raft_pos) "
-            f"TO {target} (FORMAT parquet, COMPRESSION zstd)"
+            f"TO {target} ({parquet_options()})"
         )
         sha256 = sha256_of(path)
         path = path.rename(path.with_stem(f"{path.stem}-{sha256[:8]}"))

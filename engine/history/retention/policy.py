@@ -39,6 +39,7 @@ from engine.history.retention.expiry import (
     expired_rows,
     held_runs,
 )
+from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.schema import Table
 from engine.history.storage.sqlfiles import quote_literal
 
@@ -331,7 +332,7 @@ def _temporary_parquet(
     db.execute(f"CREATE OR REPLACE TEMP TABLE pruned AS {chosen}", values)
     try:
         target = quote_literal(str(path))
-        db.execute(f"COPY temp.pruned TO {target} (FORMAT parquet, COMPRESSION zstd)")
+        db.execute(f"COPY temp.pruned TO {target} ({parquet_options()})")
         row = db.execute(_ARCHIVE_FILE_NAME).fetchone()
         fsync_file(path)
         assert row is not None

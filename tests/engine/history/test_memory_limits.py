@@ -4,9 +4,12 @@ from functools import partial
 
 import pytest
 
+from engine.core.clock import SystemClock
 from engine.core.system.memory import cgroup_memory
+from engine.history.retention.cold_archive import write_day
 from engine.history.storage import memory_limits
 from engine.history.storage.memory_limits import HISTORY_MB, QUERY_MB, memory_limit
+from engine.history.store import History
 
 V1 = ("4:memory:/docker/a\n3:cpu:/\n0::/", "memory/memory.limit_in_bytes", "memory.usage_in_bytes")
 V2 = ("0::/", "memory.max", "memory.current")
@@ -18,7 +21,7 @@ V2 = ("0::/", "memory.max", "memory.current")
         (None, None, ("2000MB", "512MB")),
         (V2, "max", ("2000MB", "512MB")),
         (V2, 2 << 30, ("536MB", "512MB")),
-        (V2, 256 << 20, ("128MB", "128MB")),
+        (V2, 256 << 20, ("250MB", "128MB")),
         (V1, 1 << 30, ("268MB", "268MB")),
         (V1, 2**63 - 4096, ("2000MB", "512MB")),
     ],
@@ -33,3 +36,22 @@ def test_a_database_gets_a_share_of_the_container(tmp_path, monkeypatch, layout,
         (tmp_path / limit_file).with_name(usage_file).write_text("1\n")
     monkeypatch.setattr(memory_limits, "cgroup_memory", partial(cgroup_memory, tmp_path, tmp_path))
     assert (memory_limit(HISTORY_MB), memory_limit(QUERY_MB)) == expected
+
+
+@pytest.mark.slow
+def test_a_day_of_large_responses_moves_to_cold_storage_in_a_small_container(tmp_path, monkeypatch):
+    monkeypatch.setattr(memory_limits, "cgroup_memory", lambda: [(1 << 30, 0)])
+    monkeypatch.setattr(memory_limits, "_history_mb", memory_limits._history_mb.__wrapped__)
+    history = History(tmp_path, node="n", clock=SystemClock(), export_every_s=0)
+    history.start()
+    try:
+        with history.cursor() as db:
+            for start in range(0, 40_000, 5_000):
+                db.execute(
+                    "INSERT INTO attempts SELECT range, 0, '2026-12-01', 'exe', 'job', 'name', "
+                    "'default', 1, 'success', 'n', NULL, '2026-12-01', 1, 200, '', "
+                    f"repeat(md5(range::TEXT), 128), '[]' FROM range({start}, {start + 5_000})"
+                )
+            assert write_day(db, history.export_dir / "day", "2026-12-01", "old").attempts == 40_000
+    finally:
+        history.stop()
