@@ -126,6 +126,7 @@ def _restore_online_backup(
     take_over: bool,
 ) -> str:
     """Restore from an online backup, and return a message with the restored time."""
+    from app.features.backups.ownership import Owner
     from app.features.backups.restore import restore  # imports Raft and DuckDB
     from app.features.backups.storage import Storage
 
@@ -143,5 +144,5 @@ def _restore_online_backup(
         storage = Storage(location, fresh)
         restored = restore(storage, fresh, until_us, is_new_region=is_new_region, chain_name=chain)
         if take_over:
-            storage.set_owner(read_membership(fresh / "raft").membership)
+            storage.set_owner(Owner(read_membership(fresh / "raft").membership.cluster_id))
     return f"{folder} was restored to {rfc3339(restored.at_us)}"

@@ -9,16 +9,16 @@ from contextlib import contextmanager
 from hashlib import sha256
 from io import BytesIO
 from pathlib import Path, PurePosixPath
-from typing import Any, BinaryIO, Final
+from typing import Any, BinaryIO, Final, TypeVar
 
 import msgspec
 
 from app.features.backups.messages import StorageLocation
-from app.features.backups.ownership import OWNER_FILE, Claimant
+from app.features.backups.ownership import OWNER_FILE, Claimant, ForeignLocation, Owner
 from engine.core.errors import ChronosError
 from engine.core.files import open_atomically
-from engine.raft.membership import Membership
 
+T = TypeVar("T")
 PIECE_BYTES: Final = 8 << 20
 CONNECT_S: Final = 10
 REQUEST_S: Final = 60
@@ -64,30 +64,44 @@ class Storage:
             if info.is_file
         ]
 
-    def check_owner(self) -> str:
-        """Return the ID of the cluster that owns the location, or "" if it is free to claim.
+    def owner(self) -> Owner:
+        """Return the location's owner, which has no cluster ID if none is recorded."""
+        return self.read_json(OWNER_FILE, Owner)
+
+    def check_owner(self) -> Owner:
+        """Return the location's owner, if it is this cluster or the location is free to claim.
 
         Raises:
             ForeignLocation: it belongs to another cluster.
         """
-        owner = self.read_identity(OWNER_FILE).cluster_id
+        owner = self.owner()
         self._claimant.check(self._location.path, owner, lambda: [name for name, _ in self.files()])
         return owner
 
-    def check_readable(self) -> None:
-        """Raise `ForeignLocation` unless the data is this cluster's own or a predecessor's."""
-        owner = self.read_identity(OWNER_FILE).cluster_id
-        if not self._claimant.is_inherited and owner not in self._claimant.cluster.predecessors:
+    def is_predecessors(self) -> bool:
+        """Return whether the location belongs to a cluster that this one was copied from.
+
+        Raises:
+            ForeignLocation: it belongs to an unrelated cluster.
+        """
+        try:
             self.check_owner()
+        except ForeignLocation:
+            cluster = self._claimant.cluster
+            lineage = (cluster.cluster_id, *cluster.predecessors)
+            if self._claimant.is_inherited or self.owner().cluster_id in filter(None, lineage):
+                return True
+            raise
+        return False
 
     def claim(self) -> None:
         """Make sure that this cluster owns the location, or raise `ForeignLocation`."""
-        if self.check_owner() != self._claimant.cluster.cluster_id:
-            self.set_owner(self._claimant.cluster)
+        if self.check_owner() != self._claimant.identity:
+            self.set_owner(self._claimant.identity)
 
-    def set_owner(self, cluster: Membership) -> None:
+    def set_owner(self, owner: Owner) -> None:
         """Record a cluster as the location's owner, whichever owned it before."""
-        self._upload(BytesIO(msgspec.json.encode({"cluster_id": cluster.cluster_id})), OWNER_FILE)
+        self._upload(BytesIO(msgspec.json.encode(owner)), OWNER_FILE)
 
     def put(self, source: Path, name: str) -> None:
         """Upload a file to the storage location atomically."""
@@ -124,14 +138,14 @@ class Storage:
         ):
             shutil.copyfileobj(file, out, PIECE_BYTES)
 
-    def read_identity(self, name: str) -> Membership:
-        """Read a file that names a cluster. The result is empty if there is no such file."""
+    def read_json(self, name: str, kind: type[T]) -> T:
+        """Read a small JSON file. The result has the default values if there is no such file."""
         with _wrap_os_errors():
             if not self._fs.get_file_info(self._full_path(name)).is_file:
-                return Membership()
+                return kind()
         try:
             with self.local(name) as path:
-                return msgspec.json.decode(path.read_bytes(), type=Membership)
+                return msgspec.json.decode(path.read_bytes(), type=kind)
         except msgspec.DecodeError as error:
             raise StorageAccessError(
                 f"{self._full_path(name)} is damaged ({error}): delete it"

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from app.features.backups.locations import LocationResolver
+from app.features.backups.ownership import Owner
 from app.features.backups.storage import Storage
 from app.node.context import NodeContext
 from app.writes.refused import Refused
@@ -28,7 +29,8 @@ async def take_over(node: NodeContext, resource: Resource, actor: str, request_i
     try:
         location = await locations.find(Placed.model_construct(None, **resource.body))
         folder.mkdir(exist_ok=True)
-        await asyncio.to_thread(lambda: Storage(location, folder).set_owner(cluster))
+        owner = Owner.of(cluster, node.data_dir)
+        await asyncio.to_thread(lambda: Storage(location, folder).set_owner(owner))
     except ChronosError as error:
         raise Refused("CONFLICT", f"the location cannot be taken over: {error}") from error
     # The new version is audited, and makes every node try the location again at once.

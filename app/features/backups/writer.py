@@ -147,6 +147,7 @@ class BackupWriter:
         self._tail = tail
         self._epoch = epoch
         self._membership = membership
+        self._data_dir = history.data_dir
         self._clock = clock
         self._copy_state = copy_state
         self._modules = modules
@@ -236,7 +237,8 @@ class BackupWriter:
         """
         location = await self._locations.find(spec)
         folder, cluster = self._folder / backup.name, self._membership()
-        claimant = Claimant.of(cluster, backup, filter(None, [archived.chain]))
+        own_files = filter(None, [archived.chain])
+        claimant = Claimant.of(cluster, self._data_dir, backup, own_files)
         await asyncio.to_thread(_recreate_directory, folder)
         async with WorkerProcess(CARRY, BackupFile, folder, nice=NICE) as worker:
             carrier = BackupUploader(

@@ -73,10 +73,12 @@ class Depot:
         self._stray: set[str] = set()
         self._tidied_us: int | None = None
 
-    def load_manifests(self, known_depots: set[str]) -> None:
+    def load_manifests(self, known_depots: set[str], *, before: str = "") -> None:
         """Read the manifests of newly archived days of history from cold storage.
 
-        Days that were archived by a since deleted cold storage location are taken over.
+        Args:
+            known_depots: the locations whose days are not replaced by this one's.
+            before: a date from which on days are ignored.
         """
         elsewhere = self._history.cold_storage
         for name, _ in sorted(
@@ -84,10 +86,12 @@ class Depot:
         ):
             day, edition = _parse_manifest_name(name)
             known_day = elsewhere.days().get(day)
+            if before and day >= before:
+                continue
             if (
                 known_day is None
                 or known_day.depot not in known_depots
-                or known_day.edition < edition
+                or (known_day.depot == self._name and known_day.edition < edition)
             ):
                 with self.storage.local(name) as path:
                     manifest = msgspec.json.decode(path.read_bytes(), type=Day)

@@ -16,7 +16,7 @@ from app.features.backups.locations import LocationResolver
 from app.features.backups.ownership import Claimant
 from app.features.backups.storage import Storage
 from app.features.cold_storage.depot import Depot
-from engine.core.clock import DAY_US, SECOND_US, Clock
+from engine.core.clock import DAY_US, SECOND_US, Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
@@ -70,6 +70,7 @@ class ColdStorageManager:
         self._folder = folder
         self._settled = ClockStability(history.data_dir / "depots.json")
         self._depots: dict[str, Depot] = {}
+        self._inherited: set[str] = set()
         self._ended = threading.Event()
         history.cold_storage.fetch = self._fetch
 
@@ -126,7 +127,8 @@ class ColdStorageManager:
         self._folder.mkdir(parents=True, exist_ok=True)
         cluster, days = self._membership(), self._history.cold_storage.days().values()
         pieces = [piece.name for day in days for piece in day.pieces]
-        claimant = Claimant.of(cluster, resource, pieces or (f"{DAYS}/{day.day}" for day in days))
+        own_files = pieces or (f"{DAYS}/{day.day}" for day in days)
+        claimant = Claimant.of(cluster, self._history.data_dir, resource, own_files)
         storage = await asyncio.to_thread(Storage, location, self._folder, claimant)
         depot = self._depots.get(resource.name) or Depot(
             resource.name,
@@ -138,10 +140,15 @@ class ColdStorageManager:
         )
         depot.storage = storage
         self._depots[resource.name] = depot
-        await asyncio.to_thread(storage.check_readable)
-        await asyncio.to_thread(
-            depot.load_manifests, {entry.name for entry in self._view.resources(DEPOT)}
-        )
+        names = {entry.name for entry in self._view.resources(DEPOT)}
+        if await asyncio.to_thread(storage.is_predecessors):
+            self._inherited.add(resource.name)
+            # From the day of the restore on, the two clusters have different attempts.
+            before = rfc3339(cluster.restored_us)[:10] if cluster.restored_us else ""
+            await asyncio.to_thread(depot.load_manifests, names, before=before)
+        else:
+            self._inherited.discard(resource.name)
+            await asyncio.to_thread(depot.load_manifests, names - self._inherited)
         if spec.enabled and not self._history.is_standby():
             await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
             now = self._clock.now_us()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from contextlib import nullcontext
+
 import msgspec
 import pytest
 from typer.testing import CliRunner
@@ -9,7 +11,7 @@ from typer.testing import CliRunner
 from app.cli.serve import app as chronos
 from app.features.backups.lineage import select_chains
 from app.features.backups.messages import StorageLocation
-from app.features.backups.ownership import Claimant, ForeignLocation
+from app.features.backups.ownership import Claimant, ForeignLocation, Owner
 from app.features.backups.pieces import STATE, Identity, NotInBackup, Piece, chain_name
 from app.features.backups.storage import Storage
 from engine.core.clock import SECOND_US
@@ -32,6 +34,10 @@ def write_chain(location, cluster, *seconds):
     return folder.name
 
 
+def claimant(cluster, **fields):
+    return Claimant(cluster, Owner(cluster.cluster_id), **fields)
+
+
 def storage_at(location, claimant=None):
     return Storage(StorageLocation(path=str(location)), location, claimant)
 
@@ -39,18 +45,18 @@ def storage_at(location, claimant=None):
 @pytest.mark.parametrize(
     ("owner", "claimant"),
     [
-        (ORIGINAL, Claimant(RESTORED)),
-        (ORIGINAL, Claimant(OLD_RELEASE)),
-        (RESTORED, Claimant(ORIGINAL, own_files=(chain_name(SECOND_US),))),
-        (None, Claimant(RESTORED, own_files=(chain_name(SECOND_US),))),
-        (None, Claimant(ORIGINAL)),
-        (None, Claimant(ORIGINAL, own_files=(chain_name(2 * SECOND_US),))),
+        (ORIGINAL, claimant(RESTORED)),
+        (ORIGINAL, claimant(OLD_RELEASE)),
+        (RESTORED, claimant(ORIGINAL, own_files=(chain_name(SECOND_US),))),
+        (None, claimant(RESTORED, own_files=(chain_name(SECOND_US),))),
+        (None, claimant(ORIGINAL)),
+        (None, claimant(ORIGINAL, own_files=(chain_name(2 * SECOND_US),))),
     ],
 )
 def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
     chain, storage = write_chain(tmp_path, OLD_RELEASE, 1), storage_at(tmp_path, claimant)
     if owner:
-        storage.set_owner(owner)
+        storage.set_owner(Owner(owner.cluster_id))
     files = sorted(storage.files())
     for change in (
         lambda: storage.put(tmp_path / files[0][0], "new"),
@@ -63,23 +69,28 @@ def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
 
 
 def test_only_the_owner_and_its_successors_read_a_location(tmp_path):
-    storage_at(tmp_path).set_owner(RESTORED)
+    storage_at(tmp_path).set_owner(Owner(RESTORED.cluster_id))
     for reader in (RESTORED, RESTORED.successor()):
-        storage_at(tmp_path, Claimant(reader)).check_readable()
+        assert storage_at(tmp_path, claimant(reader)).is_predecessors() == (reader != RESTORED)
     with pytest.raises(ForeignLocation):
-        storage_at(tmp_path, Claimant(SIBLING)).check_readable()
+        storage_at(tmp_path, claimant(SIBLING)).is_predecessors()
 
 
 def test_a_restored_cluster_claims_a_location_of_its_own(tmp_path):
     (tmp_path / "notes.txt").touch()
-    storage = storage_at(tmp_path, Claimant(RESTORED))
+    storage = storage_at(tmp_path, claimant(RESTORED))
     storage.claim()
-    assert storage.check_owner() == RESTORED.cluster_id
+    assert storage.check_owner() == Owner(RESTORED.cluster_id)
 
 
 @pytest.mark.parametrize(
     ("first", "second", "first_ends"),
-    [(OLD_RELEASE, OLD_RELEASE, 9), (ORIGINAL, RESTORED, 9), (RESTORED, SIBLING, 4)],
+    [
+        (OLD_RELEASE, OLD_RELEASE, 9),
+        (ORIGINAL, RESTORED, 9),
+        (RESTORED, SIBLING, 4),
+        (ORIGINAL, ORIGINAL, 9),  # a clone of a machine
+    ],
 )
 def test_one_of_two_rival_chains_must_be_selected(tmp_path, first, second, first_ends):
     common, storage = write_chain(tmp_path, OLD_RELEASE, 1, 2), storage_at(tmp_path)
@@ -89,6 +100,25 @@ def test_one_of_two_rival_chains_must_be_selected(tmp_path, first, second, first
             select_chains(storage, selected)
     for rival in rivals:
         assert [chain.name for chain in select_chains(storage, rival)] == [common, rival]
+
+
+def test_a_rollback_to_an_older_release_is_not_ignored(tmp_path):
+    write_chain(tmp_path, ORIGINAL, 3, 4)
+    rolled_back, storage = write_chain(tmp_path, OLD_RELEASE, 5, 6), storage_at(tmp_path)
+    storage.set_owner(Owner(ORIGINAL.cluster_id))
+    with pytest.raises(NotInBackup, match=f"--chain {rolled_back}"):
+        select_chains(storage)
+
+
+@pytest.mark.parametrize(
+    ("host", "inode", "is_copy"), [("a", 2, False), ("b", 1, False), ("", 0, False), ("b", 2, True)]
+)
+def test_a_copy_of_a_single_node_on_another_machine_is_refused(tmp_path, host, inode, is_copy):
+    storage = storage_at(tmp_path, Claimant(ORIGINAL, Owner("original", host, inode)))
+    storage.set_owner(Owner("original", "a", 1))
+    with pytest.raises(ForeignLocation, match="original on a") if is_copy else nullcontext():
+        storage.claim()
+    assert storage.owner().host == ("a" if is_copy else host)
 
 
 @pytest.mark.slow

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -11,6 +12,7 @@ from typing import Any
 import duckdb
 import httpx
 import pytest
+from msgspec.structs import replace
 
 from app.features.cold_storage.mover import ColdStorageManager
 from engine.core.clock import SystemClock
@@ -227,3 +229,22 @@ async def test_a_restored_copy_writes_only_after_its_release_and_a_take_over(tmp
             await stranger.depots.move_due_history()
             status = await stranger.read("/api/v1/depots/old/-/status")
             assert (status["state"], status["days"]) == ("failing", 0)
+
+
+async def test_the_original_does_not_replace_a_day_in_the_location_of_a_copy(tmp_path):
+    async with node_with_depot(tmp_path) as original, node_with_depot(tmp_path, "copy") as copy:
+        await original.run("nightly")
+        await original.depots.move_due_history()
+        raft = copy.door.context.replication.raft
+        restored = original.door.context.replication.raft.membership.successor()
+        raft.membership = replace(restored, restored_us=copy.door.clock.now_us())
+        own = {"name": "own", "place": str(tmp_path / "own")}
+        assert (await copy.client.post("/api/v1/depots", json=own)).is_success
+        run = await copy.run("other")
+        await copy.depots.move_due_history()
+        (manifest,) = (tmp_path / "depot/days").iterdir()
+        emptied = json.loads(manifest.read_text()) | {"edition": 2, "pieces": [], "attempts": 0}
+        manifest.with_name(manifest.name.replace(".1.", ".2.")).write_text(json.dumps(emptied))
+        await copy.depots.move_due_history()
+        assert [day.depot for day in copy.door.history.cold_storage.days().values()] == ["own"]
+        assert (await copy.read(f"/api/v1/executions/{run}"))["attempts_detail"]

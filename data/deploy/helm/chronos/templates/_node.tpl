@@ -46,7 +46,7 @@
 {{- with .Values.restore }}
 {{- if and .backup .snapshot }}{{ fail "set either restore.backup or restore.snapshot, and clear the other" }}{{ end }}
 {{- if and .at (not .backup) }}{{ fail "restore.at needs restore.backup" }}{{ end }}
-{{- list .backup .at .snapshot | compact | join " " }}
+{{- list .backup .at .chain .snapshot | compact | join " " }}
 {{- end }}
 {{- end }}
 
