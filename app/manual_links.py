@@ -81,7 +81,7 @@ ALARMS: Final = {
         "scheduled runs of shared jobs are overdue",
         "do not run in the regions that their placement requires",
         "is not responding, and no other region has",
-        "different jobs with the same name",
+        "different jobs or resources with the same name",
         "cannot be reached",
     ),
     "monitoring/health-checks#background-tasks": (
@@ -105,6 +105,7 @@ ALARMS: Final = {
         "join it again with chronos join",
         "is waiting to be added to",
         "has not reached its new peers",
+        "has the address of a member of",
     ),
     "operations/membership#add-a-node": ("is joining the cluster",),
     "operations/recovery#replace-a-lost-disk": ("lost its data and must first reach",),

@@ -21,11 +21,11 @@ from engine.federation.merging import Document, Edition, OverruledEdit, apply_ed
 from engine.federation.region_choice import EffectivePlacement
 from engine.state.replicas import JOB, OPEN, SETTLED, Conflict, ReplicationUpdate
 
-NAME_CLASH: Final = "another region has a different job with this name"
+NAME_CLASH: Final = "another region has a different job or resource with this name"
 
 
 class NameClash(ChronosError):
-    """Two regions each have their own job with one name, and a user must choose between them."""
+    """Two regions each have their own job or resource with one name, and a user must choose."""
 
 
 class RemoteDocument(NamedTuple):
@@ -116,7 +116,7 @@ def change_of(
     Return None if the remote version is already known, or if this region does not share it.
 
     Raises:
-        NameClash: the merge would replace a job with a different one.
+        NameClash: the merge would replace a job or resource with a different one.
     """
     key, edition, generation = remote
     tags = edition.body.get("tags") if edition.body else tags_of(present.resource)
@@ -129,13 +129,11 @@ def change_of(
         if is_known and generation <= local_generation:
             return None
         edition, lost = merge_editions(present.edition, edition)
-        if key.startswith(f"{JOB}/") and (
-            job := _displaced(present.edition, remote.edition, edition)
-        ):
-            # The job outlives the deletion of its namesake, through a new edit by its own region.
-            if job is not present.edition or job.stamp.region != sharing.local_region:
+        if survivor := _displaced(key, present.edition, remote.edition, edition):
+            # It outlives the deletion of its namesake, through a new edit by its own region.
+            if survivor is not present.edition or survivor.stamp.region != sharing.local_region:
                 return None
-            edition, lost = apply_edit(edition, job.body, 0, sharing.local_region), ()
+            edition, lost = apply_edit(edition, survivor.body, 0, sharing.local_region), ()
             generation = local_generation
     rule = rule or DEFAULT_PLACING
     notes = _notes(key, present, edition, rule, lost)
@@ -144,28 +142,31 @@ def change_of(
     )
 
 
-def _displaced(local: Edition, remote: Edition, merged: Edition) -> Edition | None:
-    """Return the job that a merge would delete only because its namesake was deleted or renamed.
+def _displaced(key: str, local: Edition, remote: Edition, merged: Edition) -> Edition | None:
+    """Return the version that a merge would delete only because its namesake was deleted.
 
     Raises:
         NameClash: both namesakes exist, and they differ.
     """
     if local.stamp.includes(remote.stamp) or remote.stamp.includes(local.stamp):
         return None
-    for job, other in ((local, remote), (remote, local)):
-        # A deletion has no job ID, so namesakes are recognized by the regions that edited them.
+    is_job = key.startswith(f"{JOB}/")
+    # Deletions and resources have no ID, so namesakes are recognized by the regions that edited.
+    if not is_job and local.stamp.latest_edits.keys() & remote.stamp.latest_edits.keys():
+        return None
+    for own, other in ((local, remote), (remote, local)):
         editors = other.stamp.latest_edits
-        is_copy = len(editors) == 1 and other.stamp.region in job.stamp.latest_edits
-        if job.body is None or is_copy or job.stamp.region in editors:
+        is_copy = len(editors) == 1 and other.stamp.region in own.stamp.latest_edits
+        if own.body is None or is_copy or own.stamp.region in editors:
             continue
         if merged.body is None:
-            return job
-        if other.body and other.body["id"] != job.body["id"]:
-            fields = (job.body | other.body).keys() - {*INTERNAL_FIELDS, "description"}
-            if differing := sorted(f for f in fields if job.body.get(f) != other.body.get(f)):
+            return own
+        if other.body and (not is_job or other.body["id"] != own.body["id"]):
+            fields = (own.body | other.body).keys() - {*INTERNAL_FIELDS, "description"}
+            if differing := sorted(f for f in fields if own.body.get(f) != other.body.get(f)):
                 raise NameClash(
                     f"{NAME_CLASH} ({remote.stamp.region}, differs in {', '.join(differing)}): "
-                    "rename one to keep both, or delete the one to be replaced"
+                    "give one another name to keep both, or delete the one to be replaced"
                 )
     return None
 

@@ -20,14 +20,14 @@ SILENT_US: Final = 15 * SECOND_US
 
 
 def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
-    """Yield alarms for regions that are away or do not respond, and for clashing job names.
+    """Yield alarms for regions that are away or do not respond, and for clashing names.
 
     `peer` is this region's participant in the membership protocol, which only the leader has.
     """
     if any(error.startswith(NAME_CLASH) for error in view.replicated.errors().values()):
         yield (
-            "regions have different jobs with the same name, which are not shared until you choose "
-            "between them: see chronosctl cluster region conflicts"
+            "regions have different jobs or resources with the same name, which are not shared "
+            "until you choose between them: see chronosctl cluster region conflicts"
         )
     members = view.register.value.members
     for member in members:

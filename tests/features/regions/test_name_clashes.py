@@ -53,3 +53,23 @@ def test_namesakes_keep_running_until_a_user_chooses(how, yielding):
             assert federation.runs[name, federation.second - 2] == ["eu"]
 
     Federation(random.Random(0), ("ap", "eu", "us")).run(scenario)
+
+
+def test_resources_with_one_name_are_not_merged_either():
+    async def scenario(federation):
+        regions, permits = federation.regions, {"eu": 20, "us": 1}
+        for name, count in permits.items():
+            await regions[name].apply("semaphore", "db", permits=count)
+        await regions["eu"].apply("placement", "all", mode="failover", regions=["eu", "us"])
+        await sleep(12)
+        for name, count in permits.items():
+            view = regions[name].view
+            assert view.resource("semaphore/default/db").body.get("permits", 1) == count
+            assert "the same name" in next(region_alarms(view, None))
+        await regions["us"].delete("semaphore/default/db")
+        await sleep(15)
+        for region in regions.values():
+            assert region.view.resource("semaphore/default/db").body["permits"] == 20
+            assert not [*region_alarms(region.view, None)]
+
+    Federation(random.Random(0), ("eu", "us")).run(scenario)
