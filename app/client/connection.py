@@ -29,10 +29,9 @@ def connection_options(url: str, *others: str, ca_file: Path | None = None) -> d
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     if any(url.startswith("https:") for url in urls):
         context = client_context()
-        for path in (ca_file, *map(_authority_file, urls)):
+        for path in (ca_file, *map(authority_file, urls)):
             if path and os.path.exists(path):
                 context.load_verify_locations(path)
-                context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # it may be a node's own
     return {"trust_env": not all(map(is_this_machine, urls)), "verify": context}
 
 
@@ -40,10 +39,11 @@ def save_authority(url: str, certificate: str) -> None:
     """Let the user's clients trust a CA for one node, so that it cannot vouch for other servers."""
     from app.config.generated import write_generated
 
-    write_generated(_authority_file(url), certificate)
+    write_generated(authority_file(url), certificate)
 
 
-def _authority_file(url: str) -> Path:
+def authority_file(url: str) -> Path:
+    """Return the file in which `save_authority` stores the CA of a URL's node."""
     return user_config_dir() / "authorities" / f"{urlsplit(url).netloc.lower()}.crt"
 
 

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.files import write_atomically
+from engine.core.files import open_atomically
 
 FOLDER: Final = "setup"
 SETTINGS: Final = f"{FOLDER}/settings.json"
@@ -24,6 +24,8 @@ CA_CERTIFICATE: Final = f"{FOLDER}/ca.crt"
 CA_KEY: Final = f"{FOLDER}/ca.key"
 NODE_CERTIFICATE: Final = f"{FOLDER}/node.pem"
 """The node's certificate and key, in one file so that a renewal replaces both atomically."""
+CERTIFICATE_KEYS: Final = ("server.http.tls.cert_file", "server.http.tls.key_file")
+COMMAND_MODES: Final = "dispatcher.commands.modes"
 
 
 def read_generated(path: Path) -> dict[str, Any]:
@@ -46,7 +48,9 @@ def write_generated(path: Path, content: str | Mapping[str, Any]) -> None:
     """Durably write text or JSON to a file that only its owner can read."""
     text = content if isinstance(content, str) else json.dumps(content, indent=2) + "\n"
     path.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-    write_atomically(path, text.encode(), fsync=True, private=True)
+    temporary = path.with_suffix(f".{os.getpid()}.tmp")  # several joins can share a home folder
+    with open_atomically(path, temporary=temporary, fsync=True, private=True) as file:
+        file.write(text.encode())
 
 
 def generated_settings(data_dir: Path) -> dict[str, Any]:
@@ -54,8 +58,7 @@ def generated_settings(data_dir: Path) -> dict[str, Any]:
     settings = read_generated(data_dir / SETTINGS)
     if "cluster.node_id" in settings and (data_dir / CA_CERTIFICATE).exists():
         # These paths are not stored, because the directory may move.
-        keys = ("server.http.tls.cert_file", "server.http.tls.key_file")
-        return dict.fromkeys(keys, data_dir / NODE_CERTIFICATE) | settings
+        return dict.fromkeys(CERTIFICATE_KEYS, data_dir / NODE_CERTIFICATE) | settings
     return settings
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import difflib
 import os
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final, TypeVar, cast, get_args
@@ -160,6 +160,7 @@ def load_config(
     flags: Mapping[str, Any] | None = None,
     *,
     generated: Mapping[str, Any] | None = None,
+    may_lack: Collection[str] = (),
 ) -> Config:
     """Load and validate a node's settings.
 
@@ -167,6 +168,7 @@ def load_config(
         path: the YAML file, or None to use no file.
         flags: overrides nested like the YAML, such as `{"cluster": {"node_id": "chronos-2"}}`.
         generated: settings with dotted keys to use instead of those in the data directory.
+        may_lack: the keys of required settings that the caller is about to generate.
 
     Raises:
         InvalidDocument: has one Problem per error, with its dotted key and a suggestion.
@@ -207,7 +209,11 @@ def load_config(
             name: section.with_environment(os.environ) for name, section in config.sections.items()
         }
         config = config.model_copy(update=completed)
-        problems += find_setting_conflicts(config)
+        problems += [
+            problem
+            for problem in find_setting_conflicts(config)
+            if problem.field not in may_lack or problem.reason != "is missing"
+        ]
     if problems:
         raise InvalidDocument(problems)
     return config

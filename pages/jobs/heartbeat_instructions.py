@@ -9,6 +9,7 @@ from urllib.parse import urljoin
 import streamlit as st
 
 from app.console.session import Console
+from app.features.heartbeats.ping_command import curl_command
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -21,7 +22,7 @@ def heartbeat_instructions(console: Console, job: types.Job) -> None:
         st.caption(
             "Add this after the command, in the crontab or script on the machine where it runs:"
         )
-        st.code(f"COMMAND && curl -fsS -m 10 --retry 5 {address}", language=None)
+        st.code(f"COMMAND && {curl_command(address)}", language=None)
         st.caption("To also report the duration, the exit status and the end of the output:")
         st.code(f"chronosctl job exec {address} -- COMMAND", language=None)
         st.caption(

@@ -21,6 +21,7 @@ from app.cli.output import Output, OutputOption, show
 from app.cli.session import WRONG_USAGE, connected, print_notice, refuse
 from app.client.connection import connection_options
 from app.client.errors import Unreachable
+from app.features.heartbeats.ping_command import curl_command
 from app.sdk.chronos_client.course import Nodes
 from app.sdk.chronos_client.sending import send
 from app.sdk.chronos_client.urls import split_urls
@@ -73,7 +74,7 @@ def watch(
         return
     lines = (
         f"{expected} To send pings, use this crontab line:",
-        f"  {schedule} COMMAND && curl -fsS -m 10 --retry 5 {address}",
+        f"  {schedule} COMMAND && {curl_command(address)}",
         "or, with its duration, exit status and output:",
         f"  {schedule} chronosctl job exec {address} -- COMMAND",
     )
@@ -169,9 +170,7 @@ def _send_ping(urls: str, address: str, headers: dict[str, str], text: bytes, tr
         if number:
             time.sleep(2 ** (number - 1))
         try:
-            # send an API key with the same settings as other commands
-            options = connection_options(*nodes.urls) if headers else {}
-            with httpx.Client(**options) as http:
+            with httpx.Client(**connection_options(*nodes.urls)) as http:
                 response = send(
                     http, nodes, nodes.each_once(), "POST", "", request, is_repeatable=False
                 )

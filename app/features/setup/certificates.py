@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import ipaddress
 import secrets
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -84,7 +85,7 @@ def renew_certificate(config: Config, now: datetime | None = None) -> None:
     data_dir, now, names = config.cluster.data_dir, now or _now(), _host_names(config)
     authority = x509.load_pem_x509_certificate((data_dir / CA_CERTIFICATE).read_bytes())
     path = data_dir / NODE_CERTIFICATE
-    if path.exists():
+    with suppress(FileNotFoundError, ValueError):  # a missing or damaged file is replaced
         old = x509.load_pem_x509_certificate(path.read_bytes())
         if (
             old.not_valid_before_utc <= now < old.not_valid_after_utc - RENEW_BEFORE

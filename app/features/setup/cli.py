@@ -9,6 +9,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice, refuse
+from app.sdk.chronos_client.urls import split_urls
 
 app = typer.Typer(help="Manage the tokens with which machines join.", no_args_is_help=True)
 
@@ -76,9 +77,9 @@ def trust(
     from app.features.setup.client import unverified_request
     from app.features.setup.protocol import fingerprint
 
-    for node in url.split(","):
+    for node in split_urls(url if "://" in url else f"https://{url}"):
         try:
-            text = unverified_request("GET", f"{node.rstrip('/')}/ca.crt").raise_for_status().text
+            text = unverified_request("GET", f"{node}/ca.crt").raise_for_status().text
             # Encode it again, so that nothing but the fingerprinted bytes is trusted.
             certificate = ssl.DER_cert_to_PEM_cert(ssl.PEM_cert_to_DER_cert(text))
             if fingerprint(certificate) != expected.replace(":", "").lower():

@@ -24,7 +24,6 @@ from app.features.setup.tokens import node_urls, open_token, valid_tokens
 from app.node.context import NodeContext
 from app.node.datadir import KEYS
 from app.writes.refused import Refused
-from engine.core.certificates import leaf_certificate
 from engine.core.clock import SECOND_US
 from engine.core.ids import new_request_id
 from engine.guard.caller import KEY_NAME_PREFIX, Caller, address_of
@@ -58,11 +57,15 @@ async def join_cluster(request: Request) -> Response:
     if token.role == "node":
         content = token.encrypt(msgspec.json.encode(await _admit_node(node, join, actor)))
     else:
-        content = msgspec.json.encode(await _admit_worker(node, join, actor))
+        if join.key_hash:
+            await _admit_worker(node, join, actor)
+        content = msgspec.json.encode(_public_response(node))
     return Response(content, headers={SIGNATURE: token.sign(content, signature)})
 
 
 async def _authenticate(node: NodeContext, join: JoinRequest, body: bytes, signature: str) -> Token:
+    if not node.control.is_serving() and (problem := node.control.health_problem()):
+        raise Refused(problem.code, problem.reason)
     await node.gate.proposer.barrier()  # the token may just have been created or revoked
     stored = valid_tokens(node).get(join.token_name)
     token = await open_token(node, stored) if stored else None
@@ -100,11 +103,14 @@ async def _admit_node(node: NodeContext, join: JoinRequest, actor: Caller) -> Jo
     )
 
 
-async def _admit_worker(node: NodeContext, join: JoinRequest, actor: Caller) -> JoinResponse:
+async def _admit_worker(node: NodeContext, join: JoinRequest, actor: Caller) -> None:
     names = {worker.name for worker in node.view.workers() if not worker.is_lost}
     if join.name in names and not join.replace:
         hint = "choose another name with --name, or use --replace if that machine is gone"
         raise Refused("CONFLICT", f"there is already a worker named {join.name}; {hint}")
+    for key in node.view.resources("key") if join.replace else ():
+        if key.own.get("worker") == join.name:
+            await node.gate.resources.delete(key, actor=actor, request_id=new_request_id())
     await node.gate.resources.save(
         KINDS["key"],
         {
@@ -115,18 +121,13 @@ async def _admit_worker(node: NodeContext, join: JoinRequest, actor: Caller) -> 
         if_version=0,
         actor=actor,
         request_id=new_request_id(),
-        own={HASHES: {join.key_hash: ""}},
+        own={HASHES: {join.key_hash: ""}, "worker": join.name},
     )
-    return _public_response(node)
 
 
 def _public_response(node: NodeContext) -> JoinResponse:
-    authority = generated_ca(node.config)
-    certificates = [peer.certificate for peer, _ in node.peers.members()]
-    if files := node.config.server.http.tls.files:
-        certificates.append(leaf_certificate(files))
+    authority, urls = generated_ca(node.config), node_urls(node)
+    has_tls = any(url.startswith("https:") for url in urls)
     return JoinResponse(
-        urls=node_urls(node),
-        ca_certificate=authority,
-        node_certificates="" if authority else "\n".join(filter(None, certificates)),
+        urls=urls, ca_certificate=authority, uses_own_certificates=has_tls and not authority
     )

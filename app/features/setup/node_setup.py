@@ -17,7 +17,13 @@ import typer
 from app.client.connection import save_authority
 from app.config import generated
 from app.config.environment import machine_name
-from app.config.generated import nested, read_generated, write_generated
+from app.config.generated import (
+    CERTIFICATE_KEYS,
+    COMMAND_MODES,
+    nested,
+    read_generated,
+    write_generated,
+)
 from app.config.load import Config, is_loopback, load_config, split_address
 from app.features.setup.certificates import create_ca, renew_certificate
 from app.features.setup.client import request_join
@@ -26,10 +32,8 @@ from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.node import datadir
 from app.node.ports import check_ports
 from engine.raft.membership import (
-    Member,
     Membership,
     StoredMembership,
-    open_membership,
     read_membership,
     write_membership,
 )
@@ -50,20 +54,36 @@ class NodeOptions:
     host: str | None
     http: str | None
     raft: str | None
+    commands: str | None = None
 
     def load(self, settings: dict[str, Any]) -> Config:
         """Return the configuration that the node would have with these generated settings."""
-        flags = {
-            "cluster.data_dir": self.data_dir,
-            NAME: self.node_id,
-            HTTP: self.http,
-            RAFT: self.raft,
-        }
+        flags = {NAME: self.node_id, HTTP: self.http, RAFT: self.raft, COMMAND_MODES: self.commands}
         if self.host:
-            config = load_config(self.config, nested(flags), generated=settings)
+            config = self._load(flags, settings)
             flags[HTTP] = self.http or _with_host(self.host, config.server.http.address)
             flags[RAFT] = self.raft or _with_host(self.host, config.cluster.raft.address)
-        return load_config(self.config, nested(flags), generated=settings)
+        return self._load(flags, settings)
+
+    def _load(self, flags: dict[str, Any], settings: dict[str, Any]) -> Config:
+        overrides = nested(flags | {"cluster.data_dir": self.data_dir})
+        return load_config(self.config, overrides, generated=settings, may_lack=CERTIFICATE_KEYS)
+
+    def _check_flags(self, config: Config) -> None:
+        """Refuse a flag that later starts would lose, because it is stored in the lowest layer."""
+        stored = _own_settings(config)
+        later = self._load({}, stored | self._modes())
+        overridden = [key for key, value in _own_settings(later).items() if value != stored[key]]
+        if later.dispatcher.commands.modes != config.dispatcher.commands.modes:
+            overridden.append(COMMAND_MODES)
+        if overridden:
+            raise SetupError(
+                f"the configuration file or a variable sets {', '.join(overridden)} differently "
+                "from the flags; set it in only one of them"
+            )
+
+    def _modes(self) -> dict[str, Any]:
+        return {} if self.commands is None else {COMMAND_MODES: self.commands}
 
     def current_settings(self) -> dict[str, Any]:
         """Return the directory's generated settings, or else those of a new cluster."""
@@ -78,11 +98,12 @@ class NodeOptions:
                     f"other machines cannot connect to {address}; use this machine's address, and "
                     "set server.http.listen to listen on all interfaces"
                 )
+        self._check_flags(config)
         if (data_dir / generated.WORKER).exists():
             raise SetupError(f"{data_dir} belongs to a worker; choose another with --data-dir")
         if datadir.running_node_address(data_dir) is not None:
             raise SetupError(f"a node is already running on {data_dir}; stop it first")
-        return read_generated(data_dir / generated.SETTINGS) or new
+        return (read_generated(data_dir / generated.SETTINGS) or new) | self._modes()
 
 
 def init_node(options: NodeOptions) -> Config:
@@ -93,6 +114,7 @@ def init_node(options: NodeOptions) -> Config:
     config = options.load(_identity(stored) | settings)
     if config.cluster.raft.peers or stored.membership.addresses - {stored.address}:
         if settings.get(RAFT) == config.cluster.raft.address:
+            write_generated(data_dir / generated.SETTINGS, settings)
             return config
         raise SetupError(
             "this node is part of a cluster of several nodes; start it at its own address with "
@@ -104,19 +126,18 @@ def init_node(options: NodeOptions) -> Config:
     if (backups := datadir.default_backup_folder(data_dir)).is_dir():
         settings.setdefault("cluster.backup_folders", [str(backups)])
     with datadir.lock_data_dir(data_dir):
+        _require_login(config)
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
             create_ca(data_dir)
-        _require_login(config)
         _save(config, settings, [])
     return config
 
 
 def _require_login(config: Config) -> None:
     """Record in a single node's membership that a restore must not turn logins off."""
-    folder = config.cluster.data_dir / "raft"
-    stored = open_membership(
-        folder, Member(config.cluster.raft.address, config.cluster.node_id), ()
-    )
+    from app.node.identity import open_node_membership  # imports the state machine
+
+    folder, stored = config.cluster.data_dir / "raft", open_node_membership(config)
     if not (old := stored.membership).requires_login:
         new = msgspec.structs.replace(old, version=old.version + 1, requires_login=True)
         write_membership(folder, msgspec.structs.replace(stored, membership=new))
@@ -208,7 +229,7 @@ def _check_settings(config: Config, offer: JoinResponse) -> None:
             f"remove cluster.raft.peers, {SECRET} and cluster.standby from this node's settings; "
             "a joining node receives the members and the secret from the cluster"
         )
-    if offer.node_certificates and not config.server.http.tls.files:
+    if offer.uses_own_certificates and not config.server.http.tls.files:
         raise SetupError(
             "the cluster uses its own certificates, so this node needs one too; set "
             "server.http.tls in a file, and name that file with --config"
@@ -231,7 +252,7 @@ def _report_settings(config: Config, offer: JoinResponse) -> None:
 
 def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
     """Write the node's certificate and settings, and let this user's clients trust the CA."""
-    data_dir, http, raft = config.cluster.data_dir, config.server.http, config.cluster.raft
+    data_dir, http = config.cluster.data_dir, config.server.http
     if (authority := data_dir / generated.CA_CERTIFICATE).exists():
         renew_certificate(config)
         try:
@@ -239,15 +260,20 @@ def _save(config: Config, settings: dict[str, Any], urls: list[str]) -> None:
                 save_authority(url, authority.read_text("ascii"))
         except OSError as error:
             _notify(f"warning: set CHRONOS_CA_FILE={authority} for chronosctl ({error})")
-    own = {
-        NAME: config.cluster.node_id,
-        HTTP: http.address,
-        RAFT: raft.address,
-        SECRET: raft.secret,
+    tls = explicit_settings(http.tls, "server.http.tls.")
+    tls |= {key: str(value.absolute()) for key, value in tls.items() if isinstance(value, Path)}
+    write_generated(data_dir / generated.SETTINGS, settings | _own_settings(config) | tls)
+
+
+def _own_settings(config: Config) -> dict[str, Any]:
+    """Return a node's name and addresses, and the secret without which they may be invalid."""
+    cluster, http = config.cluster, config.server.http.address
+    return {
+        NAME: cluster.node_id,
+        HTTP: http,
+        RAFT: cluster.raft.address,
+        SECRET: cluster.raft.secret,
     }
-    for key, value in explicit_settings(http.tls, "server.http.tls.").items():
-        own[key] = str(value.absolute()) if isinstance(value, Path) else value
-    write_generated(data_dir / generated.SETTINGS, settings | own)
 
 
 def _identity(stored: StoredMembership) -> dict[str, Any]:

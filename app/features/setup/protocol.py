@@ -77,7 +77,7 @@ class Token(msgspec.Struct, frozen=True, array_like=True):
 
 
 class JoinRequest(msgspec.Struct, frozen=True, kw_only=True):
-    """A request to join. A node first sends one without `raft_address`, which changes nothing.
+    """A request to join. The first one has no `raft_address` or `key_hash`, and changes nothing.
 
     Attributes:
         sent_us: the sender's time, which limits how long a recorded request can be replayed.
@@ -99,7 +99,7 @@ class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):
 
     Attributes:
         ca_certificate: the generated CA, if the cluster uses one.
-        node_certificates: otherwise, the certificates of the nodes that serve HTTPS.
+        uses_own_certificates: whether it serves HTTPS with the user's certificates instead.
         caller_host: the address from which the request came.
         keyring: the key file, without which a new node would reject sessions at first.
         membership: the cluster's `Membership`, whose module a worker does not import.
@@ -109,7 +109,7 @@ class JoinResponse(msgspec.Struct, frozen=True, kw_only=True):
 
     urls: list[str]
     ca_certificate: str
-    node_certificates: str
+    uses_own_certificates: bool
     caller_host: str = ""
     ca_key: str = ""
     keyring: str = ""

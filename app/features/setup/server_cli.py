@@ -33,6 +33,7 @@ def init(
     node_id: NodeId = None,
     http: Http = None,
     raft: Raft = None,
+    commands: Commands = None,
     config: ConfigFile = None,
     no_start: NoStart = False,
 ) -> None:
@@ -45,7 +46,7 @@ def init(
     from app.features.setup.welcome import Welcome
 
     with report_errors():
-        settings = init_node(NodeOptions(config, data_dir, node_id, address, http, raft))
+        settings = init_node(NodeOptions(config, data_dir, node_id, address, http, raft, commands))
     Welcome.is_requested = True
     _start_node(settings, no_start=no_start)
 
@@ -91,7 +92,9 @@ def join(
             from app.features.setup.node_setup import NodeOptions, join_node
 
             if labels or commands:
-                raise SetupError("--labels and --commands need a worker token, not a node token")
+                raise SetupError(
+                    "--labels and --commands need a worker token; a node gets the cluster's modes"
+                )
             options = NodeOptions(config, data_dir, name, address, http, raft)
             _start_node(join_node(options, parsed, replace=replace), no_start=no_start)
             return

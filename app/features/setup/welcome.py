@@ -14,6 +14,8 @@ from app.features.setup.tokens import DEFAULT_TTL, create_token
 from app.node.datadir import ADMIN_PASSWORD
 from engine.core.durations import parse_duration
 from engine.guard.directory import PASSWORD
+from engine.model.jobs.job import Job
+from engine.state.command_leases import is_command
 
 if TYPE_CHECKING:
     from app.node.context import NodeContext
@@ -53,6 +55,9 @@ class Welcome:
                 "As another user or on another machine, first run:\n"
                 f"  chronosctl cluster trust {url} {fingerprint(authority)}\n"
             )
+        jobs = self._node.view.jobs()
+        if not config.dispatcher.commands.modes and any(map(_runs_on_node, jobs)):
+            text += "\nSome jobs run commands on the nodes, and fail unless you set --commands.\n"
         if not config.cluster.raft.exposed_address:
             text += "\nOther machines cannot reach this node unless you set --address HOST.\n"
         return text
@@ -68,3 +73,7 @@ class Welcome:
             text += f"\nTo add {role}s within {DEFAULT_TTL}, run on each:\n  chronos join {token}\n"
         write_generated(node.data_dir / PRINTED, cluster)
         return text
+
+
+def _runs_on_node(job: Job) -> bool:
+    return is_command(job) and not job.spec.labels

@@ -2,23 +2,24 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
-from typing import Final
 
+import httpx
 import typer
 
 from app.auth.keys import digest, new_key_secret
+from app.client.connection import connection_options
 from app.config import generated
 from app.config.environment import machine_name
-from app.config.generated import nested, read_generated, write_generated
+from app.config.generated import COMMAND_MODES, nested, read_generated, write_generated
 from app.config.load import load_config
 from app.features.setup.client import request_join
-from app.features.setup.protocol import SetupError, Token
+from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent_cli import parse_labels
 from app.node import datadir
-
-MODES: Final = "dispatcher.commands.modes"
+from engine.core.authorities import CA_FILE_VARIABLE
 
 
 def join_worker(
@@ -42,26 +43,22 @@ def join_worker(
             f"{data_dir} holds the data of another cluster; choose another directory with "
             "--data-dir, or set that data aside with --replace"
         )
-    allowed = load_config(config, nested({MODES: commands}), generated={MODES: "host"} | settings)
+    allowed = load_config(
+        config, nested({COMMAND_MODES: commands}), generated={COMMAND_MODES: "host"} | settings
+    )
     parse_labels(labels or [])
     name = name or worker.get("name") or machine_name()
     Journal(data_dir).close()  # fails if the directory is unwritable or in use
     if worker.get("token_name") != token.name:
-        key = new_key_secret()
+        key, authority = new_key_secret(), _own_authority(request_join(token))
         replace = replace or name == worker.get("name")
         response = request_join(token, name=name, key_hash=digest(key), replace=replace)
         if has_other_data:
             typer.echo(
                 f"chronos: the previous data is now in {datadir.set_aside(data_dir)}", err=True
             )
-        if certificates := response.ca_certificate or response.node_certificates:
+        if certificates := response.ca_certificate or authority:
             write_generated(data_dir / generated.CA_CERTIFICATE, certificates)
-        if response.node_certificates:
-            typer.echo(
-                "chronos: warning: the worker trusts the nodes' current certificates; if a private "
-                "CA issues them, set CHRONOS_CA_FILE before they are renewed",
-                err=True,
-            )
         worker |= {
             "cluster_id": token.cluster_id,
             "token_name": token.name,
@@ -69,6 +66,27 @@ def join_worker(
             "api_key": key,
         }
     worker |= {"name": name, "labels": labels or worker.get("labels")}
-    settings[MODES] = allowed.dispatcher.commands.modes
+    settings[COMMAND_MODES] = allowed.dispatcher.commands.modes
     write_generated(data_dir / generated.SETTINGS, settings)
     write_generated(data_dir / generated.WORKER, worker)
+
+
+def _own_authority(offer: JoinResponse) -> str:
+    """Return the CA file to keep for a cluster with its own certificates, or "" if none is needed.
+
+    Trusting the nodes' current certificates instead would exclude renewed ones and new nodes.
+
+    Raises:
+        SetupError: this machine does not trust the certificate of the node that responded.
+    """
+    if not offer.uses_own_certificates:
+        return ""
+    try:
+        httpx.get(f"{offer.urls[0]}/live", **connection_options(offer.urls[0]))
+    except (httpx.HTTPError, ValueError) as error:
+        raise SetupError(
+            f"the cluster uses its own certificates, and {offer.urls[0]} cannot be verified "
+            f"({error}); set {CA_FILE_VARIABLE} to the CA that issues them"
+        ) from None
+    path = os.environ.get(CA_FILE_VARIABLE)
+    return Path(path).read_text("utf-8") if path else ""

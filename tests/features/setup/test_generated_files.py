@@ -17,12 +17,13 @@ from app.features.setup.protocol import SetupError, Token
 from app.node.datadir import back_up, restore
 from engine.core.certificates import handshake_error, listener_context
 from engine.core.errors import InvalidDocument
+from tests.kit.certificates import Authority
 from tests.kit.cluster import free_ports
 
 
-def init(data_dir):
+def init(data_dir, config=None, commands=None):
     http, raft = (f"127.0.0.1:{port}" for port in free_ports(2))
-    init_node(NodeOptions(None, data_dir, None, None, http, raft))
+    init_node(NodeOptions(config, data_dir, None, None, http, raft, commands))
     return load(data_dir)
 
 
@@ -53,6 +54,30 @@ def test_an_address_that_cannot_be_advertised_is_refused(tmp_path, host):
     with pytest.raises(SetupError, match="address"):
         init_node(NodeOptions(None, tmp_path, None, host, None, None))
     assert not list(tmp_path.iterdir())
+
+
+def test_client_certificates_can_be_used_with_a_generated_certificate(tmp_path):
+    tls = {"client_auth": "optional", "client_ca_file": str(Authority(tmp_path / "pki").file)}
+    (tmp_path / "config").write_text(json.dumps({"server": {"http": {"tls": tls}}}))
+    assert init(tmp_path / "data", tmp_path / "config").server.http.tls.files.client_ca
+
+
+def test_a_flag_that_a_restart_would_lose_is_refused(tmp_path):
+    (tmp_path / "config").write_text("server: {http: {address: '127.0.0.1:9'}}")
+    with pytest.raises(SetupError, match=r"server\.http\.address differently"):
+        init(tmp_path / "data", tmp_path / "config")
+    assert not (tmp_path / "data").exists()
+
+
+def test_command_modes_are_stored_until_they_are_changed(tmp_path):
+    for commands, modes in (("host", ["host"]), (None, ["host"]), ("", [])):
+        assert [*init(tmp_path, commands=commands).dispatcher.commands.modes] == modes
+
+
+def test_a_damaged_certificate_is_replaced(tmp_path):
+    init(tmp_path)
+    (tmp_path / "setup/node.pem").write_text("")
+    assert init(tmp_path).server.http.tls.files
 
 
 def test_a_backup_omits_the_generated_secrets_and_a_restore_keeps_them(tmp_path):

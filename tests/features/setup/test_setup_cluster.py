@@ -19,6 +19,7 @@ from app.features.setup.certificates import renew_certificate
 from app.features.setup.protocol import Token
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, ROOT, target, wait_for
+from tests.kit.programs import require_program
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -53,7 +54,9 @@ def run_on_worker(node, file):
     wait_for(file.exists, what="the worker runs the command")
 
 
+@pytest.mark.external
 def test_the_manual_reaches_three_nodes_and_a_worker_in_five_commands(site, tmp_path):
+    require_program("curl")
     page = (ROOT / "docs/getting-started/high-availability.md").read_text()
     section = page.partition("## Set up a cluster")[2].partition("\n#")[0]
     lines = "".join(re.findall(r"```bash\n(.*?) *```", section, re.DOTALL)).splitlines()
@@ -73,6 +76,12 @@ def test_the_manual_reaches_three_nodes_and_a_worker_in_five_commands(site, tmp_
     wait_for(lambda: first.voters() == {"n1", "n2", "n3"})
     run_on_worker(first, tmp_path / "before")
     assert not (worker.data_dir / "setup/ca.key").exists()
+
+    lines = shell(first, "chronosctl job heartbeat backup --schedule @daily").splitlines()
+    for line in (lines[1], lines[3]):
+        output = shell(first, line.replace("@daily", "").replace("COMMAND", "true"))
+        assert "certificate" not in output
+    assert first.request("GET", "/api/v1/jobs/default/backup")["last_run"]
 
     laptop = site.machine("laptop")
     (trust,) = re.findall(r"chronosctl cluster trust .*", first.log())
@@ -174,8 +183,16 @@ def test_machines_join_a_cluster_that_was_configured_by_hand(site, tmp_path, sch
         shutil.rmtree(unwritten)
         assert second.start().wait() == 0, second.log()
     second.run("serve").wait_until_healthy()
+    if scheme == "https":
+        assert worker.join(second.create_token("worker")).wait() == 1
+        assert "set CHRONOS_CA_FILE" in worker.log()
+        worker.environment = {"CHRONOS_CA_FILE": str(authority.file)}
+        assert worker.join(second.create_token("worker"), "--no-start").wait() == 0
     worker.join(second.create_token("worker"), "--labels", "pool=batch")
     run_on_worker(second, tmp_path / "done")
     namesake = site.machine("worker")
+    namesake.environment = worker.environment
     assert namesake.join(second.create_token("worker")).wait() == 1
     assert "already a worker" in namesake.log()
+    assert namesake.join(second.create_token("worker"), "--replace", "--no-start").wait() == 0
+    assert worker.wait() == 2, "the key of the replaced worker is deleted"
