@@ -10,7 +10,6 @@ from app.config.load import Config
 from app.node.datadir import KEYS
 from app.node.event_stream import LiveHub
 from app.node.history_feed import HistoryFeed
-from app.node.identity import open_node_membership
 from app.node.keyring import Keyring
 from app.node.leader_calls import LeaderClient
 from app.node.leadership_transfer import LeadershipTransfer
@@ -21,12 +20,35 @@ from engine.history.queries.history import Queries
 from engine.history.store import History
 from engine.model.jobs.job import Job
 from engine.raft.cluster_time import ClusterTime
-from engine.raft.membership import Membership, MembershipError, read_membership
+from engine.raft.membership import (
+    FILE,
+    Member,
+    Membership,
+    MembershipError,
+    StoredMembership,
+    open_membership,
+    read_membership,
+)
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.cluster import Roster
+
+
+def open_node_membership(config: Config) -> StoredMembership:
+    """Return the membership with which a node starts.
+
+    Raises:
+        MembershipError: the data directory must not be started in this way.
+    """
+    cluster, folder = config.cluster, config.cluster.data_dir / "raft"
+    if (folder / "raft.journal").exists() and not (folder / FILE).exists():
+        from app.node.older_data import check_older_data  # only needed during an upgrade
+
+        check_older_data(config)
+    node = Member(cluster.raft.address, cluster.node_id)
+    return open_membership(folder, node, cluster.raft.peers, is_standby=cluster.standby)
 
 
 def _check_logins(config: Config) -> None:

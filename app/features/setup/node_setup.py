@@ -135,7 +135,7 @@ def init_node(options: NodeOptions) -> Config:
 
 def _require_login(config: Config) -> None:
     """Record in a single node's membership that a restore must not turn logins off."""
-    from app.node.identity import open_node_membership  # imports the state machine
+    from app.node.replication import open_node_membership  # slow to import
 
     folder, stored = config.cluster.data_dir / "raft", open_node_membership(config)
     if not (old := stored.membership).requires_login:

@@ -1,40 +1,22 @@
-"""Decides which cluster a data directory belongs to when its node starts."""
+"""Protects the data of releases without cluster IDs from a first start with the wrong peers."""
 
 from __future__ import annotations
 
 from app.config.load import Config
 from app.node.ports import is_listening
-from engine.raft.membership import (
-    FILE,
-    Member,
-    MembershipError,
-    StoredMembership,
-    open_membership,
-)
+from engine.raft.membership import MembershipError
+from engine.raft.pysync.bootstrap import replay_log
 from engine.raft.replica import Replica
 from engine.state.view.cluster import MEMBERSHIP_LEVEL
 
 
-def open_node_membership(config: Config) -> StoredMembership:
-    """Return the membership with which a node starts.
-
-    Raises:
-        MembershipError: the data directory must not be started in this way. It is unchanged.
-    """
-    cluster, folder = config.cluster, config.cluster.data_dir / "raft"
-    if (folder / "raft.journal").exists() and not (folder / FILE).exists():
-        _check_older_data(config)
-    node = Member(cluster.raft.address, cluster.node_id)
-    return open_membership(folder, node, cluster.raft.peers, is_standby=cluster.standby)
-
-
-def _check_older_data(config: Config) -> None:
+def check_older_data(config: Config) -> None:
     """Compare the configured peers with the nodes that registered in a log without members.
 
-    A member must not found a second cluster, and empty peers must not outvote a single node.
+    Raises:
+        MembershipError: a member would found a second cluster, or empty peers could outvote a
+            single node.
     """
-    from engine.raft.pysync.bootstrap import replay_log  # only needed during an upgrade
-
     cluster, raft = config.cluster, config.cluster.raft
     replica = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
     replay_log(cluster.data_dir / "raft", replica)
