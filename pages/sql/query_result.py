@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
@@ -35,7 +36,7 @@ from engine.model.saved_query import distinct_columns
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-LINKED_IDS: Final = {"exe_": "execution", "job_": "job"}
+LINKED_IDS: Final = {r"exe_[0-9a-f]{20}": "execution", r"job_[0-9a-f]{20}": "job"}
 PANELS_PER_ROW: Final = 3
 MARKER_POINTS_MAX: Final = 60
 """Lines with up to this many x values get markers, so that a single point is visible."""
@@ -74,8 +75,8 @@ def _rows(console: Console, table: pd.DataFrame) -> None:
     links = {
         name: link_column(console, page, [*table[name]], key=f"sql_{page}_{index}")
         for index, name in enumerate(table.columns)
-        for prefix, page in LINKED_IDS.items()
-        if all(isinstance(cell, str) and cell.startswith(prefix) for cell in table[name])
+        for pattern, page in LINKED_IDS.items()
+        if all(isinstance(cell, str) and re.fullmatch(pattern, cell) for cell in table[name])
     }
     st.dataframe(
         table,
