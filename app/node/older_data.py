@@ -21,17 +21,19 @@ def check_older_data(config: Config) -> None:
     replica = Replica(watermark=lambda: 0, on_gap=lambda *_: None)
     replay_log(cluster.data_dir / "raft", replica)
     nodes = replica.view.nodes()
-    is_older_single = len(nodes) == 1 and nodes[0].level < MEMBERSHIP_LEVEL
-    if is_older_single and len(raft.peers) > 1 and replica.view.count_jobs()[0]:
+    addresses = {node.raft_address for node in nodes}
+    is_outvoted = 2 * len(set(raft.peers) - addresses) > len(raft.peers) + 1
+    is_older = any(node.level < MEMBERSHIP_LEVEL for node in nodes)
+    if is_older and is_outvoted and replica.view.count_jobs()[0]:
         raise MembershipError(
-            f"{cluster.data_dir} has the data of a single node of an older release; start it once "
-            "without cluster.raft.peers, and then add the other nodes"
+            f"{cluster.data_dir} has an older release's data that its peers do not have; start "
+            "it once without the new ones in cluster.raft.peers, and then add them"
         )
-    if raft.peers or len(nodes) <= 1:
+    if raft.peers or len(addresses) <= 1:
         return
     # The log also lists nodes that were removed or renamed, but those neither run nor led last.
-    others = sorted({node.raft_address for node in nodes} - {raft.address})
-    if others and (replica.view.leader_node != cluster.node_id or any(map(is_listening, others))):
+    others = sorted(addresses - {raft.address})
+    if replica.view.leader_node != cluster.node_id or any(map(is_listening, others)):
         raise MembershipError(
             f"{cluster.data_dir} belongs to a cluster with the nodes {', '.join(others)}; start it "
             "with its former settings, including cluster.raft.peers. If those nodes are lost or "

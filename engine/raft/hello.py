@@ -9,7 +9,8 @@ import msgspec
 
 from engine.raft.membership import JOIN_AGAIN, Membership
 
-_KEEP_DATA: Final = "to keep this node's data instead, stop that cluster and"
+_KEEP_DATA: Final = "to keep this node's data, stop that cluster and"
+_RECOVER: Final = "run chronos recover here"
 
 
 class Hello(msgspec.Struct, frozen=True, kw_only=True):
@@ -22,6 +23,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_empty: whether its log has no entries.
         is_ready: whether it has all of the cluster's data.
         is_tentative: whether it is a cluster's only voter, but may yet give way to a rival.
+        up_since_us: since when at least one node with this log has been running.
     """
 
     address: str
@@ -34,6 +36,7 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
     is_ready: bool
     is_tentative: bool
     has_leader: bool
+    up_since_us: int = 0
 
     @property
     def log_id(self) -> str:
@@ -79,6 +82,12 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         is_later = own.restored_us > theirs.restored_us and not other.succeeds(self)
         return self.succeeds(other) or (is_later and (is_related or self.shares_origin(other)))
 
+    def outlives(self, other: Hello) -> bool:
+        """Return whether this cluster kept running while the other node alone was restored."""
+        was_up = self.has_leader and 0 < self.up_since_us < other.committed.restored_us
+        is_member = other.address in self.latest.addresses
+        return was_up and is_member and other.supersedes(self) and len(other.latest.voters) == 1
+
 
 def should_adopt(own: Hello, peer: Hello) -> bool:
     """Return whether a node should store a peer's committed membership as its own.
@@ -107,11 +116,13 @@ def find_exclusion(own: Hello, peer: Hello) -> str:
         and peer.committed not in (own.committed, own.latest)
     ):
         return f"has run alone from an outdated copy of its data: {JOIN_AGAIN}"
+    if peer.outlives(own) and not own.is_tentative:
+        return _rival_reason(own, peer, _RECOVER)
     is_replaced = peer.supersedes(own) and peer.address in own.latest.addresses
-    if is_replaced and not peer.is_tentative and not own.is_empty:
+    if is_replaced and not (peer.is_tentative or own.is_empty or own.outlives(peer)):
         return (
             f"has the data of {own.cluster}, which a restore or recovery has replaced with "
-            f"{peer.cluster}: {JOIN_AGAIN}; {_KEEP_DATA} run chronos recover here"
+            f"{peer.cluster}: {_KEEP_DATA} {_RECOVER}; otherwise {JOIN_AGAIN}"
         )
     return ""
 
@@ -126,12 +137,15 @@ def find_rival(own: Hello, peers: Collection[Hello]) -> str:
         else:
             is_rival = True
         if is_rival:
-            remedy = "run chronos recover here" if own.is_restored else "restart this node"
-            return (
-                f"has the data of {own.cluster}, but its peer {peer.address} runs {peer.cluster}: "
-                f"{JOIN_AGAIN}; {_KEEP_DATA} {remedy}"
-            )
+            return _rival_reason(own, peer, _RECOVER if own.is_restored else "restart this node")
     return ""
+
+
+def _rival_reason(own: Hello, peer: Hello, remedy: str) -> str:
+    return (
+        f"has the data of {own.cluster}, but its peer {peer.address} runs {peer.cluster}: "
+        f"{_KEEP_DATA} {remedy}; otherwise {JOIN_AGAIN}"
+    )
 
 
 def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:

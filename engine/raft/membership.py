@@ -184,10 +184,10 @@ def open_membership(
         membership = membership.successor()
     elif has_moved:
         membership = replace(membership, log_id=new_identifier())
-    elif not stored.address and not membership.former_members:  # an older backup names none
-        membership = replace(membership, former_members=(node.address,))
     if stored.address != node.address:
-        membership = replace(membership, members=(node,))
+        # An older backup names no members, and at a new address a restored node may meet others.
+        former = membership.former_members or ((node.address,) if membership.restored_us else ())
+        membership = replace(membership, members=(node,), former_members=former)
     opened = replace(stored, membership=membership, address=node.address, inode=inode)
     if opened != stored:
         write_membership(folder, opened)

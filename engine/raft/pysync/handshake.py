@@ -55,6 +55,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self.sent_hello: Hello | None = None
         self._review_at = self._repeat_at = self._first_review_at = 0.0
         self._may_lead = self._has_checked_rivals = False
+        self._up_since_us = self.time.now_us()
         super().__init__(*args, **kwargs)
 
     @property
@@ -73,6 +74,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             is_ready=self.has_caught_up and not self.obstacle and self.is_ready(),
             is_tentative=self.is_tentative,
             has_leader=self.recent_leader() is not None,
+            up_since_us=self._up_since_us,
         )
 
     def release(self) -> None:
@@ -159,6 +161,8 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
                 self.step_down()  # its votes and acknowledgements came from other majorities
             self._commit_membership(peer.committed)
         is_follower = peer.address in self.latest.addresses and peer.log_id == own.log_id
+        if is_follower:
+            self._up_since_us = min(self._up_since_us, peer.up_since_us)
         if self._isLeader() and is_follower and peer.term > own.term:
             # It ignores this leader, and may never ask for its vote.
             self._SyncObj__setCurrentTerm(peer.term, None)
@@ -168,10 +172,12 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
     def receive_visit(self, peer: Hello) -> None:
         """Act on a hello that arrived outside of a link.
 
-        Without a secret, any local user could send one, so a single node then ignores it.
+        Without a secret, any local user could send one, so a single node then ignores it, except
+        while it looks for the cluster from which it was restored.
         """
         has_room = peer.address in self.heard or len(self.heard) < HELLOS_MAX
-        if has_room and (self.encryptor or self._contacts) and peer.address != self.selfNode.id:
+        is_expected = self.encryptor or self._contacts or self.committed.former_members
+        if has_room and is_expected and peer.address != self.selfNode.id:
             self.receive_hello(peer)
 
     # Deciding
@@ -224,10 +230,9 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
             is_early = (
                 now() - self._first_review_at < RIVAL_WAIT_TIMEOUTS * self.conf.raftMaxTimeout
             )
-            # Members that joined after the backup are unknown here, but they will visit.
-            awaits_visits = own.is_restored and self.encryptor
             is_uncertain = sum(peer.is_empty for peer in peers) < len(self._contacts)
-            if is_early and (awaits_visits or is_uncertain):
+            # Members that joined after the backup are unknown here, but they will visit.
+            if is_early and (own.is_restored or is_uncertain):
                 return ""
             silent = own.peers - self.heard.keys() - {own.address}
             if own.new_peers and 2 * len(silent) >= len(own.peers):

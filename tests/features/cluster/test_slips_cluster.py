@@ -139,10 +139,14 @@ def test_a_single_node_is_upgraded_and_given_two_peers_at_once(machines, sink):
     start_jobs(machines, sink.url, 1)
     wait_for(lambda: first.status()["nodes"][0]["http_address"], what="it has registered")
     first.stop()
+    first.name = "renamed"  # the log keeps both names
+    start_alone(first)
+    wait_for(lambda: first.status()["nodes"][0]["http_address"], what="it has registered again")
+    first.stop()
     (first.data_dir / "raft/membership.json").unlink()
     first.program = program
     assert first.start().process.wait(PATIENCE_S) == 1
-    assert "start it once without cluster.raft.peers" in first.log()
+    assert "start it once without the new ones" in first.log()
     start_alone(first)
     assert job_names(first) == {"j0"}
 
@@ -294,6 +298,18 @@ def test_one_member_is_restored_while_its_cluster_runs(nodes, sink):
     wait_for_voters(follower.start(), 3)
     assert follower.status()["cluster_id"] == identifier
     check_keeps_firing(sink)
+
+
+def test_a_restored_member_is_first_tried_at_another_address(nodes):
+    follower = nodes.followers()[0]
+    chronos(follower, "restore", back_up(follower), "--replace").check_returncode()
+    follower.peers, address = [], follower.raft
+    follower.raft = f"127.0.0.1:{free_ports(1)[0]}"
+    wait_for(follower.start().healthy)
+    follower.stop()
+    follower.raft = address
+    wait_for_refusal(follower.start(), "to keep this node's data")
+    assert sum(node.healthy() for node in nodes.nodes) == 2
 
 
 def test_a_removal_that_loses_the_quorum_and_a_removed_node_that_returns(nodes, sink):
