@@ -159,7 +159,7 @@ def test_results_over_the_row_limit_are_truncated_and_flagged(sandbox: SqlSandbo
         ("DELETE FROM executions", "not a SELECT"),
         ("SELECT * FROM read_csv('/etc/passwd')", "read_csv"),
         ("SELECT 1,\n  lenght(id) FROM jobs", r'(?s)Did you mean "length".*LINE 2:   lenght'),
-        ("SELECT * FROM run", "(?s)Table with name run does not exist.*the tables are attempts"),
+        ("SELECT * FROM run", "(?s)Table with name run does not exist.*in the statement: attempts"),
     ],
 )
 def test_a_failing_query_raises_with_a_reason(sandbox: SqlSandbox, sql: str, reason: str) -> None:

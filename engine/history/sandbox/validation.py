@@ -37,7 +37,7 @@ _CATALOG: Final = re.compile(r"show|describe|pragma|information_schema|(duckdb|p
 _DISGUISED_WRITE: Final = re.compile(r"\s*(alter|checkpoint|create|force|import)\b", re.IGNORECASE)
 """Statements that DuckDB can parse as one of the `QUERY_TYPES`, and that would have no effect."""
 _CALL_IN_TREE: Final = re.compile(r'"function_name":"(\w+)"')
-_CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*[(/-]', re.ASCII)
+_CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*(?:\(|--|/\*)', re.ASCII)
 """A word before a parenthesis, or before what may be a comment. DuckDB skips Unicode spaces."""
 
 

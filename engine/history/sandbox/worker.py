@@ -225,14 +225,17 @@ def _locating_errors(
         try:
             cursor.execute(f"EXPLAIN\n{question}", values)
         except type(error) as located:
-            text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", _reason(located))
+            if "LINE 1: EXPLAIN" not in (located_text := _reason(located)):
+                text = _LINE.sub(lambda match: f"LINE {int(match[1]) - 1}:", located_text)
         except duckdb.Error:
             pass  # the statement has no plan
         if "Table with name" not in text:
             raise sql_error(text, SEE_SCHEMA) from error
         # DuckDB would suggest one of its own tables, since it has only those that the query names.
         tables = ", ".join(sorted(PUBLISHED))
-        raise sql_error(_SUGGESTION.sub("", text), f"the tables are {tables}") from error
+        raise sql_error(
+            _SUGGESTION.sub("", text), f"name one of these in the statement: {tables}"
+        ) from error
 
 
 def _explain(

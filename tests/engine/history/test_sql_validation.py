@@ -58,7 +58,7 @@ def parser() -> Iterator[duckdb.DuckDBPyConnection]:
             {"executions", "attempts"},
         ),
         ("VALUES (1), (2)", set()),
-        ("PIVOT executions ON status", {"executions"}),
+        ("PIVOT (FROM executions WHERE job_name = 'query-1') ON status", {"executions"}),
         ("SHOW TABLES", PUBLISHED),
         ("FROM information_schema.columns", PUBLISHED),
     ],
