@@ -46,7 +46,8 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     Attributes:
         version: 0 while the members come from the settings, because the log has none yet.
         cluster_id: identifies the cluster to users, backups and cold storage.
-        predecessors: the clusters that this one was restored or recovered from, newest first.
+        predecessors: the clusters that this one was restored or recovered from, and when they
+            diverged. "" stands for one of an older release.
         restored_us: when it was restored or recovered, or 0. Older resources are inherited.
         requires_login: whether `chronos init` turned on logins. Backups lack that setting.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
@@ -60,7 +61,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     version: int = 0
     members: tuple[Member, ...] = ()
     cluster_id: str = ""
-    predecessors: tuple[str, ...] = ()
+    predecessors: dict[str, int] = {}
     restored_us: int = 0
     requires_login: bool = False
     log_id: str = ""
@@ -97,11 +98,12 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
 
         Its only member is the node that starts with it.
         """
+        now_us = SystemClock().now_us()
         return Membership(
             version=CONFIRMED_VERSION,
             cluster_id=new_identifier(),
-            predecessors=tuple(filter(None, (self.cluster_id, *self.predecessors))),
-            restored_us=SystemClock().now_us(),
+            predecessors={self.cluster_id: now_us, **self.predecessors},
+            restored_us=now_us,
             log_id=new_identifier(),
             requires_login=self.requires_login,
             former_log_ids=(self.log_id, *self.former_log_ids),
@@ -115,7 +117,7 @@ class StoredMembership(msgspec.Struct, frozen=True):
     Attributes:
         address: the node that owns the data directory; "" until a restored one is started.
         exclusion: why this data must not be used again, except through a recovery.
-        inode: that of the node's `raft` folder, which differs in a copy.
+        inode: that of the node's `raft` folder when it got this address. It differs in a copy.
     """
 
     membership: Membership = Membership()
@@ -179,7 +181,9 @@ def open_membership(
     folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     inode = folder.stat().st_ino
     if not membership.version:
-        membership = replace(membership.successor(), former_log_ids=(), restored_us=0)
+        membership = replace(
+            membership.successor(), predecessors={}, former_log_ids=(), restored_us=0
+        )
     elif has_moved and stored.inode not in (0, inode):
         membership = membership.successor()
     elif has_moved:
@@ -188,6 +192,7 @@ def open_membership(
         # An older backup names no members, and at a new address a restored node may meet others.
         former = membership.former_members or ((node.address,) if membership.restored_us else ())
         membership = replace(membership, members=(node,), former_members=former)
+    inode = inode if has_moved else stored.inode or inode
     opened = replace(stored, membership=membership, address=node.address, inode=inode)
     if opened != stored:
         write_membership(folder, opened)

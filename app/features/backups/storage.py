@@ -17,6 +17,7 @@ from app.features.backups.messages import StorageLocation
 from app.features.backups.ownership import OWNER_FILE, Claimant, ForeignLocation, Owner
 from engine.core.errors import ChronosError
 from engine.core.files import open_atomically
+from engine.core.ids import Instant
 
 T = TypeVar("T")
 PIECE_BYTES: Final = 8 << 20
@@ -78,21 +79,22 @@ class Storage:
         self._claimant.check(self._location.path, owner, lambda: [name for name, _ in self.files()])
         return owner
 
-    def is_predecessors(self) -> bool:
-        """Return whether the location belongs to a cluster that this one was copied from.
+    def diverged_us(self) -> Instant | None:
+        """Return when this cluster was restored from the location's owner, if it was.
 
         Raises:
-            ForeignLocation: it belongs to an unrelated cluster.
+            ForeignLocation: the location belongs to an unrelated cluster.
         """
         try:
             self.check_owner()
         except ForeignLocation:
-            cluster = self._claimant.cluster
-            lineage = (cluster.cluster_id, *cluster.predecessors)
-            if self._claimant.is_inherited or self.owner().cluster_id in filter(None, lineage):
-                return True
-            raise
-        return False
+            cluster, owner = self._claimant.cluster, self.owner().cluster_id
+            if owner and owner in (cluster.cluster_id, *cluster.predecessors):
+                return cluster.predecessors.get(owner)
+            if not self._claimant.is_inherited:
+                raise
+            return min(cluster.predecessors.values())
+        return None
 
     def claim(self) -> None:
         """Make sure that this cluster owns the location, or raise `ForeignLocation`."""

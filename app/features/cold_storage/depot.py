@@ -73,7 +73,7 @@ class Depot:
         self._stray: set[str] = set()
         self._tidied_us: int | None = None
 
-    def load_manifests(self, known_depots: set[str], *, before: str = "") -> None:
+    def load_manifests(self, known_depots: set[str], *, before: str) -> None:
         """Read the manifests of newly archived days of history from cold storage.
 
         Args:
@@ -86,7 +86,7 @@ class Depot:
         ):
             day, edition = _parse_manifest_name(name)
             known_day = elsewhere.days().get(day)
-            if before and day >= before:
+            if day >= before:
                 continue
             if (
                 known_day is None
@@ -172,11 +172,7 @@ class Depot:
         is_early = self._tidied_us is not None and now - self._tidied_us < ORPHAN_GRACE_US
         if is_early or not self._leads():
             return
-        days = [
-            stored_day
-            for stored_day in self._history.cold_storage.days().values()
-            if stored_day.depot == self._name
-        ]
+        days = self._history.cold_storage.days().values()  # two resources may name one location
         referenced = {piece.name for day in days for piece in day.pieces} | {
             *map(_manifest_name, days)
         }

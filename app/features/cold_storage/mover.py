@@ -31,6 +31,7 @@ from engine.state.view import View
 
 log = structlog.get_logger(__name__)
 
+NO_END: Final = "9999-12-31"
 POLL_INTERVAL_S: Final = 5.0
 MAINTENANCE_INTERVAL_US: Final = 300 * SECOND_US
 
@@ -70,7 +71,8 @@ class ColdStorageManager:
         self._folder = folder
         self._settled = ClockStability(history.data_dir / "depots.json")
         self._depots: dict[str, Depot] = {}
-        self._inherited: set[str] = set()
+        self._ends: dict[str, str] = {}
+        """The first day in each location that is not part of this cluster's past."""
         self._ended = threading.Event()
         history.cold_storage.fetch = self._fetch
 
@@ -140,15 +142,12 @@ class ColdStorageManager:
         )
         depot.storage = storage
         self._depots[resource.name] = depot
-        names = {entry.name for entry in self._view.resources(DEPOT)}
-        if await asyncio.to_thread(storage.is_predecessors):
-            self._inherited.add(resource.name)
-            # From the day of the restore on, the two clusters have different attempts.
-            before = rfc3339(cluster.restored_us)[:10] if cluster.restored_us else ""
-            await asyncio.to_thread(depot.load_manifests, names, before=before)
-        else:
-            self._inherited.discard(resource.name)
-            await asyncio.to_thread(depot.load_manifests, names - self._inherited)
+        # From the day of a restore on, the two clusters have different attempts.
+        diverged_us = await asyncio.to_thread(storage.diverged_us)
+        end = self._ends[resource.name] = rfc3339(diverged_us)[:10] if diverged_us else NO_END
+        names = (entry.name for entry in self._view.resources(DEPOT))
+        preferred = {name for name in names if self._ends.get(name, NO_END) >= end}
+        await asyncio.to_thread(depot.load_manifests, preferred, before=end)
         if spec.enabled and not self._history.is_standby():
             await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
             now = self._clock.now_us()

@@ -277,4 +277,4 @@ async def test_a_successor_backs_up_only_after_a_take_over(tmp_path):
     assert jobs_of(tmp_path / "before") == {"first"}
     assert jobs_of(tmp_path / "latest") == {"first", "second"}
     restored = read_membership(tmp_path / "latest/raft").membership
-    assert restored.predecessors == (successor.cluster_id, "original")
+    assert [*restored.predecessors] == [successor.cluster_id, "original"]

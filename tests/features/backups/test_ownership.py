@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from contextlib import nullcontext
 
 import msgspec
@@ -15,7 +16,7 @@ from app.features.backups.ownership import Claimant, ForeignLocation, Owner
 from app.features.backups.pieces import STATE, Identity, NotInBackup, Piece, chain_name
 from app.features.backups.storage import Storage
 from engine.core.clock import SECOND_US
-from engine.raft.membership import Membership, read_membership
+from engine.raft.membership import Member, Membership, open_membership, read_membership
 from tests.features.backups.test_continuous_integration import jobs_of
 from tests.kit.cluster import cluster, job, wait_for
 
@@ -70,10 +71,19 @@ def test_another_cluster_changes_nothing(tmp_path, owner, claimant):
 
 def test_only_the_owner_and_its_successors_read_a_location(tmp_path):
     storage_at(tmp_path).set_owner(Owner(RESTORED.cluster_id))
-    for reader in (RESTORED, RESTORED.successor()):
-        assert storage_at(tmp_path, claimant(reader)).is_predecessors() == (reader != RESTORED)
+    assert storage_at(tmp_path, claimant(RESTORED)).diverged_us() is None
+    copy = RESTORED.successor()
+    for reader in (copy, copy.successor()):
+        assert storage_at(tmp_path, claimant(reader)).diverged_us() == copy.restored_us
     with pytest.raises(ForeignLocation):
-        storage_at(tmp_path, claimant(SIBLING)).is_predecessors()
+        storage_at(tmp_path, claimant(SIBLING)).diverged_us()
+
+
+def test_a_copy_is_recognized_at_a_new_address_after_a_start_at_the_old_one(tmp_path):
+    original = open_membership(tmp_path / "a", Member("a:1"), ()).membership
+    copy = shutil.copytree(tmp_path / "a", tmp_path / "b")
+    open_membership(copy, Member("a:1"), (), is_standby=True)
+    assert original.cluster_id in open_membership(copy, Member("b:1"), ()).membership.predecessors
 
 
 def test_a_restored_cluster_claims_a_location_of_its_own(tmp_path):

@@ -14,6 +14,7 @@ import httpx
 import pytest
 from msgspec.structs import replace
 
+from app.features.cold_storage.depot import ORPHAN_GRACE_US
 from app.features.cold_storage.mover import ColdStorageManager
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
@@ -237,7 +238,9 @@ async def test_the_original_does_not_replace_a_day_in_the_location_of_a_copy(tmp
         await original.depots.move_due_history()
         raft = copy.door.context.replication.raft
         restored = original.door.context.replication.raft.membership.successor()
-        raft.membership = replace(restored, restored_us=copy.door.clock.now_us())
+        now_us = copy.door.clock.now_us()
+        diverged = dict.fromkeys(restored.predecessors, now_us)
+        raft.membership = replace(restored, restored_us=now_us, predecessors=diverged)
         own = {"name": "own", "place": str(tmp_path / "own")}
         assert (await copy.client.post("/api/v1/depots", json=own)).is_success
         run = await copy.run("other")
@@ -248,3 +251,16 @@ async def test_the_original_does_not_replace_a_day_in_the_location_of_a_copy(tmp
         await copy.depots.move_due_history()
         assert [day.depot for day in copy.door.history.cold_storage.days().values()] == ["own"]
         assert (await copy.read(f"/api/v1/executions/{run}"))["attempts_detail"]
+
+
+async def test_a_second_resource_for_one_location_deletes_nothing(tmp_path):
+    async with node_with_depot(tmp_path) as node:
+        await node.run("nightly")
+        await node.depots.move_due_history()
+        files = sorted((tmp_path / "depot").rglob("*.*"))
+        again = {"name": "renamed", "place": str(tmp_path / "depot")}
+        assert (await node.client.post("/api/v1/depots", json=again)).is_success
+        for _ in range(3):
+            await node.depots.move_due_history()
+            node.clock.ahead_us += ORPHAN_GRACE_US
+        assert sorted((tmp_path / "depot").rglob("*.*")) == files
