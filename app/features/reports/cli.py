@@ -21,10 +21,10 @@ app = typer.Typer(
 
 FORMATS: Final = ("json", "html", "pdf", "xlsx", "csv", "parquet")
 Format = Annotated[
-    str | None,
+    str,
     typer.Option(
         "--format",
-        help=f"Output format: {', '.join(FORMATS)}. Defaults to the file's extension, or html.",
+        help=f"Output format: {', '.join(FORMATS)}. Without it, the file's extension decides.",
     ),
 ]
 
@@ -34,7 +34,7 @@ def export(
     report: Annotated[
         str, typer.Argument(help="Type of report: weekly, reliability, failures or capacity.")
     ],
-    form: Format = None,
+    form: Format = "html",
     since: Annotated[
         str | None,
         typer.Option(
@@ -72,7 +72,7 @@ def export(
         "slo": slo,
         "table": table,
     }
-    form = form or _format_of(output)
+    form = _format_of(context, form, output)
     with connected(context) as client:
         data = generate_report(client, report, params, form)
     if form == "json":
@@ -113,7 +113,7 @@ def get(
         str,
         typer.Argument(help="ID of the report's run, as listed by `chronosctl report written`."),
     ],
-    form: Format = None,
+    form: Format = "html",
     output: OutputFile = None,
     table: Annotated[
         str | None, typer.Option(help="For csv and parquet, the single table to export.")
@@ -121,13 +121,15 @@ def get(
 ) -> None:
     """Download a report that a job generated, in any format."""
     with connected(context) as client:
-        data = written_report(client, execution, form or _format_of(output), table)
+        data = written_report(client, execution, _format_of(context, form, output), table)
     _write_output(data, output)
 
 
-def _format_of(output: Path | None) -> str:
+def _format_of(context: typer.Context, form: str, output: Path | None) -> str:
+    """Return the format that `--format` or else the file's extension selects."""
+    source = context.get_parameter_source("form")
     extension = output.suffix.removeprefix(".").lower() if output else ""
-    return extension if extension in FORMATS else "html"
+    return extension if extension in FORMATS and source and source.name == "DEFAULT" else form
 
 
 def _write_output(data: bytes, output: Path | None) -> None:
