@@ -78,7 +78,9 @@ class Hello(msgspec.Struct, frozen=True, kw_only=True):
         any cluster.
         """
         own, theirs = self.committed, other.committed
-        is_related = "" in own.former_log_ids or theirs.cluster_id in own.predecessors
+        if not own.former_log_ids:  # a new region, for example, replaces nothing
+            return False
+        is_related = "" in own.former_log_ids or theirs.cluster_id in [*own.predecessors][:1]
         is_later = own.restored_us > theirs.restored_us and not other.succeeds(self)
         return self.succeeds(other) or (is_later and (is_related or self.shares_origin(other)))
 

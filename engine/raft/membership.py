@@ -50,6 +50,8 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
             diverged. "" stands for one of an older release.
         restored_us: when it was restored or recovered, or 0. Older resources are inherited.
         requires_login: whether `chronos init` turned on logins. Backups lack that setting.
+        sealed_secret: the Raft secret that it generated, encrypted with the cluster's keyring. A
+            restored node needs it to recognize the old ones.
         log_id: nodes replicate only to nodes with the same value. It changes with the cluster's
             ID, and when a single node changes its address, because that node may be a copy.
         former_log_ids: the logs that this one continues; "" stands for one of an older release.
@@ -64,6 +66,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
     predecessors: dict[str, int] = {}
     restored_us: int = 0
     requires_login: bool = False
+    sealed_secret: str = ""
     log_id: str = ""
     former_log_ids: tuple[str, ...] = ()
     former_members: tuple[str, ...] = ()
@@ -106,6 +109,7 @@ class Membership(msgspec.Struct, frozen=True, kw_only=True):
             restored_us=now_us,
             log_id=new_identifier(),
             requires_login=self.requires_login,
+            sealed_secret=self.sealed_secret,
             former_log_ids=(self.log_id, *self.former_log_ids),
             former_members=tuple(sorted(self.addresses.union(self.former_members))),
         )

@@ -83,7 +83,8 @@ def restore(
                 history.wait_for(line.entry - HISTORY_LAG_MAX // 2, HISTORY_TIMEOUT_S)
         if is_new_region:
             reached = _detach_from_regions(replica, reached)
-            identity = structs.replace(identity, former_members=())  # they keep running
+            # The original keeps running.
+            identity = structs.replace(identity, former_members=(), former_log_ids=())
         if not history.wait_for(reached.entry, HISTORY_TIMEOUT_S):
             raise CorruptData(
                 "the restored run history could not be written to disk: "

@@ -6,6 +6,7 @@ written last, so that repeating an interrupted command completes it.
 
 from __future__ import annotations
 
+import asyncio
 import secrets
 from dataclasses import dataclass
 from pathlib import Path
@@ -30,6 +31,7 @@ from app.features.setup.client import request_join
 from app.features.setup.inheritance import explicit_settings, inherited_settings
 from app.features.setup.protocol import JoinResponse, SetupError, Token
 from app.node import datadir
+from app.node.keyring import Keyring, KeyringError
 from app.node.ports import check_ports
 from engine.raft.membership import (
     Membership,
@@ -111,6 +113,8 @@ def init_node(options: NodeOptions) -> Config:
     settings = options.current_settings()
     data_dir = options.load(settings).cluster.data_dir
     stored = read_membership(data_dir / "raft")
+    if stored.membership.sealed_secret and not (data_dir / generated.SETTINGS).exists():
+        settings |= _former_secret(stored.membership, data_dir)
     config = options.load(_identity(stored) | settings)
     if config.cluster.raft.peers or stored.membership.addresses - {stored.address}:
         if settings.get(RAFT) == config.cluster.raft.address:
@@ -126,21 +130,40 @@ def init_node(options: NodeOptions) -> Config:
     if (backups := datadir.default_backup_folder(data_dir)).is_dir():
         settings.setdefault("cluster.backup_folders", [str(backups)])
     with datadir.lock_data_dir(data_dir):
-        _require_login(config)
+        _record_setup(config, settings[SECRET])
         if not (config.server.http.tls.files or (data_dir / generated.CA_CERTIFICATE).exists()):
             create_ca(data_dir)
         _save(config, settings, [])
     return config
 
 
-def _require_login(config: Config) -> None:
-    """Record in a single node's membership that a restore must not turn logins off."""
+def _record_setup(config: Config, secret: str) -> None:
+    """Record in a single node's membership, which backups include, what a restore must keep."""
     from app.node.replication import open_node_membership  # slow to import
 
-    folder, stored = config.cluster.data_dir / "raft", open_node_membership(config)
+    data_dir, stored = config.cluster.data_dir, open_node_membership(config)
     if not (old := stored.membership).requires_login:
-        new = msgspec.structs.replace(old, version=old.version + 1, requires_login=True)
-        write_membership(folder, msgspec.structs.replace(stored, membership=new))
+        keyring = Keyring(data_dir / datadir.KEYS)
+        asyncio.run(keyring.ensure_key())
+        new = msgspec.structs.replace(
+            old,
+            version=old.version + 1,
+            requires_login=True,
+            sealed_secret=keyring.seal(secret, SECRET),
+        )
+        write_membership(data_dir / "raft", msgspec.structs.replace(stored, membership=new))
+
+
+def _former_secret(membership: Membership, data_dir: Path) -> dict[str, str]:
+    """Return the setting with the Raft secret of the cluster that a directory was restored from."""
+    try:
+        return {SECRET: Keyring(data_dir / datadir.KEYS).open(membership.sealed_secret, SECRET)}
+    except KeyringError:
+        _notify(
+            f"warning: without the cluster's {datadir.KEYS}, this node gets a new Raft secret and "
+            "cannot stop old nodes that come back; erase their disks"
+        )
+        return {}
 
 
 def join_node(options: NodeOptions, token: Token, *, replace: bool) -> Config:

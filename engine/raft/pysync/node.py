@@ -256,7 +256,10 @@ class RaftNode:
         own, peers = self._replica.sent_hello, list(self._replica.heard.values())
         if own is None or not self._replica.rival:
             return False
-        return any(own.succeeds(peer) or own.shares_origin(peer) for peer in peers)
+        # A cluster without an ID may be an empty one, rather than that of an older release.
+        return any(
+            peer.log_id and (own.succeeds(peer) or own.shares_origin(peer)) for peer in peers
+        )
 
     def change_members(self, change: Callable[[Membership], Membership]) -> Future[None]:
         """Try to change the members; see `Members.change_members`."""

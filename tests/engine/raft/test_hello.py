@@ -37,3 +37,10 @@ def test_exactly_one_cluster_stops(backup, up_since_us, restored_nodes, loser):
     old, restored = hello("A", ORIGINAL, up_since_us), hello("C", successor, RESTORED_US + 1)
     pairs = ((old, restored), (restored, old))
     assert [own.address for own, peer in pairs if find_exclusion(own, peer)] == [loser]
+
+
+def test_a_new_region_and_its_restores_never_stop_the_original():
+    region = replace(ORIGINAL.successor(), former_log_ids=())
+    for membership in (region, region.successor()):
+        grown = replace(membership, members=tuple(map(Member, "CD")))
+        assert not find_exclusion(hello("A", ORIGINAL, 1), hello("C", grown, 1))

@@ -312,6 +312,26 @@ def test_a_restored_member_is_first_tried_at_another_address(nodes):
     assert sum(node.healthy() for node in nodes.nodes) == 2
 
 
+def test_an_older_archive_is_restored_beside_empty_peers(machines, sink):
+    first, *empty = machines.nodes
+    start_alone(first)
+    start_jobs(machines, sink.url, 1)
+    first.stop()
+    (first.data_dir / "raft/membership.json").unlink()
+    archive = first.data_dir.with_suffix(".tar.gz")
+    chronos(first, "backup", archive).check_returncode()
+    chronos(first, "restore", archive, "--replace").check_returncode()
+    for node in empty:
+        node.start()
+    wait_for(lambda: all(node.healthy() for node in empty))
+    wait_for_refusal(first.start(), "to keep this node's data")
+    for node in machines.nodes:
+        node.kill()
+    chronos(first, "recover").check_returncode()
+    start_alone(first)
+    assert job_names(first) == {"j0"}
+
+
 def test_a_removal_that_loses_the_quorum_and_a_removed_node_that_returns(nodes, sink):
     dead, alive = nodes.followers()
     os.kill(dead.pid, signal.SIGSTOP)  # its links stay open

@@ -1,6 +1,7 @@
 """The settings and certificates that `chronos init` generates, without a running node."""
 
 import json
+import shutil
 import ssl
 import tarfile
 import time
@@ -88,6 +89,18 @@ def test_a_backup_omits_the_generated_secrets_and_a_restore_keeps_them(tmp_path)
         assert tar.getnames() == ["raft/membership.json", "manifest.json"]
     restore(archive, data_dir, replace=True)
     assert load(data_dir).model_dump() == before.model_dump()
+
+
+@pytest.mark.parametrize("has_key", [True, False])
+def test_a_restore_on_a_new_machine_gets_the_raft_secret_only_with_the_key(tmp_path, has_key):
+    old, new, archive = tmp_path / "old", tmp_path / "new", tmp_path / "backup.tar.gz"
+    secret = init(old).cluster.raft.secret
+    back_up(old, archive, "test")
+    restore(archive, new, replace=False)
+    assert secret not in (new / "raft/membership.json").read_text()
+    if has_key:
+        shutil.copy(old / "secrets.key", new)
+    assert (init(new).cluster.raft.secret == secret) == has_key
 
 
 def test_the_ca_is_trusted_only_for_its_node(tmp_path):

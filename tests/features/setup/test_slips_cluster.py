@@ -142,6 +142,20 @@ def test_copied_data_directory(first, new, refusal):
     assert "different node" in refusal(first.printed_token())
 
 
+def test_an_old_node_returns_after_a_restore_on_a_new_disk(site):
+    first, second = site.machine("first").init(), site.machine("second")
+    second.join(first.printed_token()).wait_until_healthy()
+    wait_for(lambda: second.voters() == {"first", "second"})
+    assert (second.stop(), first.stop()) == (0, 0)
+    archive, key = str(first.home / "backup.tar.gz"), first.data_dir / "secrets.key"
+    assert first.run("backup", archive).wait() == 0
+    shutil.rmtree(first.data_dir)
+    assert first.run("restore", archive).wait() == 0
+    shutil.copy(second.data_dir / key.name, key)
+    first.init().wait_until_healthy()
+    second.run("serve").wait_for_output("a restore or recovery has replaced")
+
+
 def test_init_while_the_node_runs(first):
     result = CliRunner().invoke(app, ["init", "--data-dir", str(first.data_dir), "--no-start"])
     assert (result.exit_code, "already running" in result.output) == (1, True)
