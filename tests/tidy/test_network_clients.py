@@ -58,7 +58,6 @@ EXCEPTIONS = {
         "app/node/history_feed.py",
         "app/node/peers.py",
         "app/request_guard/exposure.py",
-        "app/features/cluster/server_cli.py",
         "app/features/collaboration/links.py",
     ),
     "calls only an address from the node's settings": (

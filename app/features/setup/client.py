@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import ssl
+from pathlib import Path
 from typing import Any, Final
 
 import httpx
@@ -18,6 +20,7 @@ from app.features.setup.protocol import (
     Token,
 )
 from app.sdk.chronos_client.course import refused
+from engine.core.authorities import CA_FILE_VARIABLE
 from engine.core.clock import SystemClock
 
 TIMEOUT: Final = httpx.Timeout(60, connect=5)
@@ -65,3 +68,24 @@ def _exchange(url: str, token: Token, body: bytes) -> JoinResponse:
         raise SetupError("this server is not part of the cluster that issued the token")
     content = token.decrypt(response.content) if token.role == "node" else response.content
     return msgspec.json.decode(content, type=JoinResponse)
+
+
+def own_authority(offer: JoinResponse) -> str:
+    """Return the CA file to keep for a cluster with its own certificates, or "" if none is needed.
+
+    Trusting the nodes' current certificates instead would exclude renewed ones and new nodes.
+
+    Raises:
+        SetupError: this machine does not trust the certificate of the node that responded.
+    """
+    if not offer.uses_own_certificates:
+        return ""
+    try:
+        httpx.get(f"{offer.urls[0]}/live", **connection_options(offer.urls[0]))
+    except (httpx.HTTPError, ValueError) as error:
+        raise SetupError(
+            f"the cluster uses its own certificates, and {offer.urls[0]} cannot be verified "
+            f"({error}); set {CA_FILE_VARIABLE} to the CA that issues them"
+        ) from None
+    path = os.environ.get(CA_FILE_VARIABLE)
+    return Path(path).read_text("utf-8") if path else ""

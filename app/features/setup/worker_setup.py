@@ -2,24 +2,20 @@
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
-import httpx
 import typer
 
 from app.auth.keys import digest, new_key_secret
-from app.client.connection import connection_options
 from app.config import generated
 from app.config.environment import machine_name
 from app.config.generated import COMMAND_MODES, nested, read_generated, write_generated
 from app.config.load import load_config
-from app.features.setup.client import request_join
-from app.features.setup.protocol import JoinResponse, SetupError, Token
+from app.features.setup.client import own_authority, request_join
+from app.features.setup.protocol import SetupError, Token
 from app.features.workers.agent.journal import Journal
 from app.features.workers.agent_cli import parse_labels
 from app.node import datadir
-from engine.core.authorities import CA_FILE_VARIABLE
 
 
 def join_worker(
@@ -50,7 +46,7 @@ def join_worker(
     name = name or worker.get("name") or machine_name()
     Journal(data_dir).close()  # fails if the directory is unwritable or in use
     if worker.get("token_name") != token.name:
-        key, authority = new_key_secret(), _own_authority(request_join(token))
+        key, authority = new_key_secret(), own_authority(request_join(token))
         replace = replace or name == worker.get("name")
         response = request_join(token, name=name, key_hash=digest(key), replace=replace)
         if has_other_data:
@@ -69,24 +65,3 @@ def join_worker(
     settings[COMMAND_MODES] = allowed.dispatcher.commands.modes
     write_generated(data_dir / generated.SETTINGS, settings)
     write_generated(data_dir / generated.WORKER, worker)
-
-
-def _own_authority(offer: JoinResponse) -> str:
-    """Return the CA file to keep for a cluster with its own certificates, or "" if none is needed.
-
-    Trusting the nodes' current certificates instead would exclude renewed ones and new nodes.
-
-    Raises:
-        SetupError: this machine does not trust the certificate of the node that responded.
-    """
-    if not offer.uses_own_certificates:
-        return ""
-    try:
-        httpx.get(f"{offer.urls[0]}/live", **connection_options(offer.urls[0]))
-    except (httpx.HTTPError, ValueError) as error:
-        raise SetupError(
-            f"the cluster uses its own certificates, and {offer.urls[0]} cannot be verified "
-            f"({error}); set {CA_FILE_VARIABLE} to the CA that issues them"
-        ) from None
-    path = os.environ.get(CA_FILE_VARIABLE)
-    return Path(path).read_text("utf-8") if path else ""
