@@ -57,6 +57,7 @@ EXCEPTIONS = {
     "calls only nodes of this cluster": (
         "app/node/history_feed.py",
         "app/node/peers.py",
+        "app/node/ports.py",
         "app/request_guard/exposure.py",
         "app/features/collaboration/links.py",
     ),
@@ -66,7 +67,6 @@ EXCEPTIONS = {
         "app/features/search/embedding_worker.py",
     ),
     "does not connect to any host": (
-        "app/node/ports.py",
         "engine/core/system/socket_owner.py",
         "engine/core/system/sockets.py",
         "app/features/autoscaling/keda.py",
