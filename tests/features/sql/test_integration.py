@@ -24,15 +24,20 @@ ENDLESS = (
     "SELECT count(*) FROM range(10000000) a, range(10000000) b WHERE a.range % 7 = b.range % 5"
 )
 READER = """import sys, duckdb, pyarrow.dataset as ds
-root = sys.argv[1]
+root = f"{sys.argv[1]}/executions"
+
+def read(count):
+    for _ in range(10):
+        try:
+            return count()
+        except (duckdb.IOException, FileNotFoundError):  # merged: list again, as the manual says
+            pass
+    return count()
+
+query = f"SELECT count(*) FROM read_parquet('{root}/**/*.parquet', hive_partitioning = true)"
 for _ in range(20):
-    found = duckdb.sql(
-        f"SELECT count(*) FROM read_parquet('{root}/executions/**/*.parquet', "
-        "hive_partitioning = true)"
-    ).fetchall()
-    assert found[0][0] > 1000
-table = ds.dataset(f"{root}/executions", format="parquet", partitioning="hive")
-print(table.count_rows())
+    assert read(lambda: duckdb.sql(query).fetchall()[0][0]) > 1000
+print(read(lambda: ds.dataset(root, format="parquet", partitioning="hive").count_rows()))
 """
 
 
