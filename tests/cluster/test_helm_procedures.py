@@ -10,7 +10,8 @@ import pytest
 from engine.core.ids import new_request_id
 from engine.raft.membership import read_membership
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, job, target, wait_for
-from tests.kit.local_pods import LocalRelease
+from tests.kit.local_pods import PATH, LocalRelease
+from tests.kit.releases import check_out
 
 pytestmark = [pytest.mark.external, pytest.mark.slow]
 
@@ -77,6 +78,28 @@ def test_scaling_needs_no_restart_and_reuses_old_volumes(release):
             assert upgrade(release, nodes) == identity
             assert call(release.nodes[nodes - 1], "jobs/default/tick")
             wait_for_run(sink, "/tick")
+
+
+def test_the_chart_runs_a_pinned_image_of_the_last_release_until_it_is_upgraded(release, tmp_path):
+    source = check_out("0.1.2", tmp_path / "image")
+    program = source / "chronos"
+    program.write_text(f'#!/bin/sh\ncd {source} && exec {sys.executable} -m app.cli.serve "$@"\n')
+    program.chmod(0o755)
+    with target() as sink:
+        release.path = f"{source}:{PATH}"
+        release.upgrade(nodes=3, image={"tag": "0.1.2"})
+        wait_for(lambda: release.failures() or all(node.healthy() for node in release.nodes[:3]))
+        assert not release.failures()
+        call(release.nodes[0], "jobs", job("tick", f"{sink.url}/tick"))
+        wait_for_run(sink, "/tick")
+
+        release.path = PATH
+        for node in release.nodes[:3]:
+            release.kill(node.name)
+            release.upgrade(image={"tag": ""})
+            wait_for(node.healthy)
+        assert upgrade(release, 3)
+        wait_for_run(sink, "/tick")
 
 
 def test_a_worker_runs_commands_with_a_workers_key(release, tmp_path):

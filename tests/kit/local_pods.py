@@ -24,6 +24,7 @@ class LocalRelease:
     """A Helm release. This class plays the parts of the controllers, the kubelet and DNS.
 
     Attributes:
+        path: where the pods that start from now on find their programs.
         secrets: the files of each Secret.
         nodes: the addresses and data directories of the StatefulSet's possible pods.
     """
@@ -32,6 +33,7 @@ class LocalRelease:
         self._folder = folder
         self._values = values
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
+        self.path = PATH
         self.secrets = {"chronos-raft": {"raft": "at least 16 random characters"}}
         self.nodes = []
         for name in (f"chronos-{number}" for number in range(5)):
@@ -106,7 +108,7 @@ class LocalRelease:
         with (self._folder / f"{name}.log").open("ab") as log:
             self._processes[name] = subprocess.Popen(
                 ["/bin/sh", "-c", script],
-                env=os.environ | {"PATH": PATH},
+                env=os.environ | {"PATH": self.path},
                 cwd=self._folder / name,
                 stdout=log,
                 stderr=log,

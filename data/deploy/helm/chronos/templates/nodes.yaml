@@ -57,13 +57,19 @@ spec:
       containers:
         - name: node
           {{- include "chronos.image" . | nindent 10 }}
-          # The API listens on all addresses of the pod's IP family, so that port forwarding reaches it.
+          # The API listens on all addresses of the pod's IP family, so that port forwarding reaches it. An image that
+          # is older than `chronos join` has neither that setting nor one for a file of peers.
           command:
             - sh
             - -c
             - |
-              case "$POD_IP" in *:*) all="[::]:8080" ;; *) all="0.0.0.0:8080" ;; esac
-              export CHRONOS_SERVER__HTTP__LISTEN="${CHRONOS_SERVER__HTTP__LISTEN:-$all}"
+              if chronos join --help >/dev/null 2>&1; then
+                case "$POD_IP" in *:*) all="[::]:8080" ;; *) all="0.0.0.0:8080" ;; esac
+                export CHRONOS_SERVER__HTTP__LISTEN="${CHRONOS_SERVER__HTTP__LISTEN:-$all}"
+              else
+                export CHRONOS_CLUSTER__RAFT__PEERS="$(paste -s -d , "$CHRONOS_CLUSTER__RAFT__PEERS_FILE")"
+                unset CHRONOS_CLUSTER__RAFT__PEERS_FILE
+              fi
               exec chronos "$@"
             - chronos
           args: [serve, --config, /etc/chronos/chronos.yaml]
