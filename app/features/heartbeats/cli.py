@@ -166,11 +166,16 @@ def _send_ping(urls: str, address: str, headers: dict[str, str], text: bytes, tr
     nodes = Nodes([urljoin(url, address).replace(",", "%2C") for url in split_urls(urls)])
     request = {"content": text, "headers": headers, "timeout": nodes.timeout(TIMEOUT_S)}
     problem = ""
+    try:
+        options = connection_options(*nodes.urls)
+    except ValueError as error:  # an unusable certificate file must not stop the command
+        print_notice(str(error))
+        options = {}
     for number in range(tries):
         if number:
             time.sleep(2 ** (number - 1))
         try:
-            with httpx.Client(**connection_options(*nodes.urls)) as http:
+            with httpx.Client(**options) as http:
                 response = send(
                     http, nodes, nodes.each_once(), "POST", "", request, is_repeatable=False
                 )

@@ -46,6 +46,14 @@ def test_command_runs_even_if_the_server_is_unreachable() -> None:
     assert b"not reported" in done.stderr
 
 
+@pytest.mark.slow
+def test_command_runs_even_if_the_ca_file_is_missing(monkeypatch, tmp_path) -> None:
+    monkeypatch.setenv("CHRONOS_CA_FILE", str(tmp_path / "missing.crt"))
+    done = run_exec("https://127.0.0.1:9/ping/x", "echo", "ran")
+    assert (done.returncode, done.stdout) == (0, b"ran\n")
+    assert b"missing.crt" in done.stderr
+
+
 def test_a_command_creates_its_heartbeat_job(run: Run, served_door: Door) -> None:
     run("exec", "ops/backup", "--create", "0 3 * * *", "--", "true")
     (job,) = served_door.store.view.jobs()
