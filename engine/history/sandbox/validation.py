@@ -34,7 +34,11 @@ TABLE_FUNCTIONS: Final = frozenset(
 """The others read files, change the database, take pointers, or run text as SQL."""
 _QUERY_HINT: Final = "one SELECT, PIVOT, UNPIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN"
 _CATALOG: Final = re.compile(r"show|describe|pragma|information_schema|(duckdb|pg|sqlite)_\w+")
-_DISGUISED_WRITE: Final = re.compile(r"\s*(alter|checkpoint|create|force|import)\b", re.IGNORECASE)
+_DISGUISED_WRITE: Final = re.compile(
+    r"(\s|--.*|/\*[\s\S]*?\*/|explain\b(\s*\([\w\s,]*\))?|analy[sz]e\b)*+"
+    r"(alter|checkpoint|create|force|import)\b",
+    re.IGNORECASE,
+)
 """Statements that DuckDB can parse as one of the `QUERY_TYPES`, and that would have no effect."""
 _CALL_IN_TREE: Final = re.compile(r'"function_name":"(\w+)"')
 _CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*(?:\(|--|/\*)', re.ASCII)

@@ -98,6 +98,8 @@ def test_queries_on_published_tables_are_accepted(
         "CHECKPOINT",
         "IMPORT DATABASE '/tmp/x'",
         "CREATE TABLE t AS PIVOT jobs ON name",
+        "-- a copy\n/* of all */ CREATE TABLE t AS PIVOT jobs ON name",
+        "EXPLAIN ANALYZE CREATE TABLE t AS FROM jobs",
         "VACUUM",
         "BEGIN",
         "COMMIT",
