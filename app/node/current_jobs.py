@@ -28,6 +28,9 @@ class CurrentJobs:
         """A counter that increases whenever a job changes in the cluster's state."""
         return self._view.changes
 
+    def count_open_runs(self) -> int:
+        return len(self._view.open_executions())
+
     def jobs(self) -> Sequence[Job]:
         """Return all jobs. The view caches the result until a job changes."""
         return self._view.jobs()

@@ -160,6 +160,16 @@ def test_runs_update_the_jobs_file_without_building_documents(
     assert pq.read_table(updated.path) == pq.read_table(rebuilt.path)
 
 
+def test_the_export_of_jobs_waits_for_a_burst_to_end(tmp_path, monkeypatch) -> None:
+    monkeypatch.setattr(jobs_export, "ROWS_AT_ONCE", 1)
+    monkeypatch.setattr(jobs_export, "BURST_POLL_S", 0)
+    source, open_runs, remaining = RunningJobs(2), [0, 9000, 4000, 0, 0], []
+    source.count_open_runs = lambda: open_runs.pop(0)
+    source.run_times = lambda _: remaining.append(len(open_runs)) or (None, None)
+    JobsFile(tmp_path).write(source)
+    assert remaining == [4, 1]
+
+
 def test_the_jobs_file_has_its_columns_without_jobs(history: History) -> None:
     history.set_jobs_source(CurrentJobs(0))
     Exporter(history, clock=ManualClock()).run_once()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from functools import lru_cache
@@ -23,6 +24,9 @@ from engine.model.targets import PROTOCOLS, read_options
 if TYPE_CHECKING:
     import pyarrow as pa
 
+BURST_RUNS: Final = 500
+BURST_POLL_S: Final = 0.1
+BURST_POLLS_MAX: Final = 100
 ROWS_AT_ONCE: Final = 500
 """Number of jobs converted at once. Larger buffers would need fresh memory pages each time."""
 PAGE_BYTES: Final = 256 * 1024  # small for the same reason
@@ -49,6 +53,8 @@ class JobsSource(Protocol):
         ...
 
     def __len__(self) -> int: ...
+
+    def count_open_runs(self) -> int: ...
 
     def jobs(self) -> Sequence[Job]:
         """Return all jobs. The same object is only returned again if no job has changed."""
@@ -99,6 +105,7 @@ class JobsFile:
             ) as writer,
         ):
             parts = (self._copied_rows if is_unchanged else _new_rows)(jobs, source)
+            parts = _pausing_for_bursts(parts, source)
             while group := list(islice(parts, PARTS_PER_ROW_GROUP)):
                 writer.write_table(pa.concat_tables(group))
         self._written = jobs
@@ -118,6 +125,19 @@ class JobsFile:
                 ]
                 rows = _with_texts(rows, "config", configs)
                 yield _with_texts(rows, "health", [str(health_of(job)) for job in part])
+
+
+def _pausing_for_bursts(parts: Iterator[pa.Table], source: JobsSource) -> Iterator[pa.Table]:
+    """Yield parts of the file, and wait for a limited time if a burst of runs starts meanwhile.
+
+    Both together can keep the Raft thread from the interpreter until the leader is voted out.
+    """
+    open_runs_max, polls = source.count_open_runs() + BURST_RUNS, 0
+    for part in parts:
+        yield part
+        while source.count_open_runs() > open_runs_max and polls < BURST_POLLS_MAX:
+            time.sleep(BURST_POLL_S)
+            polls += 1
 
 
 def _with_texts(rows: pa.Table, column: str, texts: list[str]) -> pa.Table:

@@ -79,6 +79,9 @@ class CurrentJobs:
     def __len__(self) -> int:
         return self.changes
 
+    def count_open_runs(self) -> int:
+        return 0
+
     def jobs(self) -> list[Job]:
         self.asked += 1
         return [make_job(number) for number in range(self.changes)]
