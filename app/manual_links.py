@@ -49,6 +49,7 @@ ALARMS: Final = {
         "the history lacks the entries",
         "serves an incomplete history",
         "retention deletes nothing on",
+        "is almost full",
         "is failing: recent changes cannot be restored",
         "cannot be written to",
     ),

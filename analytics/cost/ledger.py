@@ -39,6 +39,7 @@ class Ledger:
         prices: the latest pricing applied to each job version.
         days: the cost of each day, including idle machines.
         idle: the cost of idle machines, by rate name.
+        job_days: the cost of each job version on each day, if that was requested.
         unpriced: the number of runs that no rate covers, by job.
     """
 
@@ -50,6 +51,7 @@ class Ledger:
     prices: dict[JobVersionKey, PricedVersion] = field(default_factory=dict)
     days: dict[int, int] = field(default_factory=lambda: defaultdict(int))
     idle: dict[str, int] = field(default_factory=lambda: defaultdict(int))
+    job_days: list[tuple[JobVersionKey, int, CostSums]] = field(default_factory=list)
     unpriced: dict[JobId, int] = field(default_factory=lambda: defaultdict(int))
 
     @property
@@ -88,6 +90,7 @@ def ledger(
     executions: Sequence[ExecutionId] | None = None,
     has_idle: bool = True,
     namespace: str = "",
+    by_job_and_day: bool = False,
 ) -> Ledger:
     """Compute the cost of the runs that ended in a time window.
 
@@ -106,6 +109,7 @@ def ledger(
         has_idle: whether to include idle machines. Pass False for callers who may see only some
             runs.
         namespace: include only the runs of this namespace, and no idle machines.
+        by_job_and_day: whether to fill in `job_days`.
     """
     result = Ledger(since, until, zone)
     # all jobs share the machines
@@ -121,7 +125,17 @@ def ledger(
             result.unpriced[unpriced.job_id] += unpriced.runs
         paid = [*_machine_costs_by_day(pools, begin, end, zone)]
         charges = {key: pricing.charge for key, pricing in by_key.items()}
-        costs = sum_costs(history, begin, end, shift, charges, paid, executions=executions)
+        costs = sum_costs(
+            history,
+            begin,
+            end,
+            shift,
+            charges,
+            paid,
+            executions=executions,
+            by_job_and_day=by_job_and_day,
+        )
+        result.job_days += [(*key, sums) for key, sums in costs.job_days.items()]
         for key, sums in costs.jobs.items():
             if jobs is not None and key[0] not in jobs and workflow_id(key[0]) not in jobs:
                 continue

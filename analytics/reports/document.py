@@ -7,23 +7,28 @@ from datetime import UTC, datetime
 from typing import Literal, TypeAlias
 
 import msgspec
+from msgspec.structs import replace
 
 Cell: TypeAlias = str | int | float | None
-Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "exact"]
+Unit: TypeAlias = Literal["text", "count", "share", "ms", "number", "money", "exact"]
 """Unit of a report value: `share` is a fraction, `ms` milliseconds, `number` anything else.
 
-An `exact` value is a number that is shown without rounding.
+`money` is in US dollars. An `exact` value is a number that is shown as the query returned it.
 """
 Shape: TypeAlias = Literal["bars", "line", "area", "points"]
 Axis: TypeAlias = Literal["category", "number", "time"]
 
 
 class Column(msgspec.Struct, frozen=True):
-    """A column of a report table, with a machine-readable name and a display title."""
+    """A column of a report table, with a machine-readable name and a display title.
+
+    With `is_time`, its texts are dates or local times in ISO 8601.
+    """
 
     name: str
     title: str
     unit: Unit = "count"
+    is_time: bool = False
 
 
 class Table(msgspec.Struct, frozen=True, kw_only=True):
@@ -96,6 +101,15 @@ class Section(msgspec.Struct, frozen=True, kw_only=True):
     tables: tuple[Table, ...] = ()
     code: str = ""
 
+    def joined(self, other: Section) -> Section:
+        """Return this section, continued by the content of another."""
+        return replace(
+            self,
+            prose=self.prose + other.prose,
+            charts=self.charts + other.charts,
+            tables=self.tables + other.tables,
+        )
+
 
 class Report(msgspec.Struct, frozen=True, kw_only=True):
     """A complete report.
@@ -119,6 +133,19 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
     def tables(self) -> tuple[Table, ...]:
         """Return all of the report's tables, in order."""
         return tuple(table for section in self.sections for table in section.tables)
+
+    def excerpt(self, rows_max: int) -> Report:
+        """Return the summary, the figures, and the start of the first table that has rows."""
+        first = next((table for table in self.tables() if table.rows), None)
+        if first is None:
+            return replace(self, sections=())
+        omitted = len(first.rows) - rows_max
+        section = Section(
+            title=first.title,
+            prose=(f"The report has {omitted:,} more rows.",) if omitted > 0 else (),
+            tables=(replace(first, rows=first.rows[:rows_max]),),
+        )
+        return replace(self, sections=(section,))
 
 
 def table(

@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from datetime import datetime, time, timedelta
 from typing import Any, Final
+from zoneinfo import ZoneInfo
 
 import msgspec
 
-from engine.core.clock import rfc3339
+from engine.core.clock import from_datetime, rfc3339, to_datetime
 from engine.core.ids import Instant
-from engine.history.queries.zone_offsets import wall_segments
 
 SLO_DEFAULT: Final = 0.99
 FORMS: Final = ("json", "html", "pdf", "xlsx", "csv", "parquet")
@@ -41,27 +42,15 @@ class ReportParameters(msgspec.Struct, frozen=True, kw_only=True):
     slo: float = SLO_DEFAULT
     upto: int | None = None
 
-    def selection(self) -> dict[str, Any]:
-        """Return the query parameters that select a report's runs.
-
-        They cover the report's period and an equally long period before it, for comparison.
-
-        Raises:
-            InvalidDocument: the time zone does not exist.
-        """
-        before = max(0, 2 * self.since_us - self.until_us)
-        pairs = {key: value for key, value in self.tags if value is not None}
-        return {
-            "before": before,
-            "since": self.since_us,
-            "until": self.until_us,
-            "namespace": self.namespace,
-            "job": self.job,
-            "tags": msgspec.json.encode(pairs).decode(),
-            "upto": self.upto,
-            "keys": [key for key, value in self.tags if value is None] or None,
-            **wall_segments(self.zone, before, self.until_us),
-        }
+    @property
+    def previous_us(self) -> Instant:
+        """The start of the equally long period before this one. Whole days stay whole."""
+        since, until = (
+            to_datetime(at).astimezone(ZoneInfo(self.zone)) for at in (self.since_us, self.until_us)
+        )
+        if since.time() == until.time() == time():
+            return max(0, from_datetime(since - (until - since)))  # by the wall clock
+        return max(0, 2 * self.since_us - self.until_us)
 
     def heading(self) -> dict[str, Any]:
         """Return the report's header fields: period, time zone, log index and filters."""
@@ -74,3 +63,10 @@ class ReportParameters(msgspec.Struct, frozen=True, kw_only=True):
             "upto": self.upto,
             "filters": {name: value for name, value in filters.items() if value},
         }
+
+
+def whole_days_before(at_us: Instant, days: int, zone: str) -> tuple[Instant, Instant]:
+    """Return the start and the end of the last whole days before an instant."""
+    tz = ZoneInfo(zone)
+    midnight = datetime.combine(to_datetime(at_us).astimezone(tz).date(), time(), tz)
+    return from_datetime(midnight - timedelta(days=days)), from_datetime(midnight)

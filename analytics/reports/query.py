@@ -1,19 +1,25 @@
-"""Turns the result of a user's SQL query into a report with a chart and a table."""
+"""Turns the results of SQL queries into the tables, figures and sections of a report."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import Any, Final, NamedTuple
+from datetime import datetime
+from typing import Any, Final, NamedTuple, get_args
+from zoneinfo import ZoneInfo
 
 import msgspec
 
-from analytics.charts.query_options import ChartOptions
-from analytics.reports.document import Cell, Column, Report, Section, table
+from analytics.charts.query_options import ChartOptions, is_time
+from analytics.reports.document import Cell, Column, Figure, Report, Section, Table, Unit, table
 from analytics.reports.query_chart import query_charts
+from analytics.reports.wording import comparison_note
 from engine.core.english import counted
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.kinds.query import QueryColumn
 
 EXACT_INTEGER_MAX: Final = 2**53
 """Larger integers are written as text, because a spreadsheet would round them."""
+_UNITS: Final[dict[str, Unit]] = {unit: unit for unit in get_args(Unit)}
 
 
 class QueryResult(NamedTuple):
@@ -31,17 +37,12 @@ class QueryResult(NamedTuple):
 def query_report(
     title: str, sql: str, parameters: Mapping[str, Any], result: QueryResult, chart: ChartOptions
 ) -> Report:
-    """Build the report of a query. A truncated result is marked in the title and the summary.
+    """Build the report of one query. A truncated result is marked in the title and the summary.
 
     Raises:
         InvalidDocument: the result cannot be drawn as `chart` specifies.
     """
-    rows = [tuple(map(_cell, row)) for row in result.rows]
-    columns = tuple(
-        Column(column["name"], column["name"], "text" if _has_text(rows, index) else "exact")
-        for index, column in enumerate(result.columns)
-    )
-    count = counted(len(rows), "row")
+    count = counted(len(result.rows), "row")
     summary, table_title = f"The query returned {count}.", count
     if result.truncated:
         title, table_title = f"{title} (truncated)", f"The first {count}"
@@ -52,7 +53,7 @@ def query_report(
     section = Section(
         title="Result",
         charts=query_charts(result.columns, result.rows, chart),
-        tables=(table("result", table_title, columns, rows),),
+        tables=(result_table("result", table_title, result),),
     )
     return Report(
         kind="query",
@@ -68,16 +69,92 @@ def query_report(
     )
 
 
+def in_zone(result: QueryResult, zone: str) -> QueryResult:
+    """Return a result whose instants are local times in a zone."""
+    times = {i for i, column in enumerate(result.columns) if is_time(column["type"])}
+    tz = ZoneInfo(zone)
+
+    def local(text: str | None) -> str | None:
+        if text is None or not text.endswith("Z") or text.startswith(("0001", "9999")):
+            return text
+        return datetime.fromisoformat(text).astimezone(tz).replace(tzinfo=None).isoformat()
+
+    rows = [[local(v) if i in times else v for i, v in enumerate(row)] for row in result.rows]
+    return result._replace(rows=rows)
+
+
+def take_summary(result: QueryResult, formats: Sequence[QueryColumn]) -> tuple[QueryResult, str]:
+    """Remove a result's summary columns, and return the text that they have in the first row.
+
+    Raises:
+        InvalidDocument: a format names a column that the result does not have.
+    """
+    names = [column["name"] for column in result.columns]
+    for unknown in (column.name for column in formats if column.name not in names):
+        reason = f"the result has no column named {unknown[:60]!r}"
+        raise InvalidDocument([Problem("columns", reason, "one of " + ", ".join(names))])
+    summaries = [names.index(column.name) for column in formats if column.unit == "summary"]
+    text = " ".join(str(row[i]) for row in result.rows[:1] for i in summaries if row[i])
+    columns, *rows = (
+        [value for i, value in enumerate(row) if i not in summaries]
+        for row in (result.columns, *result.rows)
+    )
+    return result._replace(columns=columns, rows=rows), text
+
+
+def result_table(
+    name: str, title: str, result: QueryResult, formats: Sequence[QueryColumn] = ()
+) -> Table:
+    """Return a result as a table. A column without a format is text, a time or an exact number."""
+    by_name = {column.name: column for column in formats}
+    columns, cells = [], []
+    for index, source in enumerate(result.columns):
+        format_ = by_name.get(source["name"]) or QueryColumn(name=source["name"])
+        values = [_cell(row[index]) for row in result.rows]
+        has_times = is_time(source["type"]) or format_.unit == "time"
+        if is_time(source["type"]):
+            values = [value and str(value)[:19].replace("T", " ") for value in values]
+        unit = _UNITS.get(format_.unit, "exact")
+        if has_times or unit == "text" or any(isinstance(value, str) for value in values):
+            unit, values = "text", [value if value is None else str(value) for value in values]
+        columns.append(Column(source["name"], format_.title or source["name"], unit, has_times))
+        cells.append(values)
+    return table(name, title, tuple(columns), [*zip(*cells, strict=True)])
+
+
+def result_figures(result: QueryResult, formats: Sequence[QueryColumn]) -> list[Figure]:
+    """Return a figure for each column of the first row. A second row is the previous period.
+
+    Raises:
+        InvalidDocument: the result has more rows.
+    """
+    if len(result.rows) > 2:
+        hint = "return one row, and optionally a second one for the previous period"
+        raise InvalidDocument([Problem("show", f"{len(result.rows)} rows are not figures", hint)])
+    values = result_table("", "", result, formats)
+    names = [column.name for column in values.columns]
+    rows = (dict(zip(names, row, strict=True)) for row in values.rows)
+    now, before = next(rows, {}), next(rows, {})
+    notes = {column.name: column.note for column in formats}
+    figures = []
+    for column in values.columns:
+        value, note = now.get(column.name), notes.get(column.name, "")
+        if column.name in notes.values() or (column.unit == "money" and value is None):
+            continue
+        if note:
+            note = str(now[note] or "") if note in now else note
+        elif before:
+            note = comparison_note(value, before[column.name], column.unit)
+        figures.append(Figure(title=column.title, value=value, unit=column.unit, note=note))
+    return figures
+
+
 def _cell(value: Any) -> Cell:
     if value is None or isinstance(value, str | float):
         return value
     if type(value) is int and abs(value) <= EXACT_INTEGER_MAX:
         return value
     return msgspec.json.encode(value).decode()
-
-
-def _has_text(rows: Sequence[Sequence[Cell]], index: int) -> bool:
-    return any(isinstance(row[index], str) for row in rows)
 
 
 def _parameter_text(value: Any) -> str:

@@ -16,7 +16,7 @@ from analytics.charts.query_options import (
     default_kind,
     is_time,
 )
-from analytics.reports.document import Axis, Chart, Shape
+from analytics.reports.document import Axis, Chart, Column, Shape, Unit
 from engine.core.errors import InvalidDocument, Problem
 
 SHAPES: Final[dict[str, Shape]] = {"bar": "bars", "line": "line", "area": "area", "point": "points"}
@@ -26,9 +26,14 @@ Columns = Mapping[str, Sequence[Any]]
 
 
 def query_charts(
-    columns: Sequence[Mapping[str, str]], rows: Sequence[Sequence[Any]], options: ChartOptions
+    columns: Sequence[Mapping[str, str]],
+    rows: Sequence[Sequence[Any]],
+    options: ChartOptions,
+    formats: Sequence[Column] = (),
 ) -> tuple[Chart, ...]:
     """Return the chart of a result, one for each panel, or none if there is nothing to draw.
+
+    `options.y` may name several columns, separated by commas. `formats` have titles and units.
 
     Raises:
         InvalidDocument: the options name a column that does not exist or cannot be drawn.
@@ -40,33 +45,44 @@ def query_charts(
     numbers = [name for name in types if _is_numeric(values[name])]
     if options == ChartOptions() and (not numbers or len(types) < 2):
         return ()
-    _check(options, values, numbers)
+    heights = [options.y] if options.y in values else [y.strip() for y in options.y.split(",")]
+    for height in heights:
+        _check(options._replace(y=height), values, numbers)
     x, y, color = default_axes(types, numbers)
     x = options.x or x
-    y = options.y or next((name for name in (y, *numbers) if name != x), y)
+    y = heights[0] or next((name for name in (y, *numbers) if name != x), y)
     if options.x or options.color or not color or _count(values[color]) > GROUPS_MAX:
         color = options.color
     shape = SHAPES[options.kind or default_kind(types[x])]
     axis: Axis = "time" if is_time(types[x]) else "number" if x in numbers else "category"
-    names = [_label(value) for value in values[color]] if color else [y] * len(rows)
-    colors = series_colors(names)
+    titles = {name: name for name in types} | {column.name: column.title for column in formats}
+    unit: Unit = next((column.unit for column in formats if column.name == y), "exact")
     panels: dict[str, list[tuple[Any, str, float]]] = defaultdict(list)
-    for index, (x_value, y_value) in enumerate(zip(values[x], values[y], strict=True)):
-        if x_value is not None and y_value is not None:
-            panel = options.panels and f", {options.panels} {_label(values[options.panels][index])}"
-            panels[panel].append((x_value, names[index], y_value))
+    color_keys: dict[str, str] = {}
+    for height in heights if options.y else [y]:
+        for index, (x_value, y_value) in enumerate(zip(values[x], values[height], strict=True)):
+            key = _label(values[color][index]) if color else height
+            name = key if color else titles[height]
+            color_keys[name] = key
+            if x_value is not None and y_value is not None:
+                panel = (
+                    options.panels and f", {options.panels} {_label(values[options.panels][index])}"
+                )
+                panels[panel].append((x_value, name, y_value))
+    colors = series_colors(color_keys.values())
+    subject = " and ".join(titles[height] for height in (heights if options.y else [y]))
     charts = []
     for panel, points in panels.items():
         labels, series = _pivot(points, axis, is_stacked=shape in ("bars", "area"))
         charts.append(
             Chart(
-                title=f"{y} by {x}{f' and {color}' if color else ''}{panel}",
+                title=f"{subject} by {titles[x].lower()}{f' and {color}' if color else ''}{panel}",
                 shape=shape,
-                unit="exact",
+                unit=unit,
                 labels=labels,
                 series=series,
                 tones=(),
-                colors=tuple(colors[name] for name in series),
+                colors=tuple(colors[color_keys[name]] for name in series),
                 axis=axis,
             )
         )

@@ -1,14 +1,17 @@
-"""The registry of report kinds, and the function that generates a report by kind name."""
+"""Reports that extensions write as code. All other reports are lists of saved queries."""
 
 from __future__ import annotations
 
 from abc import ABC, abstractmethod
-from typing import ClassVar, Final
+from collections.abc import Callable
+from typing import Any, ClassVar, Final, TypeAlias
 
 from analytics.reports.document import Report
 from analytics.reports.parameters import ReportParameters
 from engine.core.registry import Registry
-from engine.history.export.reader import NamedQueryRunner, SegmentReader
+
+NamedQueryRunner: TypeAlias = Callable[[str], list[tuple[Any, ...]]]
+"""Function that runs a built-in query over a report's runs, and returns its rows."""
 
 
 class ReportKind(ABC):
@@ -27,19 +30,5 @@ class ReportKind(ABC):
 
 
 kinds: Final[Registry[type[ReportKind]]] = Registry(
-    "report",
-    package="analytics.reports.kinds",
-    group="chronos.reports",
-    has=("title", "explanation", "write"),
+    "report", group="chronos.reports", has=("title", "explanation", "write")
 )
-
-
-def report(reader: SegmentReader, kind: str, parameters: ReportParameters) -> Report:
-    """Generate a report from the exported run history.
-
-    Raises:
-        UnknownName: the report kind does not exist.
-        InvalidDocument: the time zone does not exist.
-    """
-    writer = kinds.get(kind)
-    return reader.choose(parameters.selection(), lambda query: writer.write(query, parameters))

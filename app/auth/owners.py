@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Final
 
 from app.auth.callers import Callers
@@ -11,6 +12,7 @@ from engine.core.clock import Clock
 from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.caller import ANONYMOUS, KEY_NAME_PREFIX
 from engine.guard.delegation import describe_need
+from engine.guard.need import Need
 from engine.guard.repository import repository_caller
 from engine.model.kinds.key import KeySpec
 from engine.model.kinds.repository import RepositorySpec
@@ -47,6 +49,10 @@ class Owners:
             return ""
         needs = self._view.delegations(key)
         return next((describe_need(need) for need in needs if not access.permits(need)), "")
+
+    def permits(self, name: str, needs: Iterable[Need]) -> bool:
+        """Return whether a user, API key or Git repository has all of these permissions now."""
+        return all(map(self._access(name).permits, needs))
 
     def exists(self, owner: str) -> bool:
         """Return whether a name belongs to a user, or to an active API key or Git repository."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+from pathlib import Path
 
 from analytics.reports.registry import kinds
 from app.config.load import Config
@@ -36,6 +37,16 @@ def raft_config(config: Config) -> RaftConfig:
         snapshot_interval_us=raft.snapshot_interval_us,
         snapshot_threshold=raft.snapshot_threshold,
     )
+
+
+def _built_in_reports() -> list[str]:
+    """Return the names of the built-in reports and saved queries."""
+    data = Path(__file__).parents[2] / "data"
+    return [
+        path.stem
+        for name in ("reports", "queries")
+        for path in sorted((data / name).glob("*.yaml"))
+    ]
 
 
 def retention(config: Config) -> Retention:
@@ -111,7 +122,7 @@ def job_defaults(config: Config) -> Defaults:
             max_interval_us=policy.max_interval_us,
             multiplier=policy.multiplier,
         ),
-        report_kinds=kinds.names(),
+        report_kinds=(*_built_in_reports(), *kinds.names()),
     )
 
 

@@ -32,6 +32,7 @@ from app.config.values import (
     split_address,
 )
 from engine.core.certificates import TlsFiles
+from engine.model.kinds.retention import check_rule_scope
 
 AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
 ConnectionName = Annotated[str, Field(pattern=r"^([\w.-]+/)?[\w.-]+$")]
@@ -330,13 +331,7 @@ class RetentionRuleSettings(Section):
 
     @model_validator(mode="after")
     def _check_scope(self) -> RetentionRuleSettings:
-        if bool(self.namespace) == bool(self.job):
-            raise ValueError(
-                "a retention rule needs either a namespace or a job; for example, {job: "
-                "shop/orders, keep: 7d}"
-            )
-        if self.job and "/" not in self.job and not self.job.startswith("job_"):
-            raise ValueError(f"{self.job!r} has no namespace; write it as default/{self.job}")
+        check_rule_scope(self.namespace, self.job)
         return self
 
 

@@ -6,11 +6,13 @@ from app.api.limits.lending import TokenBorrower
 from app.node.context import NodeContext
 from app.node.run_metrics import RunMetrics
 from app.node.services import Services
-from engine.history.sandbox.pool import Sql
 
 
-def create_services(node: NodeContext, sandbox: Sql) -> Services:
-    """Return a node's services for route handlers, not yet limited to what a caller may see."""
+def create_services(node: NodeContext) -> Services:
+    """Return a node's services for route handlers, not yet limited to what a caller may see.
+
+    Use `node.get(create_services)`, which creates them only once.
+    """
     replication, dispatch = node.replication, node.dispatch
     return Services(
         context=node,
@@ -23,7 +25,7 @@ def create_services(node: NodeContext, sandbox: Sql) -> Services:
         view=node.view,
         queries=replication.queries,
         history=node.history,
-        sandbox=sandbox,
+        sandbox=node.sandbox,
         live=replication.live,
         run_metrics=RunMetrics(
             node.view,

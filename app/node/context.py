@@ -26,6 +26,7 @@ if TYPE_CHECKING:
     from app.writes.gate import Gate
     from engine.core.clock import Clock
     from engine.dispatch.egress import Egress
+    from engine.history.sandbox.pool import Sql
     from engine.history.store import History
     from engine.raft.store import RaftStore
     from engine.scheduler.loop import Scheduler
@@ -47,6 +48,7 @@ class NodeContext:
         level: returns the log format level that every member understands.
         peer_tokens: the tokens with which the nodes of the cluster authenticate to each other.
         hooks: where built-in features take part in writes, dispatch, start-up and shutdown.
+        sandbox: runs users' SQL.
         silence: while it is set, the API does not respond. Chaos experiments set it.
     """
 
@@ -73,6 +75,7 @@ class NodeContext:
     dispatch: Dispatch
     scheduler: Scheduler
     hooks: NodeHooks
+    sandbox: Sql
     silence: ExpiringValue[bool] = field(default_factory=ExpiringValue)
     _components: dict[Callable[..., Any], Any] = field(default_factory=dict)
     _lock: threading.RLock = field(default_factory=threading.RLock)

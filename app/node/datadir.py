@@ -54,6 +54,7 @@ NODE_FILE_PATTERNS: Final = (
     "raft",
     "history.duckdb*",
     "export",
+    "export-manifest",
     "tmp",
     "repositories",
     "plugins",

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import shutil
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from pathlib import Path
@@ -29,6 +30,7 @@ STALL_THRESHOLD_S: Final = 5.0
 Raft ticks every 20 ms, so a gap this long indicates a hung disk rather than a busy machine.
 """
 
+FREE_BYTES_MIN: Final = 10 << 30
 COMMIT_STALL_S: Final = 10.0
 PROBE_INTERVAL_S: Final = 2.0
 PROBE_BYTES: Final = 4 << 20
@@ -130,6 +132,11 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
             f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
             "history.fault in its cluster status for the error"
         )
+    if is_low_on_space(history.data_dir):
+        yield (
+            f"the disk of {node_id} is almost full: set a retention policy and run chronosctl "
+            "cluster history prune, or enlarge the disk"
+        )
     if history.retention_error:
         yield (
             f"retention deletes nothing on {node_id} because legal holds cannot be evaluated: "
@@ -139,6 +146,15 @@ def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterato
         yield (
             f"the history lacks the entries {lost}, and no other node has them: restore a backup"
         )
+
+
+def is_low_on_space(folder: Path) -> bool:
+    """Return whether less than a tenth of a disk is free, and less than `FREE_BYTES_MIN`."""
+    try:
+        usage = shutil.disk_usage(folder)
+    except OSError:
+        return False  # failing writes have alarms of their own
+    return usage.free < min(usage.total // 10, FREE_BYTES_MIN)
 
 
 def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:

@@ -116,9 +116,9 @@ class Node:
         self._catch_up = CatchUp(replication, self.supervisor)
         self._joined = asyncio.Event()
         self.raft.is_ready = lambda: self._joined.is_set() and self._catch_up.is_complete
-        self._context = self._create_context(started_us)
         self._sandbox = SqlSandbox(replication.export_dir, self.history.cold_storage)
-        services = create_services(self._context, self._sandbox)
+        self._context = self._create_context(started_us)
+        services = self._context.get(create_services)
         for subscriber in (replication.live, services.run_metrics, replication.preloader):
             replication.replica.subscribe(subscriber.on_committed, contain_errors=True)
         if config.analytics.enabled and (reason := missing_extra("analytics")) is not None:
@@ -162,6 +162,7 @@ class Node:
         )
         callers = Callers(config.auth, replication.store, clock, self._sessions)
         return NodeContext(
+            sandbox=self._sandbox,
             config=config,
             clock=clock,
             store=replication.store,

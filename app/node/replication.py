@@ -17,6 +17,7 @@ from app.node.peers import Peers
 from app.node.preload import Preloader
 from engine.core.skewed_clock import SkewedClock
 from engine.history.queries.history import Queries
+from engine.history.retention.policy import retention_of
 from engine.history.store import History
 from engine.model.jobs.job import Job
 from engine.raft.cluster_time import ClusterTime
@@ -122,6 +123,7 @@ class Replication:
         self._on_membership(membership)
         self.preloader = Preloader(view)
         self.history.bytes_max = view.history_quotas
+        self.history.cluster_retention = lambda: retention_of(view.resource("retention//default"))
         self.raft = RaftNode(
             raft_config(config),
             self.replica,

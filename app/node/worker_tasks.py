@@ -11,7 +11,6 @@ from typing import Final
 import msgspec
 
 from analytics.reports.document import Report
-from analytics.reports.parameters import ReportParameters
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Sensitivity
 
@@ -55,26 +54,12 @@ class TrainingRequest(msgspec.Struct):
     with_dependencies: frozenset[JobId] = frozenset()
 
 
-class ReportRequest(msgspec.Struct, frozen=True, kw_only=True):
-    """A request to generate a report: its kind, parameters and format.
-
-    For CSV and Parquet, `table` may select one table. The exported history must cover at least
-    `shows_us` (microseconds UTC). `rows` is as in `SegmentReader`.
-    """
-
-    kind: str
-    asked: ReportParameters
-    form: str
-    table: str | None = None
-    shows_us: Instant = 0
-    rows: str = "true"
-
-
 class RenderRequest(msgspec.Struct, frozen=True):
-    """A request to render an existing report in a format."""
+    """A request to render a report in a format. For CSV and Parquet, `table` may select one."""
 
     report: Report
     form: str
+    table: str | None = None
 
 
 class RenderedReport(msgspec.Struct, frozen=True):

@@ -2,7 +2,7 @@ title: "Busiest minutes"
 description: "The minutes in which most runs were due."
 sql: |
   SELECT date_trunc('minute', scheduled_time) AS minute, count(*) AS runs, count(DISTINCT job_id) AS jobs
-  FROM executions WHERE status <> 'skipped'
+  FROM runs WHERE is_run
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY runs DESC, minute LIMIT 50
 parameters:

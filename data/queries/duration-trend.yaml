@@ -2,8 +2,8 @@ title: "Duration trend"
 description: "The median duration per day, for one job or for all jobs."
 sql: |
   SELECT completed_at::DATE AS day, round(quantile_cont(duration_ms, 0.5)) AS p50_ms, round(quantile_cont(duration_ms, 0.95)) AS p95_ms
-  FROM executions
-  WHERE status = 'success' AND ($job = '' OR job_name = $job)
+  FROM runs
+  WHERE is_run AND ($job = '' OR job_name = $job)
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY day
 parameters:

@@ -1,9 +1,9 @@
 title: "Last success of each job"
 description: "When each job last succeeded, oldest first."
 sql: |
-  SELECT job_name, max(scheduled_time) FILTER (status = 'success') AS last_success,
-    max(scheduled_time) AS last_run, count(*) FILTER (status = 'failed') AS failures
-  FROM executions WHERE d >= current_date - $days AND completed_at >= current_date - $days
+  SELECT job_name, max(scheduled_time) FILTER (is_success) AS last_success,
+    max(scheduled_time) AS last_run, count(*) FILTER (is_failure) AS failures
+  FROM runs WHERE d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY last_success NULLS FIRST
 parameters:
   - name: days

@@ -3,7 +3,7 @@ description: "The errors of failed runs, most frequent first."
 sql: |
   SELECT coalesce(nullif(error, ''), reason) AS why, status_code, count(*) AS runs,
     count(DISTINCT job_id) AS jobs, max(scheduled_time) AS latest
-  FROM executions WHERE status = 'failed'
+  FROM runs WHERE is_failure
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY runs DESC LIMIT 50
 parameters:

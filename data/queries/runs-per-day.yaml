@@ -1,8 +1,8 @@
 title: "Runs per day"
 description: "How many runs ended each day, by outcome."
 sql: |
-  SELECT completed_at::DATE AS day, status, count(*) AS runs
-  FROM executions WHERE d >= current_date - $days AND completed_at >= current_date - $days
+  SELECT completed_at::DATE AS day, status, sum(fires)::BIGINT AS runs
+  FROM runs WHERE d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY day, status
 parameters:
   - name: days

@@ -1,10 +1,10 @@
 title: "Slowest jobs"
-description: "The jobs whose successful runs take longest, by the 95th percentile."
+description: "The jobs whose runs take longest, by the 95th percentile."
 sql: |
   SELECT job_name, count(*) AS runs, round(quantile_cont(duration_ms, 0.5)) AS p50_ms,
     round(quantile_cont(duration_ms, 0.95)) AS p95_ms
-  FROM executions
-  WHERE status = 'success' AND d >= current_date - $days AND completed_at >= current_date - $days
+  FROM runs
+  WHERE is_run AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY p95_ms DESC LIMIT 20
 parameters:
   - name: days

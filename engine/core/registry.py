@@ -40,7 +40,7 @@ class Registry(Generic[T]):
 
     Args:
         noun: what a component is called in messages, such as "protocol".
-        package: the package whose modules register the built-in components when imported.
+        package: the package whose modules register the built-in components, if any.
         group: the entry-point group for extensions. An entry point's name is the component's name.
         modules: maps a component's name to the module that registers it, if the two differ.
         has: the attributes that a component from an extension must have.
@@ -50,8 +50,8 @@ class Registry(Generic[T]):
         self,
         noun: str,
         *,
-        package: str,
         group: str,
+        package: str = "",
         modules: Mapping[str, str] | None = None,
         has: Collection[str] = ("__call__",),
     ):
@@ -95,7 +95,7 @@ class Registry(Generic[T]):
         """
         if name not in self._by_name:  # first import only the module that should register it
             module = self._modules.get(name, name)
-            if module.isidentifier():
+            if self._package and module.isidentifier():
                 self._load(module)
         if name not in self._by_name:
             self.add_installed()
@@ -120,9 +120,7 @@ class Registry(Generic[T]):
     def needs_import(self, name: str) -> bool:
         """Return whether `get` would first have to import a built-in component."""
         module = self._modules.get(name, name)
-        if name in self._by_name or not module.isidentifier():
-            return False
-        return find_spec(f"{self._package}.{module}") is not None
+        return name not in self._by_name and self._has_module(module)
 
     def is_added(self, name: str) -> bool:
         """Return whether a component comes from an extension package."""
@@ -139,9 +137,8 @@ class Registry(Generic[T]):
         built_in, before = frozenset(self._by_name), dict[str, Any](self._by_name)
 
         def add(name: str, component: Any) -> None:
-            module = f"{self._package}.{self._modules.get(name, name)}"
             existing = before.get(name, component)
-            if existing is not component or (name.isidentifier() and find_spec(module)):
+            if existing is not component or self._has_module(self._modules.get(name, name)):
                 raise UnusableExtension(self._duplicate_message(name))
             if name not in self._by_name:  # it may have registered itself
                 self.register(name)(component)
@@ -158,6 +155,11 @@ class Registry(Generic[T]):
 
         load(self._group, self._by_name, add)
         self._added = frozenset(self._by_name) - built_in
+
+    def _has_module(self, module: str) -> bool:
+        return bool(
+            self._package and module.isidentifier() and find_spec(f"{self._package}.{module}")
+        )
 
     def _duplicate_message(self, name: str) -> str:
         return f"cannot be loaded: the {self._noun} {name} already exists"
@@ -176,7 +178,9 @@ class Registry(Generic[T]):
             if self._scanned:
                 return
             self._scanned = True
-            for module in iter_modules(import_module(self._package).__path__):
+            for module in iter_modules(
+                import_module(self._package).__path__ if self._package else []
+            ):
                 self._load(module.name)
             self.add_installed()
 

@@ -21,7 +21,8 @@ LEVEL = 5
   change nothing; redrives.
 - 4: the rules of release 0.1.2, which the state machine applies where `context.level >= 4`.
 - 5: run contexts, admission before every first attempt, outcomes of fire times, declared inputs,
-  reviews of job versions, and the rule for resuming a workflow.
+  reviews of job versions, the rule for resuming a workflow, reports that are sent to channels, and
+  requests to delete or prune history.
 """
 
 RELEASED_LEVEL = 2

@@ -158,5 +158,6 @@ def target_needs(spec: JobSpec, before: JobSpec | None = None) -> Iterator[Need]
     if spec.connection:
         yield Need("connection:use", spec.connection.partition("/")[0])
     if spec.report:
-        report_namespace = spec.report.namespace or spec.report.job.rpartition("/")[0]
-        yield Need("execution:read", report_namespace)
+        yield Need("execution:read", spec.report.scope)
+        if namespace := spec.report.kind.rpartition("/")[0]:  # users' SQL can read jobs too
+            yield from (Need("execution:read", namespace), Need("job:read", spec.report.scope))

@@ -13,6 +13,7 @@ import logging
 import threading
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -22,9 +23,10 @@ from engine.core.clock import DAY_US, SECOND_US, Clock, to_datetime
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history.export.exporter import INTERVAL_S, Exporter
+from engine.history.export.files import mark_for_rewrite
 from engine.history.export.jobs import JobsSource
-from engine.history.export.rewrite import mark_for_rewrite
 from engine.history.queries.load import LOAD_HOURS, LOAD_QUARTERS
+from engine.history.retention.cold_archive import LOCAL_SINCE_MARKER
 from engine.history.retention.cold_cache import ColdStorageCache
 from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, Retention
 from engine.history.storage import rows as rowing
@@ -81,7 +83,8 @@ class History:
     Attributes:
         derived_tables: updates the tables that are derived from the rows.
         quarantined_files: the new names of the files that were quarantined as damaged at startup.
-        retention: how long runs are kept; `removed` counts the rows deleted since startup.
+        removed: the number of rows deleted since startup.
+        cluster_retention: returns the cluster's retention policy, if it has one.
         held: returns what must not be deleted; raises `NotReady` if that cannot be determined.
         is_standby: returns whether the node is on standby, where nothing is archived or deleted.
         retention_error: why retention is not deleting anything; empty while it works.
@@ -101,7 +104,7 @@ class History:
         clock: provides the watermark's timestamp and paces the groups.
         export_every_s: seconds between exports of new rows; 0 disables the export.
         is_single_node: whether the node has no peers from which rows could be restored.
-        retention: how long runs are kept.
+        retention: this node's settings. The cluster's policy replaces them, except for `archive`.
     """
 
     def __init__(
@@ -120,7 +123,8 @@ class History:
         self._node = node
         self._clock = clock
         self.is_single_node = is_single_node
-        self.retention = retention
+        self.node_retention = retention
+        self.cluster_retention: Callable[[], Retention | None] = lambda: None
         self.held: Callable[[], LegalHoldScope] = lambda: NOTHING_HELD
         self.is_standby: Callable[[], bool] = lambda: False
         self.retention_error = ""
@@ -175,6 +179,10 @@ class History:
             self._load_counters(cursor)
         with self.cursor() as cursor:
             self.marks.load(cursor)
+            local_since = (
+                f"SELECT coalesce(max(idx), 0) FROM derived WHERE name = '{LOCAL_SINCE_MARKER}'"  # noqa: S608  # a constant
+            )
+            self.cold_storage.local_since_us = _number(cursor, local_since)
         self._queued_index = self.watermark
         self._stopping = False
         self._thread = supervised_thread(
@@ -249,6 +257,21 @@ class History:
         if exporter is None or (index > self.watermark and not self.wait_for(index, timeout_s)):
             return False
         return exporter.wait_for(index, timeout_s)
+
+    def wait_for_request(self, index: int, timeout_s: float) -> bool:
+        """Wait until a log entry's request to delete or prune is carried out. False on timeout."""
+        exporter = self._exporter
+        if exporter is None or not self.wait_for(index, timeout_s):
+            return False
+        return exporter.wait_for(index, timeout_s, is_request=True)
+
+    @property
+    def retention(self) -> Retention:
+        """How long runs are kept."""
+        shared = self.cluster_retention()
+        return (
+            replace(shared, archive=self.node_retention.archive) if shared else self.node_retention
+        )
 
     def written_upto(self, index: int) -> int:
         """Wait briefly for a log entry's rows to be durable, and return the last durable index.

@@ -1,4 +1,4 @@
-"""Saved queries: named SQL with its parameters and chart settings."""
+"""Saved queries as releases up to 0.1.2 stored them, and the column names of results."""
 
 from __future__ import annotations
 
@@ -12,7 +12,6 @@ from engine.core.ids import Instant
 from engine.model.parameter import Parameter
 
 NAME: Final = re.compile(r"[a-z0-9][a-z0-9_-]{0,79}")
-CHART_KINDS: Final = ("line", "bar", "point", "area")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

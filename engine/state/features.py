@@ -101,6 +101,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field grace_period of a command"))
     if spec.target is not None and any(map(_has_driver_options, spec.parts)):
         requirements.append((5, "a database URL with a parameter other than sslmode"))
+    if spec.report and (spec.report.channel or "/" in spec.report.kind):
+        requirements.append((5, "a report that is sent to a channel, or made of saved queries"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
     if spec.concurrency is Concurrency.QUEUE:

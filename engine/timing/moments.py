@@ -106,7 +106,7 @@ def _parse_absolute(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
     """Parse a day, a time or both, with an optional time zone."""
     match = _ABSOLUTE.fullmatch(text)
     if match is None or not text:
-        raise ValueError(text)
+        return _parse_phrase(text.lower(), to_datetime(now_us).astimezone(tz))
     name = match["zone"] or ""
     if "/" in name or name.upper() in ("UTC", "GMT"):
         tz, name = ZoneInfo(name), ""
@@ -120,6 +120,13 @@ def _parse_absolute(text: str, tz: tzinfo | None, now_us: Instant) -> datetime:
         if not name or f"{local:%Z}".upper() == name.upper():
             return local.astimezone(UTC)
     raise _Contradiction(f"{name} is not the time zone's abbreviation at that time")
+
+
+def _parse_phrase(text: str, now: datetime) -> datetime:
+    """Return the start of a period such as "last week", as search and questions read it."""
+    from engine.timing.time_ranges import parse_start  # slow to import
+
+    return parse_start(text, now)
 
 
 def _day(match: re.Match[str], today: date) -> date:

@@ -84,6 +84,8 @@ def render(console: Console) -> None:
     if console.may("rate:read"):
         compare_bill(console)
         console.link("All prices", "resources", kind="Rates")
+    if notice := summary.get("notice"):
+        st.warning(notice, icon=":material/history:")
     if summary["unpriced_jobs"]:
         runs = counted(summary["unpriced_executions"], "run")
         jobs = counted(summary["unpriced_jobs"], "job")

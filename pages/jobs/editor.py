@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, cast
 
 import streamlit as st
@@ -73,13 +74,31 @@ FIELDS = (
 )
 
 
+def _requested_report() -> dict[str, Any]:
+    """Return the report that the URL asks a new job to generate, or {} if there is none."""
+    params = st.query_params
+    if not params.get("writes"):
+        return {}
+    report: dict[str, Any] = {"kind": params["writes"]}
+    report |= {
+        name: params[f"report_{name}"]
+        for name in ("span", "namespace", "job")
+        if params.get(f"report_{name}")
+    }
+    if key := params.get("report_tag", "").partition(":")[0]:
+        report["tags"] = {key: params["report_tag"].partition(":")[2]}
+    with suppress(KeyError, ValueError):
+        report["slo"] = min(max(float(params["report_slo"]), 0.5), 0.99999)
+    return report
+
+
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
-    report = st.query_params.get("writes", "")
+    report = _requested_report()
     stored: Mapping[str, Any] = (
         console.client.jobs.read(identity) if identity else new_job_document(report, console)
     )
-    draft = draft_of(f"job_{identity}{report}", stored)
+    draft = draft_of(f"job_{identity}{''.join(map(str, report.values()))}", stored)
     base = draft.base
     if not identity and not report and describes_existing_job():
         with header("Change a job"):

@@ -10,7 +10,7 @@ from pages.jobs.job_defaults import NEW_JOB
 from pages.jobs.natural_language import described_job
 
 
-def new_job_document(report: str, console: Console) -> dict[str, Any]:
+def new_job_document(report: Mapping[str, Any], console: Console) -> dict[str, Any]:
     """Return the initial document of a new job. A report job runs every Monday morning."""
     new = {
         **NEW_JOB,
@@ -19,12 +19,12 @@ def new_job_document(report: str, console: Console) -> dict[str, Any]:
     }
     if not report:
         return _apply_suggested_fields(new, described_job())
-    order = {"dispatch": {"type": "report", "report": {"kind": report}}}
+    order = {"dispatch": {"type": "report", "report": dict(report)}}
     begun = {key: value for key, value in new.items() if key != "webhook"}
     return {
         **begun,
         **order,
-        "name": f"{report}-report",
+        "name": f"{report['kind'].rpartition('/')[2]}-report",
         "schedule": "0 7 * * MON",
     }
 

@@ -12,7 +12,6 @@ from app.console.widgets.format import plain
 from engine.core.english import counted
 
 DEMO_TAG: Final = "chronos-demo:true"
-JOBS_MAX: Final = 200
 TOUR_TAG: Final = "demo-tour"
 """The tag of the demo company's jobs that the tour leads to."""
 
@@ -57,8 +56,9 @@ def _tour(console: Console, job_ids: dict[str, str]) -> Iterator[tuple[str, str,
 
 def confirm_removal(console: Console) -> None:
     """Ask for confirmation, and then remove the demo."""
-    st.markdown("This deletes the jobs and resources that the demo created, and no others.")
-    _history_notice(console)
+    st.markdown("This deletes the demo's jobs, their runs and its resources, and nothing else.")
+    if not console.may("admin:cluster"):
+        st.warning("The runs will stay, because only an administrator may delete history.")
     if not st.button("Remove", type="primary", icon=":material/delete_sweep:"):
         return
     cleared = console.carry_out(
@@ -66,27 +66,10 @@ def confirm_removal(console: Console) -> None:
     )
     if cleared is None:
         return
-    message = f"Demo removed: {counted(cleared['deleted'], 'job')} deleted. Its past runs are kept."
+    message = f"Demo removed: {counted(cleared['deleted'], 'job')} deleted."
+    if cleared["history"] == "stays":
+        message += " Its past runs are kept."
     if in_use := cleared.get("in_use"):
         message += f" Kept because you use them: {plain(', '.join(in_use))}."
     console.flash(message)
     st.rerun()
-
-
-def _history_notice(console: Console) -> None:
-    """Say that the demo's runs are not deleted, and show the settings that delete them."""
-    st.warning(
-        "**The demo's runs are not deleted.** They stay in Runs and SQL, and still count in "
-        "Overview, reports and costs. By default, history is kept forever.",
-        icon=":material/history:",
-    )
-    jobs = console.client.jobs.list(tag=[DEMO_TAG], limit=JOBS_MAX).first()["jobs"]
-    namespaces = sorted({job["namespace"] for job in jobs})
-    rules = "".join(f"\n      - {{namespace: {name}, keep: 1d}}" for name in namespaces)
-    with st.expander("How to delete the runs"):
-        st.markdown("Add these rules to the configuration file of every node, and restart it:")
-        st.code(f"history:\n  retention:\n    rules:{rules}", language="yaml")
-        st.caption(
-            "The runs are deleted within about two days, unless a legal hold covers them. The "
-            "rules also delete the runs of your own jobs in these namespaces."
-        )

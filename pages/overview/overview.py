@@ -97,6 +97,8 @@ def _live(console: Console, window: str) -> None:
         unreachable(error)
         return
     _feature_links(console)
+    if notice := data.get("notice"):
+        st.warning(notice, icon=":material/history:")
     _cards(console, data, window, now)
     left, right = st.columns([2.2, 1])
     with left:
@@ -116,7 +118,9 @@ def _executions(console: Console, board: types.Timeline, window: str) -> None:
     """Show recent runs with one lane per job. A bar for many runs opens the timeline."""
     lanes, total = len(board["lanes"]), board["lanes_total"]
     lanes_note = (
-        f"{lanes} of the {total} jobs with runs, failures first · " if total > lanes else ""
+        f"{lanes} of the {total} jobs and steps with runs, failures first · "
+        if total > lanes
+        else ""
     )
     with card("Runs", f"{lanes_note}last {window} · click a bar to open it", key="timeline"):
         if not lanes:
@@ -146,14 +150,14 @@ def _cards(console: Console, data: types.Overview, window: str, now: datetime) -
     """Show the five key metrics, each with a link to its details."""
     series = charts.trim_leading_empty_buckets(data["series"])
     counts, lateness = data["counts"], data["lateness_ms"]
-    missed = data.get("missed", 0)
+    failures, missed = data.get("failures", counts["failed"]), data.get("missed", 0)
     row = st.columns(5)
     with row[0], _number("success"):
         _metric(
             "Success rate",
             percent(data["success_rate"]),
-            f"{counts['failed']} failed" + (f", {missed} missed" if missed else ""),
-            color="red" if counts["failed"] or missed else "gray",
+            f"{failures} failed" + (f", {missed} missed" if missed else ""),
+            color="red" if failures or missed else "gray",
             bars=[bucket["failed"] for bucket in series],
         )
         since = clock((now - SPANS[window]).isoformat(), console.zone)
@@ -164,7 +168,7 @@ def _cards(console: Console, data: types.Overview, window: str, now: datetime) -
         _metric(
             "Runs / min",
             f"{data['runs_per_minute']:.1f}",
-            f"{sum(counts.values())} in {window}",
+            f"{sum(counts.values()) - counts['skipped']} in {window}",
             bars=[bucket["success"] + bucket["failed"] for bucket in series],
         )
         console.link("All runs", "executions")

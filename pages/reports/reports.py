@@ -1,4 +1,4 @@
-"""Console page for viewing and downloading operations, reliability and capacity reports."""
+"""Console page for viewing reports as dashboards, and for downloading and scheduling them."""
 
 from __future__ import annotations
 
@@ -8,12 +8,14 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo
 
+import msgspec
 import orjson
 import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
-from analytics.charts.units import milliseconds
+from analytics.reports.document import Report
+from analytics.reports.wording import format_cell, scope_text
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
@@ -21,16 +23,22 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.resource_form import (
+    ResourceForm,
+    edit_link,
+    is_form_open,
+    new_resource_button,
+)
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
 from app.features.reports.downloads import generate_report, written_report
-from engine.core.clock import SystemClock, to_datetime
+from engine.core.clock import SECOND_US, SystemClock, to_datetime
 from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("Reports", ":material/summarize:", 0, "Reports")
+PAGE = Page("Reports", ":material/summarize:", 0, "Reports", kinds=("report",))
 FORMS = {
     "html": ("HTML", "html", "text/html"),
     "pdf": ("PDF", "pdf", "application/pdf"),
@@ -44,11 +52,17 @@ CREATE, SCHEDULED = "Create", "Scheduled"
 FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
 """The URL parameter and value with which earlier releases opened the Scheduled tab."""
 CHOSEN = "report_written"
+NUMBER_FORMATS = {"number": "%.1f", "ms": "%.2f", "money": "dollar"}
+CREATED = "report_created"
+BUTTONS_MAX = 6
+"""More reports than this are offered in a list."""
+LIVE_US = 60 * SECOND_US
 
 
 def render(console: Console) -> None:
     with header("Reports"):
         console.link("Create a report from an SQL query", "sql")
+        new_resource_button(console, "report", "New report", _report_form)
     if st.query_params.pop(FORMER_TAB, None) == FORMER_SCHEDULED:
         st.session_state[TAB] = SCHEDULED
     create, scheduled = st.tabs([CREATE, SCHEDULED], key=TAB, bind="query-params")
@@ -60,30 +74,77 @@ def render(console: Console) -> None:
             _on_demand_report(console)
 
 
+def _report_form(form: ResourceForm) -> None:
+    """Ask for a new report's name and queries."""
+    form.show({"name": {}, "title": {}, "namespace": {}}, required=("name",))
+    namespace = form.typed("namespace", form.console.default_namespace_for("query:update"))
+    titles = {
+        query["name"]: f"{query['title']} ({query['name']})"
+        for query in form.console.client.queries.list()["queries"]
+        if query["built_in"] or query["namespace"] == namespace
+    }
+    queries = st.multiselect("Saved queries, in order", [*titles], format_func=titles.__getitem__)
+    if form.submit_button("Create"):
+        if not queries:
+            form.reject(("", "Choose at least one saved query."))
+        saved = form.save({**form.values(), "queries": queries})
+        st.session_state[CREATED] = f"{saved['namespace']}/{saved['name']}"
+        form.close()
+
+
 def _on_demand_report(console: Console) -> None:
     kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
-    with st.container(horizontal=True, horizontal_alignment="distribute"):
-        kind = st.segmented_control(
-            "Report",
-            list(kinds),
-            format_func=lambda name: kinds[name]["title"],
-            default="weekly",
-            required=True,
-            label_visibility="collapsed",
-            key="report",
-            bind="query-params",
-        )
-        if st.button("Schedule report", icon=":material/schedule:"):
-            console.go("editor", writes=kind)
+    names = sorted(kinds, key=lambda name: (name != "weekly", "/" in name))
+    options: dict[str, Any] = {
+        "format_func": lambda name: (
+            kinds[name]["title"] + f" ({name.partition('/')[0]})" * ("/" in name)
+        ),
+        "label_visibility": "collapsed",
+        "key": "report",
+        "bind": "query-params",
+    }
+    if (created := st.session_state.pop(CREATED, None)) in kinds:
+        st.session_state["report"] = created
+    top = st.container(horizontal=True, horizontal_alignment="distribute")
+    if len(names) > BUTTONS_MAX:
+        kind = top.selectbox("Report", names, width=420, **options)
+    else:
+        kind = top.segmented_control("Report", names, default="weekly", required=True, **options)
     st.caption(plain(kinds[kind]["explanation"]))
-    params = _parameters(console, kind)
+    params, days = _parameters(console, kind)
+    if top.button("Schedule report", icon=":material/schedule:"):
+        chosen = {
+            f"report_{name}": str(params.get(name) or "")
+            for name in ("namespace", "job", "tag", "slo")
+        }
+        console.go(
+            "editor", writes=kind, report_span=f"{days}d", **{k: v for k, v in chosen.items() if v}
+        )
+    if "/" in kind:
+        edit_link(console, "report", kind)
+    is_live = st.session_state.get("report_live", False) and not is_form_open()
+    st.fragment(_dashboard, run_every=LIVE_US / SECOND_US if is_live else None)(
+        console, kind, params, days
+    )
+
+
+def _dashboard(console: Console, kind: str, params: dict[str, Any], days: int) -> None:
+    """Show a report. One without a fixed period covers the days up to now, or up to midnight."""
+    now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
+    is_live = st.session_state.get("report_live", False)
+    if "to" not in params:
+        since, until = now - timedelta(days=days), now
+        if kind == "weekly" and not is_live:
+            today = now.astimezone(ZoneInfo(console.zone)).date()
+            since, until = (_midnight(today - timedelta(back), console.zone) for back in (days, 0))
+        params = params | {"from": since.isoformat(), "to": until.isoformat()}
     fetch = partial(generate_report, console.client, kind, params)
     try:
-        document = _cached_report((console.client.url, kind, params), fetch)
+        document = _cached_report((console.client.url, kind, params, now), fetch)
     except ApiError as error:
         show_error(error)
         return
-    _downloads(f"chronos-{kind}", fetch)
+    _downloads(f"chronos-{kind.replace('/', '-')}", fetch)
     _preview(document)
 
 
@@ -105,6 +166,7 @@ def _scheduled_reports(console: Console) -> None:
             "Report": [report["title"] for report in reports],
             "Job": [report["job"] for report in reports],
             "End of period": [clock(report["until"], console.zone) for report in reports],
+            "Sent to": [report.get("sent_to", "") for report in reports],
             "Summary": [report["summary"] for report in reports],
         }
     )
@@ -131,12 +193,12 @@ def _scheduled_reports(console: Console) -> None:
     except ApiError as error:
         show_error(error)
         return
-    _downloads(f"chronos-{report['kind']}", fetch)
+    _downloads(f"chronos-{report['kind'].replace('/', '-')}", fetch)
     _preview(document)
 
 
 def _cached_report(cache_key: object, fetch: Callable[[str], bytes]) -> types.ReportDocument:
-    """Return the report, cached by request because the node starts a process for each."""
+    """Return the report, cached by request because it runs several queries."""
     cached = st.session_state.get("report_cache")
     if cached is None or cached[0] != cache_key:
         with st.spinner("Generating the report"):
@@ -146,29 +208,24 @@ def _cached_report(cache_key: object, fetch: Callable[[str], bytes]) -> types.Re
     return document
 
 
-def _parameters(console: Console, kind: str) -> dict[str, Any]:
-    now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
+def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], int]:
+    """Show the filters, and return them with the period's length in days."""
+    params: dict[str, Any] = {"zone": console.zone, "namespace": console.namespace}
     with st.container(horizontal=True, vertical_alignment="bottom"):
         span = st.selectbox(
             "Period", list(SPANS), key="report_span", bind="query-params", width=180
         )
-        since, until = now - timedelta(days=SPANS[span]), now
-        if not SPANS[span]:
-            since, until = _days(console.zone, now)
+        if not (days := SPANS[span]):
+            since, until = _days(console.zone, to_datetime(SystemClock().now_us()))
+            params |= {"from": since.isoformat(), "to": until.isoformat()}
+            days = round((until - since) / timedelta(days=1))
         job = st.text_input(
             "Job", key="report_job", bind="query-params", placeholder="namespace/name", width=220
         )
         tag = st.text_input(
             "Tag", key="report_tag", bind="query-params", placeholder="team:payments", width=180
         )
-        params: dict[str, Any] = {
-            "from": since.isoformat(),
-            "to": until.isoformat(),
-            "zone": console.zone,
-            "namespace": console.namespace,
-            "job": job.strip(),
-            "tag": tag.strip(),
-        }
+        params |= {"job": job.strip(), "tag": tag.strip()}
         if kind == "reliability":
             goal = st.number_input(
                 *("SLO (%)", 50.0, 99.999, 99.0, 0.1),
@@ -176,8 +233,14 @@ def _parameters(console: Console, kind: str) -> dict[str, Any]:
                 bind="query-params",
                 width=140,
             )
-            params["slo"] = goal / 100
-    return params
+            params["slo"] = round(goal / 100, 7)
+        st.toggle(
+            "Live",
+            key="report_live",
+            bind="query-params",
+            help="Include today, and refresh every minute.",
+        )
+    return params, days
 
 
 def _days(zone: str, now: datetime) -> tuple[datetime, datetime]:
@@ -208,48 +271,36 @@ def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
 
 
 def _preview(document: types.ReportDocument) -> None:
-    zone = document["zone"]
     with card(document["title"], "", key="report"):
-        since, until = clock(document["since"], zone), clock(document["until"], zone)
-        st.caption(plain(f"{since} to {until}, with days and hours in {zone}"))
+        st.caption(plain(scope_text(msgspec.convert(document, Report))))
         st.markdown(plain(document["summary"]))
-        for column, figure in zip(
-            st.columns(len(document["figures"])), document["figures"], strict=True
-        ):
+        columns = st.columns(len(document["figures"])) if document["figures"] else []
+        for column, figure in zip(columns, document["figures"], strict=True):
             with column:
                 st.metric(
-                    figure["title"],
-                    _format_value(figure["value"], figure["unit"]),
-                    help=figure["note"],
+                    plain(figure["title"]), plain(format_cell(figure["value"], figure["unit"]))
                 )
                 st.caption(plain(figure["note"]))
     for number, section in enumerate(document["sections"]):
         with card(section["title"], "", key=f"report_section_{number}"):
             for text in section["prose"]:
                 st.markdown(plain(text))
-            for chart in section["charts"]:
+            for index, chart in enumerate(section["charts"]):
                 if chart["labels"]:
                     st.caption(plain(chart["title"]))
                     alt_text = descriptions.report_chart(chart)
                     explore(
-                        figures.report_chart(chart), key=f"report_{chart['title']}", alt=alt_text
+                        figures.report_chart(chart),
+                        key=f"report_chart_{number}_{index}",
+                        alt=alt_text,
                     )
             for table in section["tables"]:
-                _table(table)
+                _table(table, section["title"])
 
 
-def _format_value(value: Any, unit: str) -> str:
-    if value is None:
-        return "-"
-    if unit == "share":
-        return f"{value * 100:.2f} %"
-    if unit == "ms":
-        return milliseconds(value)
-    return f"{value:,.2f}" if unit == "number" else f"{value:,}"
-
-
-def _table(table: dict[str, Any]) -> None:
-    st.caption(plain(table["title"]))
+def _table(table: dict[str, Any], heading: str) -> None:
+    if table["title"] != heading:
+        st.caption(plain(table["title"]))
     if not table["rows"]:
         st.caption("None in this period.")
         return
@@ -258,15 +309,20 @@ def _table(table: dict[str, Any]) -> None:
         title, unit = column["title"], column["unit"]
         if unit == "share":
             looks[column["name"]] = st.column_config.NumberColumn(title, format="percent")
-        elif unit in ("number", "ms"):
-            named = f"{title} (ms)" if unit == "ms" else title
-            looks[column["name"]] = st.column_config.NumberColumn(named, format="%.1f")
+        elif unit in NUMBER_FORMATS:
+            named = f"{title} (s)" if unit == "ms" else title
+            looks[column["name"]] = st.column_config.NumberColumn(
+                named, format=NUMBER_FORMATS[unit]
+            )
         else:
             looks[column["name"]] = st.column_config.Column(title)
     frame = pd.DataFrame(table["rows"], columns=[column["name"] for column in table["columns"]])
+    for name in (column["name"] for column in table["columns"] if column["unit"] == "ms"):
+        frame[name] = frame[name].astype(float) / 1000
     st.dataframe(
         frame,
-        key=f"report_{table['name']}",
+        placeholder="-",
+        key=f"report_table_{table['name']}",
         hide_index=True,
         column_config=looks,
         alt=f"{table['title']}, {counted(len(frame), 'row')}",

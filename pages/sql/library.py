@@ -37,12 +37,22 @@ SAMPLES: Final = (
 SAMPLES_PER_ROW: Final = 3
 
 
+def ref_of(query: types.Query) -> str:
+    """Return a query as `namespace/name`, or the name of a built-in one."""
+    return query["name"] if query["built_in"] else f"{query['namespace']}/{query['name']}"
+
+
+def find(saved: Mapping[str, types.Query], ref: str) -> types.Query | None:
+    """Return the query that a link names, with or without its namespace."""
+    return saved.get(ref) or next((q for q in saved.values() if q["name"] == ref), None)
+
+
 def open_query(query: types.Query) -> None:
     """Load a saved query into the editor with its default parameters, and run it."""
     state = st.session_state
-    state[TEXT], state[FILLED_WITH] = query["sql"], query["name"]
+    state[TEXT], state[FILLED_WITH] = query["sql"], ref_of(query)
     state[TAB], state[RUN_NOW] = EDITOR, True
-    st.query_params[QUERY] = query["name"]
+    st.query_params[QUERY] = ref_of(query)
     st.query_params.pop(LINK, None)
     for parameter in query["parameters"]:
         name = parameter["name"]
@@ -96,15 +106,18 @@ def _rows(console: Console, queries: list[types.Query], search: str) -> None:
                 _open_button(query)
             st.caption(plain(query["description"]), width="stretch")
             if not query["built_in"]:
-                st.caption(plain(f"{query['namespace']}/{query['name']}"), width="content")
-                if st.button("Delete", key=f"delete_{query['name']}", type="tertiary"):
-                    _delete_dialog(console, query["name"])
+                ref = ref_of(query)
+                st.caption(plain(ref), width="content")
+                if st.button("Schedule", key=f"schedule_{ref}", type="tertiary"):
+                    console.go("editor", writes=ref, report_namespace=query["namespace"])
+                if st.button("Delete", key=f"delete_{ref}", type="tertiary"):
+                    _delete_dialog(console, ref)
 
 
 def _open_button(query: types.Query) -> None:
     st.button(
         f"**{plain(query['title'] or query['name'])}**",
-        key=f"open_{query['name']}",
+        key=f"open_{ref_of(query)}",
         icon=":material/play_arrow:",
         type="tertiary",
         on_click=open_query,
@@ -150,14 +163,17 @@ def save_dialog(
     }
     if editable and editable["name"] == name:
         document["namespace"], document["chart"] = editable["namespace"], chart or editable["chart"]
-        write = partial(console.client.queries.update, name, if_match=editable["version"])
+        document["columns"] = editable.get("columns", [])
+        write = partial(
+            console.client.queries.update, ref_of(editable), if_match=editable["version"]
+        )
     else:
         write = partial(console.client.queries.create)
     saved = console.carry_out(
         "save_query", lambda key: write(document, idempotency_key=key), f"{plain(name)} saved"
     )
     if saved is not None:
-        st.session_state[FILLED_WITH] = st.query_params[QUERY] = name
+        st.session_state[FILLED_WITH] = st.query_params[QUERY] = ref_of(saved)
         st.rerun()
 
 

@@ -59,6 +59,8 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
                 "`chronosctl sql --file` for larger results.",
                 icon=":material/warning:",
             )
+        if notice := result.get("notice"):
+            st.warning(notice, icon=":material/history:")
         _rows(console, table)
         st.caption(_freshness(result["as_of"], console.zone))
         query["shown_chart"] = _chart(table, columns, query)

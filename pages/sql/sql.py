@@ -26,7 +26,7 @@ from pages.sql.tables import describe_tables, table_browser
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAGE = Page("SQL", ":material/database:", 0, "SQL")
+PAGE = Page("SQL", ":material/database:", 0, "SQL", kinds=("query",))
 ROWS_MAX: Final = 500
 RECENT_MAX: Final = 5
 TYPES: Final = ["auto", "text", "integer", "double", "boolean", "timestamp", "date"]
@@ -47,7 +47,7 @@ def render(console: Console) -> None:
     editor_tab, saved_tab = st.tabs(
         [library.EDITOR, library.SAVED], key=library.TAB, bind="query-params"
     )
-    saved = {query["name"]: query for query in console.client.queries.list()["queries"]}
+    saved = {library.ref_of(query): query for query in console.client.queries.list()["queries"]}
     if saved_tab.open:
         with saved_tab:
             library.saved_queries(console, saved)
@@ -61,7 +61,7 @@ def _editor_tab(console: Console, saved: Mapping[str, types.Query]) -> None:
     with left:
         with st.container(gap="xsmall"):
             _ask(console)
-            query = saved.get(st.query_params.get(QUERY, ""))
+            query = library.find(saved, st.query_params.get(QUERY, ""))
             _fill(query)
             if query:
                 title = plain(query["title"] or query["name"])
@@ -90,8 +90,8 @@ def _fill(query: types.Query | None) -> None:
     A saved query is also run. SQL from the URL is not, since anyone can write such a link.
     """
     linked = st.query_params.get(LINK)
-    if query and st.session_state.get(FILLED_WITH) != query["name"]:
-        st.session_state[FILLED_WITH] = query["name"]
+    if query and st.session_state.get(FILLED_WITH) != st.query_params[QUERY]:
+        st.session_state[FILLED_WITH] = st.query_params[QUERY]
         st.session_state[TEXT] = query["sql"]
         st.session_state[library.RUN_NOW] = not linked
     if linked and st.session_state.get(LINKED) != linked:

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 from typing import Final
 
 import duckdb
 
+from engine.history.export.manifest import FOLDER
 from engine.history.export.segments import segment_path
 from engine.history.storage.database import ROW_GROUP_SIZE
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
@@ -95,6 +97,7 @@ def write_history(
         _write(db, data_dir / "export", ATTEMPTS, _ATTEMPT.format(execution=execution))
         db.execute("DELETE FROM h.derived")  # it was derived without the new rows
         db.execute("CHECKPOINT h")
+    shutil.rmtree(data_dir / FOLDER, ignore_errors=True)  # the node then adopts the new files
 
 
 def _url(job: dict[str, object]) -> str:

@@ -106,7 +106,7 @@ class Api:
 
     def _add_group(self, group: str, operations: list[tuple[str, str, Schema]]) -> None:
         paths = {path for _, path, _ in operations}
-        is_kind = f"/api/v1/{group}/{{ref}}/-/versions" in paths
+        is_kind = {f"/api/v1/{group}/{{ref}}", f"/api/v1/{group}/{{ref}}/-/versions"} <= paths
         if is_kind:
             self.kinds.append(self._kind(group, operations))
             operations = [

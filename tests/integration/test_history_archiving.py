@@ -15,9 +15,9 @@ from engine.core.clock import DAY_US, SystemClock
 from engine.core.errors import CorruptData, NotReady
 from engine.history.queries.history import Queries
 from engine.history.retention.cold_archive import (
-    archived_days,
     days_to_archive,
     delete_archived_day,
+    marked_days,
     write_day,
 )
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, Day
@@ -102,7 +102,7 @@ def test_every_node_reads_the_days_that_one_node_archived(nodes: Make, tmp_path:
         assert attempts(node) == before // DAYS
         assert [detail(node, index) for index in everything] == [1] * len(everything)
         with node.cursor() as db:
-            assert archived_days(db) == {day.day for day in days}
+            assert marked_days(db) == {day.day for day in days}
             assert days_to_archive(db, NOON + DAY_US) == []
 
 
@@ -121,7 +121,7 @@ def test_a_node_deletes_a_day_only_if_the_archive_has_all_its_attempts(
 def test_expired_attempts_are_deleted_unless_under_legal_hold(nodes: Make, tmp_path: Path) -> None:
     node = nodes(range(2, LAST + 1))
     (day, _) = archive_days(node, tmp_path / "depot")
-    node.retention = Retention(days=1, rules=(Rule(days=None, namespace="nowhere"),))
+    node.node_retention = Retention(days=1, rules=(Rule(days=None, namespace="nowhere"),))
     now = NOON + 5 * DAY_US
     going = node.export_dir / "going"
     assert retention_digest(node.retention, NOTHING_HELD, NOON, day) == ""

@@ -10,8 +10,9 @@ import pytest
 from engine.core.clock import SystemClock
 from engine.history.export import reader
 from engine.history.export.exporter import MERGE_AT, Exporter, export_progress
+from engine.history.export.manifest import live_paths
 from engine.history.export.reader import SegmentReader
-from engine.history.export.segments import day_folders, live_paths
+from engine.history.export.segments import day_folders
 from engine.history.storage.schema import STORED
 from engine.history.store import History
 from tests.engine.history.events import NOON, CurrentJobs, begun, committed, ended, story

@@ -69,6 +69,9 @@ def test_an_empty_history_returns_complete_empty_results(history: History) -> No
     }
     assert overview == {
         "counts": {"success": 0, "failed": 0, "skipped": 0, "cancelled": 0, "unknown": 0},
+        "runs": 0,
+        "failures": 0,
+        "notice": "",
         "runs_per_minute": 0.0,
         "missed": 0,
         "success_rate": None,

@@ -153,7 +153,7 @@ def test_jobs_and_namespaces_can_have_their_own_retention(stores: Any, tmp_path:
     assert [job for _, job, _ in retained].count("job_1") == DAYS
     assert [job for _, job, _ in retained].count("job_2") == 2
     assert read(history.export_dir, "executions") == retained
-    history.retention = Retention(days=3, archive=archive)
+    history.node_retention = Retention(days=3, archive=archive)
     exporter.prune()
     retained = stored(history, "executions")
     assert len(retained) == 4 + 2
@@ -356,7 +356,7 @@ def test_a_workflow_run_in_progress_keeps_its_steps(project):
 @pytest.mark.slow
 def test_a_rule_for_a_workflow_applies_to_its_steps(project):
     history, exporter = project(workflow_run())
-    history.retention = Retention(days=1, rules=(Rule(days=None, job="ops/backup-1"),))
+    history.node_retention = Retention(days=1, rules=(Rule(days=None, job="ops/backup-1"),))
     exporter.prune()
     assert column(history, "SELECT id FROM executions ORDER BY id") == ["outer", "outer-step"]
     assert column(history, "SELECT run_id FROM workflow_steps") == ["outer", "outer"]

@@ -16,6 +16,7 @@ from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
 from engine.history.export.exporter import Exporter
 from engine.history.sandbox.pool import SqlSandbox
+from engine.history.storage.views import published_schema
 from engine.history.store import History
 from tests.engine.history.events import CurrentJobs, committed, ended, story
 
@@ -54,7 +55,7 @@ def hasty(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
 
 
 def test_every_published_table_returns_the_columns_of_its_schema(sandbox: SqlSandbox) -> None:
-    for table in sandbox.schema():
+    for table in published_schema():
         result = sandbox.query(f"SELECT * FROM {table['name']}", 1000)
         expected = [{"name": c["name"], "type": c["type"]} for c in table["columns"]]
         assert result.columns == expected
@@ -65,7 +66,7 @@ def test_every_published_table_returns_the_columns_of_its_schema(sandbox: SqlSan
 def test_tables_without_any_segment_are_empty_tables(tmp_path: Path) -> None:
     sandbox = SqlSandbox(tmp_path, seconds_max=60.0)
     try:
-        for table in sandbox.schema():
+        for table in published_schema():
             result = sandbox.query(f"SELECT * FROM {table['name']}", 10)
             assert [c["name"] for c in result.columns] == [c["name"] for c in table["columns"]]
             assert result.rows == []

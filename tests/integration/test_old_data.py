@@ -146,6 +146,7 @@ def check_responses(node: Node, recorded: dict[str, Any]) -> None:
         "incident_id": "inc_none",
         "framework": "soc2",
         "form": "crontab",
+        "extension": "csv",
     }
     names = {"calendars": "office", "queries": "slowest", "templates": "sales-digest"}
     succeeded = 0

@@ -16,6 +16,7 @@ from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import Exporter
 from engine.history.sandbox.pool import SqlSandbox
 from engine.history.storage.sqlfiles import sql
+from engine.history.storage.views import published_schema
 from engine.history.store import History
 from tests.engine.history.events import CurrentJobs, story
 
@@ -57,7 +58,7 @@ def plain(export_dir, sandbox):
     """An unrestricted DuckDB with views over the exported files."""
     with closing(duckdb.connect(config={"threads": "1"})) as db:
         db.execute("SET TimeZone='UTC'")
-        for table in (table for table in sandbox.schema() if "definition" not in table):
+        for table in (table for table in published_schema() if "definition" not in table):
             columns = ", ".join(
                 f'"{c["name"]}"::{c["type"]} "{c["name"]}"' for c in table["columns"]
             )

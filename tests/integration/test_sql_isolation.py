@@ -14,8 +14,11 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.guard.visibility import Visibility
 from engine.history.export.segments import segment_path
 from engine.history.sandbox.pool import SqlSandbox
+from engine.history.sandbox.protocol import QueryRequest
 from engine.history.sandbox.published import PublishedTables
+from engine.history.sandbox.validation import ValidatedQuery
 from engine.history.storage.schema import JOBS, STEPS, STORED
+from engine.history.storage.views import COMPUTED, published_schema
 from tests.engine.history.events import NOON, SECOND
 from tests.kit.cluster import wait_for
 
@@ -31,6 +34,7 @@ FAILING = [
 ]
 SUCCEEDING = [
     *(f"SELECT * FROM {table.name}" for table in (*TABLES, STEPS)),
+    *(f"SUMMARIZE {view}" for view in ("runs", "step_runs", "anomalies")),
     COUNT,
     "SELECT stats(response), stats(job_name) FROM executions LIMIT 1",
     "SELECT view_name, column_count FROM duckdb_views WHERE NOT internal ORDER BY 1",
@@ -93,6 +97,12 @@ def export(folder, *, with_hidden):
                 pq.write_table(pa.Table.from_pylist(rows, table.arrow), path)
 
 
+def database(tables, conditions):
+    query = ValidatedQuery("", frozenset(conditions), False, frozenset(), True)
+    hidden = {table: rows for table, rows in conditions.items() if rows != "true"}
+    return tables.database(query, QueryRequest(sql="", limit=1, hidden=hidden))
+
+
 def without_times(node):
     return node | {"time_ms": None, "children": [*map(without_times, node["children"])]}
 
@@ -136,11 +146,12 @@ def test_hidden_rows_change_nothing(sandbox, without_hidden, sql):
 
 
 def test_a_restricted_caller_gets_the_documented_columns_and_its_own_rows(sandbox, without_hidden):
-    for table in sandbox.schema():
-        observed = without_hidden[f"SELECT * FROM {table['name']}"]
+    for table in (table for table in published_schema() if table["name"] not in COMPUTED):
+        observed = observe(sandbox, f"SELECT * FROM {table['name']}")
         columns = [{"name": column["name"], "type": column["type"]} for column in table["columns"]]
         assert observed["columns"] == columns
-        assert len(observed["rows"]) == (0 if table["name"] == "incidents" else 3)
+        is_empty = table["name"] in {"incidents", "step_runs"}
+        assert len(observed["rows"]) == (0 if is_empty else 3)
 
 
 def test_the_previous_caller_changes_nothing(sandbox, without_hidden):
@@ -156,7 +167,7 @@ def test_a_plan_does_not_depend_on_hidden_rows(tmp_path):
         conditions = {"executions": only("beta").rows("executions")}
         for with_hidden in (False, True):
             export(tmp_path, with_hidden=with_hidden)
-            with tables.database(frozenset(conditions), conditions) as (cursor, _):
+            with database(tables, conditions) as (cursor, _):
                 plans.append(cursor.execute("EXPLAIN FROM executions WHERE fires > 9").fetchall())
     assert plans[0] == plans[1]
 
@@ -167,7 +178,7 @@ def test_the_database_of_a_query_reaches_no_other_file(folder, without_hidden, c
     path = f"{folder}/executions/d=2026-11-25/seg-000000000001-000000000009.parquet"
     with (
         closing(PublishedTables(folder, 120.0, 256)) as tables,
-        tables.database(frozenset({"jobs"}), {"jobs": condition}) as (cursor, _),
+        database(tables, {"jobs": condition}) as (cursor, _),
     ):
         for sql in (
             "SELECT sql FROM duckdb_views()",
@@ -196,9 +207,11 @@ def test_the_database_of_a_query_reaches_no_other_file(folder, without_hidden, c
                 cursor.execute(sql).fetchall()
 
 
-def test_a_query_leaves_nothing_for_the_next(sandbox, without_hidden):
-    sandbox.query("EXPLAIN ANALYZE CREATE TABLE stolen AS FROM executions", 1)
-    assert "does not exist" in observe(sandbox, "FROM stolen")["error"]
+def test_a_query_leaves_nothing_for_the_next(folder, without_hidden):
+    with closing(PublishedTables(folder, 120.0, 256)) as tables:
+        for _ in range(2):
+            with database(tables, {"jobs": "true"}) as (cursor, _):
+                assert cursor.execute("CREATE TABLE copied AS FROM jobs").fetchall() == [(12,)]
 
 
 def test_a_running_query_belongs_to_its_caller(sandbox):

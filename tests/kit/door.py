@@ -18,7 +18,7 @@ from app.auth.audit_events import AccessAuditor, on_forbidden
 from app.auth.callers import Callers
 from app.auth.owners import Owners
 from app.auth.sessions import Sessions
-from app.config.component_settings import http_settings
+from app.config.component_settings import http_settings, retention
 from app.config.load import Config, load_config
 from app.features.audit.wiring import audit_verifier, legal_holds
 from app.features.notifications.wiring import sender
@@ -48,6 +48,7 @@ from engine.dispatch.worker import Worker
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.history import Queries
 from engine.history.queries.run_contexts import contexts_of
+from engine.history.retention.policy import retention_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
@@ -123,6 +124,8 @@ class Door:
         self.history = LazyHistory(data_dir, node="chronos-1", clock=self.clock)
         self.replica = Replica(watermark=lambda: self.history.watermark, on_gap=lambda *_: None)
         self.replica.subscribe(self.history.project)
+        view = self.replica.view
+        self.history.cluster_retention = lambda: retention_of(view.resource("retention//default"))
         self.store = LogStore(self.replica, self.clock)
         self.live = LiveHub(self.replica.view.job)
         self.replica.subscribe(self.live.on_committed)
@@ -163,7 +166,9 @@ class Door:
         self.vaults = opener.vaults
         sessions = Sessions(self.keyring, self.clock)
         callers = Callers(self.config.auth, self.store, self.clock, sessions)
+        self.history.node_retention = retention(self.config)
         self.context = NodeContext(
+            sandbox=self.sandbox,
             config=self.config,
             clock=self.clock,
             store=self.store,
@@ -208,7 +213,7 @@ class Door:
             ),
             hooks=hooks,
         )
-        self.services = create_services(self.context, self.sandbox)
+        self.services = self.context.get(create_services)
         self.run_metrics = self.services.run_metrics
         self.replica.subscribe(self.run_metrics.on_committed)
         set_up_features(self.context)

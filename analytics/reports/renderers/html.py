@@ -24,7 +24,7 @@ font:15px/1.5 system-ui,-apple-system,"Segoe UI",sans-serif}
 main{max-width:1040px;margin:0 auto;padding:40px 24px 64px}h1{font-size:28px;margin:0 0 4px}
 h2{font-size:19px;margin:40px 0 8px}h3,figcaption{font-size:14px;margin:20px 0 8px;
 color:var(--grey);font-weight:600}p{margin:0 0 8px}.meta{color:var(--grey);margin-bottom:16px}
-.lead{font-size:17px}.figures{display:grid;grid-template-columns:repeat(4,1fr);gap:12px;
+.lead{font-size:17px}.figures{display:grid;grid-template-columns:repeat(auto-fit,minmax(170px,1fr));gap:12px;
 margin:24px 0}.figure{background:var(--soft);border:1px solid var(--line);border-radius:10px;
 padding:14px 16px}.figure b{display:block;font-size:24px;font-variant-numeric:tabular-nums}
 .figure span{color:var(--grey);font-size:13px}.wide{overflow-x:auto}

@@ -3,45 +3,56 @@
 from __future__ import annotations
 
 import io
-from html import escape
+import textwrap
 from typing import Any, Final
 
 from reportlab.lib.pagesizes import A4
-from reportlab.lib.styles import ParagraphStyle, getSampleStyleSheet
+from reportlab.lib.styles import ParagraphStyle
 from reportlab.lib.units import mm
 from reportlab.pdfgen.canvas import Canvas
 from reportlab.platypus import (
+    CondPageBreak,
     Flowable,
     Paragraph,
-    Preformatted,
     SimpleDocTemplate,
     Spacer,
     TableStyle,
+    XPreformatted,
 )
 from reportlab.platypus import Table as Grid
 
 from analytics.reports.document import Report, Section, Table
-from analytics.reports.renderers.pdf_chart import GREY, RULE, chart_drawing, printable
+from analytics.reports.renderers.pdf_chart import GREY, RULE, chart_drawing
+from analytics.reports.renderers.pdf_text import (
+    BOLD,
+    MISSING,
+    MONOSPACE,
+    REGULAR,
+    font_runs,
+    markup,
+    register_fonts,
+)
 from analytics.reports.wording import empty_table_text, format_cell, scope_text
 
 CONTENT_WIDTH: Final = A4[0] - 36 * mm
 COLUMNS_MAX: Final = 10
 """The columns that fit on a page. A wider table is printed in several parts."""
 CODE_LINE_MAX: Final = 100
-_BASE_STYLES: Final = getSampleStyleSheet()
-TITLE: Final = ParagraphStyle("title", _BASE_STYLES["Heading1"], fontSize=18, spaceAfter=2)
-HEAD: Final = ParagraphStyle("head", _BASE_STYLES["Heading2"], fontSize=13, spaceBefore=12)
-NAME: Final = ParagraphStyle("name", _BASE_STYLES["Heading4"], fontSize=9, textColor=GREY)
-CHART: Final = ParagraphStyle("chart", NAME, keepWithNext=1)
-TEXT: Final = ParagraphStyle("text", _BASE_STYLES["BodyText"], fontSize=10, leading=14)
-META: Final = ParagraphStyle("meta", TEXT, fontSize=8, textColor=GREY)
-CELL: Final = ParagraphStyle("cell", TEXT, fontSize=7.5, leading=9.5, wordWrap="CJK")
+TABLE_START_HEIGHT: Final = 70.0
+"""The room that a table's title, header and first rows need, in points."""
+TEXT: Final = ParagraphStyle("text", fontName=REGULAR, fontSize=10, leading=14, spaceBefore=6)
+TITLE: Final = ParagraphStyle("title", fontName=BOLD, fontSize=18, leading=22, spaceAfter=2)
+HEAD: Final = ParagraphStyle("head", fontName=BOLD, fontSize=13, leading=17, spaceBefore=14)
+NAME: Final = ParagraphStyle("name", TEXT, fontSize=8.5, textColor=GREY, spaceAfter=3)
+META: Final = ParagraphStyle("meta", TEXT, fontSize=8, leading=10, textColor=GREY)
+CELL: Final = ParagraphStyle("cell", TEXT, fontSize=7.5, leading=9.5)
 NUMBER: Final = ParagraphStyle("number", CELL, alignment=2)
-CODE: Final = ParagraphStyle("code", CELL, fontName="Courier")
+CODE: Final = ParagraphStyle("code", CELL, fontName=MONOSPACE)
 
 
 def pdf(report: Report) -> bytes:
-    """Render a report as a reproducible PDF. Characters outside Latin-1 become "?"."""
+    """Render a report as a reproducible PDF."""
+    register_fonts()
     sink = io.BytesIO()
     frame = SimpleDocTemplate(
         sink,
@@ -63,16 +74,20 @@ def pdf(report: Report) -> bytes:
         story += [Spacer(1, 6), _figures(report)]
     for section in report.sections:
         story += _section(section, empty_table_text(report))
+    texts = (part for part, _ in font_runs("".join(set(repr(report))), REGULAR))
+    if any(MISSING in part for part in texts):
+        note = f"{MISSING} stands for a character that a PDF cannot show here. Export HTML or XLSX."
+        story.append(_paragraph(note, META))
     frame.build(story, onFirstPage=_page, onLaterPages=_page)
     return sink.getvalue()
 
 
 def _paragraph(text: str, style: ParagraphStyle) -> Paragraph:
-    return Paragraph(escape(printable(text)), style)
+    return Paragraph(markup(text, style.fontName), style)
 
 
 def _page(canvas: Canvas, frame: SimpleDocTemplate) -> None:
-    canvas.setFont("Helvetica", 7)
+    canvas.setFont(REGULAR, 7)
     canvas.setFillColor(GREY)
     canvas.drawRightString(A4[0] - 18 * mm, 9 * mm, f"Page {frame.page}")
 
@@ -87,26 +102,33 @@ def _figures(report: Report) -> Grid:
 
 
 def _section(section: Section, empty_text: str) -> list[Flowable]:
-    story: list[Flowable] = [_paragraph(section.title, HEAD)]
-    story += [_paragraph(text, TEXT) for text in section.prose]
-    for chart in section.charts:
-        if chart.labels:
-            story += [_paragraph(chart.title, CHART), chart_drawing(chart, CONTENT_WIDTH)]
-    for table in section.tables:
-        if not table.rows:
-            story += [_paragraph(table.title, NAME), _paragraph(empty_text, META)]
-            continue
-        for part in _page_wide_parts(table):
-            story += [_paragraph(part.title, NAME), _grid(part)]
+    """Lay out a section. A heading starts a new page rather than leave its content behind."""
+    drawings = [
+        (chart, chart_drawing(chart, CONTENT_WIDTH)) for chart in section.charts if chart.labels
+    ]
+    first_height = drawings[0][1].height + 25 if drawings else TABLE_START_HEIGHT
+    story: list[Flowable] = [CondPageBreak(35 + 30 * len(section.prose) + first_height)]
+    story += [_paragraph(section.title, HEAD), *(_paragraph(text, TEXT) for text in section.prose)]
+    for chart, drawing in drawings:
+        story += [CondPageBreak(drawing.height + 25), _paragraph(chart.title, NAME), drawing]
+    for part in (part for table in section.tables for part in _page_wide_parts(table)):
+        story.append(CondPageBreak(TABLE_START_HEIGHT))
+        if part.title != section.title:
+            story.append(_paragraph(part.title, NAME))
+        story.append(_grid(part) if part.rows else _paragraph(empty_text, META))
     if section.code:
-        code = printable(section.code.expandtabs(4))
-        story.append(Preformatted(code, CODE, maxLineLength=CODE_LINE_MAX))
+        lines = (
+            part
+            for line in section.code.expandtabs(4).splitlines()
+            for part in textwrap.wrap(line, CODE_LINE_MAX) or [""]
+        )
+        story.append(XPreformatted(markup("\n".join(lines), MONOSPACE), CODE))
     return story
 
 
 def _page_wide_parts(table: Table) -> list[Table]:
     count = len(table.columns)
-    if count <= COLUMNS_MAX:
+    if count <= COLUMNS_MAX or not table.rows:
         return [table]
     return [
         Table(
@@ -119,9 +141,16 @@ def _page_wide_parts(table: Table) -> list[Table]:
     ]
 
 
+def _width(table: Table, index: int) -> int:
+    """Return the relative width of a column: its longest text or title word, within limits."""
+    column = table.columns[index]
+    texts = (*column.title.split(), *(format_cell(row[index], column.unit) for row in table.rows))
+    return min(max([6, *map(len, texts)]) + 4, 48)
+
+
 def _grid(table: Table) -> Flowable:
     looks = [CELL if column.unit == "text" else NUMBER for column in table.columns]
-    shares = [3.0 if column.unit == "text" else 1.5 for column in table.columns]
+    shares = [_width(table, index) for index in range(len(table.columns))]
     lines = [
         [
             _paragraph(column.title, cell_style)

@@ -12,11 +12,12 @@ from reportlab.lib import colors
 from reportlab.pdfbase.pdfmetrics import stringWidth
 
 from analytics.reports.document import Chart
+from analytics.reports.renderers.pdf_text import REGULAR, font_runs
 from analytics.reports.wording import format_cell
 
 GREY: Final = colors.HexColor("#5b6678")
 RULE: Final = colors.HexColor("#e2e6ee")
-FONT, FONT_SIZE = "Helvetica", 6.5
+FONT_SIZE: Final = 6.5
 PLOT_HEIGHT: Final = 130.0
 LINE_HEIGHT: Final = 11.0
 LABEL_LENGTH_MAX: Final = 32
@@ -26,11 +27,6 @@ MARKERS_MAX: Final = 60
 SLANT_DEGREES: Final = 30
 
 Point = tuple[float, float]
-
-
-def printable(text: str) -> str:
-    """Replace the characters that the standard PDF fonts cannot draw."""
-    return text.replace("“", '"').replace("”", '"').encode("latin-1", "replace").decode("latin-1")
 
 
 def chart_drawing(chart: Chart, width: float) -> Drawing:
@@ -158,13 +154,18 @@ def _flat(points: Sequence[Point]) -> list[float]:
 
 
 def _shortened(label: str) -> str:
-    text = printable(" ".join(label.split()))
+    text = " ".join(label.split())
     return text if len(text) <= LABEL_LENGTH_MAX else f"{text[: LABEL_LENGTH_MAX - 3]}..."
 
 
 def _text_width(text: str) -> float:
-    return float(stringWidth(text, FONT, FONT_SIZE))
+    return sum(stringWidth(part, font, FONT_SIZE) for part, font in font_runs(text, REGULAR))
 
 
-def _text(x: float, y: float, text: str, anchor: Literal["start", "middle", "end"]) -> String:
-    return String(x, y, text, fontName=FONT, fontSize=FONT_SIZE, fillColor=GREY, textAnchor=anchor)
+def _text(x: float, y: float, text: str, anchor: Literal["start", "middle", "end"]) -> Group:
+    x -= _text_width(text) * {"start": 0, "middle": 0.5, "end": 1}[anchor]
+    group = Group()
+    for part, font in font_runs(text, REGULAR):
+        group.add(String(x, y, part, fontName=font, fontSize=FONT_SIZE, fillColor=GREY))
+        x += stringWidth(part, font, FONT_SIZE)
+    return group

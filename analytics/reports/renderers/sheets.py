@@ -1,36 +1,41 @@
 """Renders a report as an Excel workbook with a summary sheet and one sheet per table.
 
-Numbers are stored as numbers. The summary sheet has the charts, which Excel draws itself.
+Numbers and dates are stored as such. The summary sheet has the charts, which Excel draws itself.
 """
 
 from __future__ import annotations
 
 import io
+from contextlib import suppress
+from datetime import datetime
 from typing import Final
 
 import xlsxwriter
 from xlsxwriter.format import Format
-from xlsxwriter.workbook import Workbook
 from xlsxwriter.worksheet import Worksheet
 
-from analytics.reports.document import Report, Table, Unit
-from analytics.reports.renderers.sheet_charts import add_charts
-from analytics.reports.wording import format_cell, scope_text
+from analytics.reports.document import Cell, Report, Table, Unit
+from analytics.reports.renderers.sheet_charts import DATA_SHEET, add_charts
+from analytics.reports.wording import local_period, scope_text
+from engine.model.saved_query import distinct_names
 
-FORMATS: Final[dict[Unit, str]] = {
+FORMATS: Final[dict[str, str]] = {
     "text": "@",
     "count": "#,##0",
     "share": "0.00%",
     "ms": "#,##0",
     "number": "#,##0.00",
+    "money": "$#,##0.00",
     "exact": "General",
+    "date": "yyyy-mm-dd",
+    "time": "yyyy-mm-dd hh:mm:ss",
 }
 TEXT_MAX: Final = 32_767
 """Maximum length of a cell's text in Excel."""
 TRUNCATED: Final = " [truncated]"
 WIDTH_MAX: Final = 60
-NAME_MAX: Final = 31
-"""Maximum length of a sheet name in Excel."""
+NAME_MAX: Final = 28
+"""Excel allows 31 characters in a sheet's name, which may need a number to be unique."""
 WORKBOOK_OPTIONS: Final = {
     "in_memory": True,
     "strings_to_formulas": False,
@@ -45,12 +50,17 @@ def xlsx(report: Report) -> bytes:
     with xlsxwriter.Workbook(sink, WORKBOOK_OPTIONS) as book:
         bold = book.add_format({"bold": True, "bottom": 1})
         summary = book.add_worksheet("summary")
-        free_row = _summary(summary, report, bold)
         formats = {
             unit: book.add_format({"num_format": pattern}) for unit, pattern in FORMATS.items()
         }
-        for table in report.tables():
-            _sheet(book, table, bold, formats)
+        free_row = _summary(summary, report, bold, formats)
+        names = [
+            summary.name,
+            DATA_SHEET,
+            *(table.name[:NAME_MAX].lower() for table in report.tables()),
+        ]
+        for name, table in zip(distinct_names(names)[2:], report.tables(), strict=True):
+            _fill_sheet(book.add_worksheet(name), table, bold, formats)
         charts = [chart for section in report.sections for chart in section.charts if chart.labels]
         add_charts(book, summary, free_row + 1, charts)
     return sink.getvalue()
@@ -60,42 +70,60 @@ def _fitted(text: str) -> str:
     return text if len(text) <= TEXT_MAX else text[: TEXT_MAX - len(TRUNCATED)] + TRUNCATED
 
 
-def _summary(sheet: Worksheet, report: Report, bold: Format) -> int:
+def _write_cell(
+    sheet: Worksheet, row: int, column: int, value: Cell, unit: str, formats: dict[str, Format]
+) -> None:
+    if unit == "time" and isinstance(value, str):
+        with suppress(ValueError):
+            moment = datetime.fromisoformat(value).replace(tzinfo=None)
+            if moment.year >= 1900:  # Excel has no earlier dates
+                sheet.write_datetime(
+                    row, column, moment, formats["date" if len(value) == 10 else unit]
+                )
+                return
+    if isinstance(value, str):
+        sheet.write_string(row, column, _fitted(value), formats["text"])
+    elif value is not None:
+        sheet.write_number(row, column, value, formats[unit])
+
+
+def _summary(sheet: Worksheet, report: Report, bold: Format, formats: dict[str, Format]) -> int:
     """Write the summary sheet, and return its first unused row."""
     sheet.set_column(0, 0, 24)
-    sheet.set_column(1, 2, WIDTH_MAX)
+    sheet.set_column(1, 1, 20)
+    sheet.set_column(2, 2, WIDTH_MAX)
     sheet.write_string(0, 0, report.title, bold)
     head = {"Summary": report.summary}
     if report.since:
-        span = f"{report.since} to {report.until}"
-        head |= {"Span (UTC)": span, "Clock": report.zone, **report.filters}
+        since, until = (end.isoformat() for end in local_period(report))
+        head |= {"From": since, "Until": until, "Time zone": report.zone, **report.filters}
     else:
         head["Data"] = scope_text(report)
     head |= {section.title: section.code for section in report.sections if section.code}
     for row, (name, value) in enumerate(head.items(), 1):
         sheet.write_string(row, 0, name)
-        sheet.write_string(row, 1, _fitted(value))
+        _write_cell(sheet, row, 1, value, "time" if name in ("From", "Until") else "text", formats)
     for row, figure in enumerate(report.figures, len(head) + 2):
-        sheet.write_string(row, 0, figure.title)
-        sheet.write_string(row, 1, format_cell(figure.value, figure.unit))
+        sheet.write_string(row, 0, _title(figure.title, figure.unit))
+        _write_cell(sheet, row, 1, figure.value, figure.unit, formats)
         sheet.write_string(row, 2, figure.note)
     return len(head) + 1 + (len(report.figures) + 1 if report.figures else 0)
 
 
-def _sheet(book: Workbook, table: Table, bold: Format, formats: dict[Unit, Format]) -> None:
-    sheet = book.add_worksheet(table.name[:NAME_MAX])
+def _title(title: str, unit: Unit) -> str:
+    return f"{title} (ms)" if unit == "ms" else title
+
+
+def _fill_sheet(sheet: Worksheet, table: Table, bold: Format, formats: dict[str, Format]) -> None:
     sheet.freeze_panes(1, 0)
     for across, column in enumerate(table.columns):
-        title = f"{column.title} (ms)" if column.unit == "ms" else column.title
+        title = _title(column.title, column.unit)
         sheet.write_string(0, across, title, bold)
-        cell_format, longest = formats[column.unit], len(title)
+        unit, longest = "time" if column.is_time else column.unit, len(title)
         for down, row in enumerate(table.rows, 1):
             cell = row[across]
-            longest = max(longest, len(str(cell)) if isinstance(cell, str) else 10)
-            if isinstance(cell, str):
-                sheet.write_string(down, across, _fitted(cell), cell_format)
-            elif cell is not None:
-                sheet.write_number(down, across, cell, cell_format)
+            longest = max(longest, len(cell) + 3 * column.is_time if isinstance(cell, str) else 10)
+            _write_cell(sheet, down, across, cell, unit, formats)
         sheet.set_column(across, across, min(WIDTH_MAX, longest + 2))
     if table.rows:
         sheet.autofilter(0, 0, len(table.rows), len(table.columns) - 1)

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.sandbox.pool import (
-    Explain,
-    Format,
+    PLAIN_QUERY,
+    QueryContext,
     RunningQuery,
     Sql,
     SqlQueryResult,
     SqlStream,
 )
+from engine.history.sandbox.protocol import Explain, Format
 from engine.model.jobs.job import Document
 
 
@@ -36,6 +37,7 @@ class VisibleSandbox:
         explain: Explain = "",
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
         """Run a query with the caller's read permissions, ignoring any passed in `sight`."""
         return self._unscoped.query(
@@ -46,6 +48,7 @@ class VisibleSandbox:
             explain=explain,
             query_id=query_id,
             sight=self._visibility,
+            context=context,
         )
 
     def stream(
@@ -56,14 +59,17 @@ class VisibleSandbox:
         parameters: Document | None = None,
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
         """Stream a result with the caller's read permissions, ignoring any passed in `sight`."""
         return self._unscoped.stream(
-            sql, format, parameters=parameters, query_id=query_id, sight=self._visibility
+            sql,
+            format,
+            parameters=parameters,
+            query_id=query_id,
+            sight=self._visibility,
+            context=context,
         )
-
-    def schema(self) -> list[Document]:
-        return self._unscoped.schema()
 
     def running(self) -> list[RunningQuery]:
         """Return the running SQL queries that were started through this caller's sandbox.

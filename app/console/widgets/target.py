@@ -16,6 +16,7 @@ from app.console.widgets.schema_form import pairs_of, pairs_text
 from app.console.widgets.webhook_options import parse_status_codes, webhook_options
 from engine.model.jobs.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
 from engine.model.jobs.tags import split_tag
+from engine.model.jobs.target_document import REPORT_FORMATS
 
 METHODS: Final = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"]
 EMPTY_WEBHOOK: Final[dict[str, Any]] = {
@@ -49,7 +50,7 @@ def target(console: Console, draft: Draft, namespace: str) -> dict[str, Any]:
             return {"webhook": _webhook(console, draft, webhook, namespace)}
         options = stored.get(act) or {}
         if act == "report":
-            return {"dispatch": {"type": act, act: _report(console, draft, options)}}
+            return {"dispatch": {"type": act, act: _report(console, draft, options, namespace)}}
         if act not in protocols:
             st.caption(
                 "Only newer nodes in the cluster support this target type. This node leaves "
@@ -95,7 +96,9 @@ def _target_type(draft: Draft, protocols: Mapping[str, Mapping[str, Any]], store
     return str(other)
 
 
-def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[str, Any]:
+def _report(
+    console: Console, draft: Draft, ordered: Mapping[str, Any], job_namespace: str
+) -> dict[str, Any]:
     kinds = {report["kind"]: report for report in console.client.reports.list()["reports"]}
     names = list(dict.fromkeys([ordered.get("kind", "weekly"), *kinds]))
     row = st.columns([2, 1, 1])
@@ -148,6 +151,14 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
             placeholder="team:data",
         )
         show_field_error(draft, "dispatch.report.tags")
+    delivery = _report_delivery(
+        console,
+        draft,
+        ordered,
+        job_namespace
+        if job_namespace in (namespace.strip(), job.strip().rpartition("/")[0])
+        else "",
+    )
     st.caption(
         "The job's reports are listed on the Reports page, where you can download them in "
         "any format."
@@ -162,7 +173,41 @@ def _report(console: Console, draft: Draft, ordered: Mapping[str, Any]) -> dict[
         "span": span,
         "slo": round(slo / 100, 7),
         **{name: value for name, value in selection.items() if value},
+        **delivery,
     }
+
+
+def _report_delivery(
+    console: Console, draft: Draft, ordered: Mapping[str, Any], namespace: str
+) -> dict[str, Any]:
+    """Show to whom a report is sent. `namespace` is the job's, if the report is limited to it."""
+    channels = console.client.channels.list() if console.may("channel:read") else []
+    usable = (
+        channel["name"] for channel in channels if channel["namespace"] in (namespace, "default")
+    )
+    row = st.columns([2, 1, 1], vertical_alignment="bottom")
+    with row[0]:
+        names = [*dict.fromkeys([ordered.get("channel", ""), "", *usable])]
+        channel = st.selectbox(
+            "Send to",
+            names,
+            format_func=lambda name: name or "No channel",
+            accept_new_options=True,
+            **draft.field("report_channel"),
+        )
+        show_field_error(draft, "dispatch.report.channel")
+    if not channel:
+        return {}
+    formats = [*dict.fromkeys([ordered.get("format", "pdf"), *REPORT_FORMATS])]
+    form = row[1].selectbox(
+        "Attachment", formats, format_func=str.upper, **draft.field("report_format")
+    )
+    is_alert = row[2].checkbox(
+        "Only if there are rows",
+        ordered.get("only_if_rows", False),
+        **draft.field("report_only_if_rows"),
+    )
+    return {"channel": channel, "format": form, "only_if_rows": is_alert}
 
 
 def _webhook(

@@ -24,7 +24,7 @@ from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.extensions import extension_names
 from engine.dispatch.target_names import job_server_name
-from engine.history.export.segments import live_paths
+from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Job, Sensitivity
 from engine.raft.store import Store
@@ -156,10 +156,10 @@ class AnomalyMonitor:
 
 def can_have_anomalies(export_dir: Path) -> bool:
     """Return whether the exported history has enough in it to be worth starting the subprocess."""
-    if not live_paths(export_dir, "executions"):
+    if not paths_on_disk(export_dir, "executions"):
         return False
     # Recorded anomalies may need to be resolved, and third-party detectors may need fewer runs.
-    if live_paths(export_dir, "findings") or extension_names("chronos.detectors"):
+    if paths_on_disk(export_dir, "findings") or extension_names("chronos.detectors"):
         return True
     with RunReader(export_dir) as reader:
         return reader.has_enough_runs()

@@ -26,11 +26,11 @@ from app.features.assistant.questions.planner import plan_question
 from app.features.assistant.questions.reading import describe
 from app.features.assistant.schemas import Question, Statement
 from app.features.assistant.settings import AssistantSettings
-from app.features.sql.saved_queries import all_queries
+from app.features.sql.saved_queries import Query, all_queries, stored_queries
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError, InvalidDocument, Problem
-from engine.model.saved_query import SavedQuery
+from engine.history.storage.views import published_schema
 from engine.model.validation.reader import Reader
 from engine.timing.zones import find_zone
 
@@ -78,7 +78,7 @@ async def ask_history(request: Request) -> Reply[Statement]:
         raise InvalidDocument(problems)
     zone = ZoneInfo(find_zone(timezone).name)
     now = datetime.fromtimestamp(services.clock.now_us() / 1e6, zone)
-    if saved := _saved_query_titled(question, services.view.saved_queries()):
+    if saved := _saved_query_titled(question, stored_queries(services.view)):
         return answer(_saved_response(saved))
     try:
         plan = await run_in_threadpool(_plan, services, question, now)
@@ -131,12 +131,12 @@ def _query_response(
     }
 
 
-def _saved_response(saved: SavedQuery) -> Statement:
-    reading = f'The saved query "{saved.title}". {saved.description}'.strip()
-    return _query_response("saved", saved.sql, reading=reading, query=saved.name)
+def _saved_response(saved: Query) -> Statement:
+    reading = f'The saved query "{saved.title}". {saved.spec.description}'.strip()
+    return _query_response("saved", saved.spec.sql, reading=reading, query=saved.resource.name)
 
 
-def _saved_query_titled(question: str, queries: Iterable[SavedQuery]) -> SavedQuery | None:
+def _saved_query_titled(question: str, queries: Iterable[Query]) -> Query | None:
     """Return the saved query whose title has the same significant words as a question."""
     stems = _stems(question)
     return next((query for query in queries if stems and _stems(query.title) == stems), None)
@@ -153,7 +153,7 @@ async def _sql_from_model(services: Services, question: str, fallback: Statement
     Otherwise, return the grammar's response or the reason for the rejection.
     """
     settings, sandbox = services.config.section(AssistantSettings), services.sandbox
-    tables = await run_in_threadpool(sandbox.schema)
+    tables = published_schema()
     route, now = services.egress.route(), services.clock.now_us()
     prompt = {"question": question, "now": rfc3339(now)}
     try:

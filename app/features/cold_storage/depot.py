@@ -12,6 +12,7 @@ import shutil
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
+from dataclasses import replace
 from pathlib import Path
 from typing import Final
 
@@ -19,18 +20,23 @@ import msgspec
 from msgspec import structs
 
 from app.features.backups.storage import Storage, StorageAccessError
-from engine.core.clock import SECOND_US, Clock
+from engine.core.clock import DAY_US, SECOND_US, Clock
 from engine.core.errors import ChronosError, NotReady
 from engine.core.ids import Instant
+from engine.history.export.manifest import sha256_of
 from engine.history.retention.cold_archive import (
-    archived_days,
+    ARCHIVED_DAY_PREFIX,
+    archive_moved_day,
     days_to_archive,
     delete_archived_day,
+    delete_local_runs,
+    marked_days,
     write_day,
 )
-from engine.history.retention.cold_cache import DAYS, Day, Piece, sha256_of
+from engine.history.retention.cold_cache import DAYS, Day, Piece
 from engine.history.retention.cold_retention import apply_retention_to_day, retention_digest
-from engine.history.retention.policy import ClockStability
+from engine.history.retention.policy import ClockStability, Retention
+from engine.history.retention.requests import read_deletions
 from engine.history.store import History
 
 PROBE_FILE: Final = "trial"
@@ -71,6 +77,7 @@ class Depot:
         self._settled = settled
         self._ended = ended
         self._stray: set[str] = set()
+        self._left_node: set[str] = set()
         self._tidied_us: int | None = None
 
     def load_manifests(self, known_depots: set[str], *, before: str) -> None:
@@ -130,11 +137,17 @@ class Depot:
             NotReady: legal holds cannot be evaluated, or the cold storage cannot be read.
         """
         history, now = self._history, self._clock.now_us()
-        if not (self._leads() and history.retention.is_on and self._settled.check_stable(now)):
+        if not self._leads():
+            return
+        policy = history.retention
+        applies = policy.is_on and self._settled.check_stable(now) and policy.applies_at(now)
+        with history.cursor() as db:
+            retention = replace(policy if applies else Retention(), deletions=read_deletions(db))
+        if not (applies or retention.deletions):
             return
         holds = history.held()
         for day in [*history.cold_storage.days().values()]:
-            retention_hash = retention_digest(history.retention, holds, now, day)
+            retention_hash = retention_digest(retention, holds, now, day)
             if (
                 day.depot == self._name
                 and day.pieces
@@ -142,10 +155,27 @@ class Depot:
                 and retention_hash != day.judged
             ):
                 with self._staging_folder() as folder:
-                    thinned = apply_retention_to_day(history, day, holds, now, folder)
+                    thinned = apply_retention_to_day(history, retention, day, holds, now, folder)
                     if history.held().entries != holds.entries:
                         return  # a legal hold has changed; start again on the next pass
                     self._upload_day(folder, thinned)
+
+    def shrink_local_window(self) -> None:
+        """Delete this node's runs that are in cold storage, and older than `keep_on_nodes`."""
+        history = self._history
+        if (days := history.retention.local_days) is None:
+            return
+        until_us = (self._clock.now_us() // DAY_US - days) * DAY_US
+        for day in [*history.cold_storage.days().values()]:
+            is_due = day.depot == self._name and day.end_us <= until_us
+            if (
+                is_due
+                and day.pieces_for("executions")
+                and day.day not in self._left_node
+                and not self._ended.is_set()
+            ):
+                delete_local_runs(history, day)
+                self._left_node.add(day.day)
 
     def erase(self, names: Mapping[str, str]) -> None:
         """Rewrite the archived history that mentions people whose personal data was erased.
@@ -204,7 +234,7 @@ class Depot:
     def _delete_local_copies(self) -> None:
         history = self._history
         with history.cursor() as db:
-            moved_days = archived_days(db)
+            moved_days = marked_days(db)
         mismatched = [
             day.day
             for day in history.cold_storage.days().values()
@@ -213,6 +243,12 @@ class Depot:
             and day.upto <= history.watermark
             and not delete_archived_day(history, day)
         ]
+        if archive := history.retention.archive:
+            with history.cursor() as db:
+                unarchived = marked_days(db) - marked_days(db, ARCHIVED_DAY_PREFIX)
+            for day in history.cold_storage.days().values():
+                if day.day in unarchived and day.depot == self._name:
+                    archive_moved_day(history, day, archive)
         if mismatched:
             raise ChronosError(
                 f"the cold storage has different attempts for {', '.join(mismatched[:3])} "

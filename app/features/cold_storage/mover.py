@@ -88,6 +88,7 @@ class ColdStorageManager:
                     self._leads(),
                     self._history.is_standby(),
                     self._membership().cluster_id,
+                    self._view.resources("retention"),
                     *((resource, self._connection(resource)) for resource in resources),
                 )
                 now = self._clock.monotonic_us()
@@ -154,6 +155,7 @@ class ColdStorageManager:
             await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
             await asyncio.to_thread(depot.erase, self._view.erased_names())
             await asyncio.to_thread(depot.apply_retention)
+            await asyncio.to_thread(depot.shrink_local_window)
             await asyncio.to_thread(depot.delete_orphans)
 
     def _fetch(self, depot: str, name: str, path: Path) -> None:

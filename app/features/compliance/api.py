@@ -69,4 +69,8 @@ def _report(request: Request, framework: str, form: str) -> Response:
         return fetched(request, result)
     now = services.clock.now_us()
     report = report_of(result, services.config.cluster.node_id, now)
-    return report_file(services.context.get(reporter).draw(report, form), framework, now)
+    return report_file(
+        services.context.get(reporter).draw(report, form, "controls" if form == "csv" else None),
+        framework,
+        now,
+    )

@@ -44,6 +44,7 @@ from app.features.costs.schemas import (
     PricedService,
     Savings,
 )
+from engine.history.retention.window import window_notice
 from engine.model.kinds import KINDS
 
 router = ApiRouter(
@@ -86,7 +87,9 @@ async def cost_summary(
     request: Request, period: PeriodText = "month", zone: Zone = "UTC", namespace: Namespace = ""
 ) -> Reply[CostSummary]:
     """Show the total cost of a period and its breakdown."""
-    return fetched(request, summary(await _compare_periods(request, period, zone, namespace)))
+    comparison = await _compare_periods(request, period, zone, namespace)
+    notice = window_notice(services_of(request).history, comparison.before.since)
+    return fetched(request, summary(comparison, notice))
 
 
 @router.get("/reasons", responses=errors(400))

@@ -77,7 +77,9 @@ class CostComparison(NamedTuple):
     before: Ledger
 
 
-def costs_between(source: CostSource, since: Instant, until: Instant, zone: str) -> Ledger:
+def costs_between(
+    source: CostSource, since: Instant, until: Instant, zone: str, *, by_job_and_day: bool = False
+) -> Ledger:
     """Return the costs of the runs in a time range."""
     return ledger(
         source.history,
@@ -88,6 +90,7 @@ def costs_between(source: CostSource, since: Instant, until: Instant, zone: str)
         cloud_services(),
         has_idle=source.is_unrestricted,
         namespace=source.namespace,
+        by_job_and_day=by_job_and_day,
     )
 
 
@@ -126,7 +129,7 @@ def compare_with_previous_period(
     return CostComparison(period, current, costs_between(source, before.since, until, zone))
 
 
-def summary(comparison: CostComparison) -> CostSummary:
+def summary(comparison: CostComparison, notice: str = "") -> CostSummary:
     """Return a period's total cost, its breakdown, daily costs and change from the last."""
     now, before = comparison.now, comparison.before
     parts = [*_parts(now.runs), sum(now.idle.values())]
@@ -159,6 +162,7 @@ def summary(comparison: CostComparison) -> CostSummary:
             ],
         },
         "unpriced_jobs": len(now.unpriced),
+        "notice": notice,
         "unpriced_executions": sum(now.unpriced.values()),
     }
 

@@ -68,6 +68,8 @@ class CostSummary(CostSpan):
     unpriced_jobs: int
     """Number of jobs that ran but have no price (`rate`) defined."""
     unpriced_executions: int
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs of this period or the previous one are only in cold storage."""
     """Number of runs of jobs that have no price (`rate`) defined."""
 
 

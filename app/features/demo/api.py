@@ -88,7 +88,7 @@ async def load_demo(
 async def clear_demo(request: Request, key: Key) -> Reply[DemoCleared]:
     """Delete the jobs that have the demo tag, and the resources of the demo company.
 
-    Other jobs and resources, and all history, are kept.
+    With `admin:cluster`, this also deletes the runs of those jobs. Nothing else is deleted.
     """
     return answer(await remove_demo(services_of(request), actor_of(request), key))
 

@@ -50,10 +50,11 @@ def load(
 
 @demo.command()
 def clear(context: typer.Context) -> None:
-    """Delete only the demo's jobs and resources. Their run history is retained."""
+    """Delete the demo's jobs, their runs and its resources, and nothing else."""
     with connected(context, patience_s=HISTORY_TIMEOUT_S) as client:
         data = client.demo.clear()
-    write(f"{data['deleted']} jobs deleted; their history stays")
+    history = "was deleted too" if data["history"] == "deleted" else "stays"
+    write(f"{data['deleted']} jobs deleted; their history {history}")
     if "resources" in data:
         write(f"{data['resources']} other resources deleted")
     for name in data.get("in_use", ()):

@@ -23,9 +23,7 @@ from engine.model.demo import TAGS
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
 from engine.model.kinds.bin import KEY
-from engine.model.query_document import parse_query
 from engine.model.resource import BIN
-from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import Template
 from engine.model.templates.template_document import parse_template, validate_template_values
 from engine.model.workflows.workflow_document import as_job
@@ -53,7 +51,6 @@ class Company:
     resources: list[Document]
     bin_keys: dict[str, str]
     calendars: list[Calendar]
-    queries: list[SavedQuery]
     templates: list[tuple[Template, str]]
 
     @property
@@ -90,7 +87,6 @@ def read_company(view: View, base_url: str, now_us: Instant) -> Company:
         resources=read("resources.yaml"),
         bin_keys=bin_keys,
         calendars=list(map(parse_calendar, read("calendars.yaml"))),
-        queries=list(map(parse_query, read("queries.yaml"))),
         templates=templates,
     )
 

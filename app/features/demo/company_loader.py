@@ -20,7 +20,6 @@ from app.features.demo.company_activity import BACKUP, CompanyActivity
 from app.features.demo.history import import_history
 from app.features.demo.ownership import demo_job, has_demo_note, is_demo_template
 from app.features.demo.schemas import DemoLoaded
-from app.features.sql.writes import SavedQueryWrites
 from app.features.templates.writes import TemplateWrites
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
@@ -35,7 +34,7 @@ from engine.model.templates.template import PublishedTemplate
 PERMISSIONS: Final = (
     *("job:read", "job:update", "job:trigger", "execution:read", "execution:create"),
     *("execution:replay", "event:create", "backfill:create", "pause:create"),
-    *("query:update", "template:create"),
+    "template:create",
 )
 """Permissions that loading needs in each namespace, besides those to create jobs and resources."""
 AFTER_JOBS: Final = ("trigger", "policy")
@@ -77,7 +76,7 @@ class CompanyLoader:
         self._reject_name_conflicts(company)
 
         await self._save(company, [item for item in resources if item["kind"] not in AFTER_JOBS])
-        await self._save_calendars_queries_and_template(company)
+        await self._save_calendars_and_template(company)
         if jobs:
             await self._gate.jobs.create(jobs, **self._write("jobs"))
         await self._save(company, [item for item in resources if item["kind"] in AFTER_JOBS])
@@ -138,9 +137,6 @@ class CompanyLoader:
         for name in (calendar.name for calendar in company.calendars):
             if (calendar := view.calendar(name)) and not has_demo_note(calendar):
                 yield f"calendar {name}"
-        for name in (query.name for query in company.queries):
-            if (query := view.saved_query(name)) and not has_demo_note(query):
-                yield f"query {name}"
         if not all(map(is_demo_template, self._published_versions(company))):
             yield f"template {company.templates[0][0].ref}"
 
@@ -152,7 +148,7 @@ class CompanyLoader:
                 KINDS[kind], document, if_version=0, own=own, **self._write(f"{kind}/{name}")
             )
 
-    async def _save_calendars_queries_and_template(self, company: Company) -> None:
+    async def _save_calendars_and_template(self, company: Company) -> None:
         year = to_datetime(self._services.clock.now_us()).year
         for calendar in company.calendars:
             if self._view.calendar(calendar.name) is None:
@@ -161,11 +157,6 @@ class CompanyLoader:
                     await run_in_threadpool(resolve, calendar, *years),
                     if_version=0,
                     **self._write(f"calendar/{calendar.name}"),
-                )
-        for query in company.queries:
-            if self._view.saved_query(query.name) is None:
-                await self._gate.writer(SavedQueryWrites).save(
-                    query, if_version=0, **self._write(f"query/{query.name}")
                 )
         for template, text in company.templates[len(self._published_versions(company)) :]:
             await self._gate.writer(TemplateWrites).publish(

@@ -17,6 +17,10 @@ if TYPE_CHECKING:
 BATCH: Final = 4_000
 
 
+def import_label(job: Job) -> str:
+    return f"demo-{job.id[-8:]}"
+
+
 async def import_history(
     services: Services, job: Job, runs: Sequence[FinishedRun], days: int, actor: str, key: str
 ) -> DemoHistory:
@@ -25,7 +29,7 @@ async def import_history(
     The import's label is derived from `job`, one of the demo's jobs. A repeated or resumed load
     therefore adds no run twice, while a demo that was cleared and reloaded gets new ones.
     """
-    label = f"demo-{job.id[-8:]}"
+    label = import_label(job)
     imported = 0
     for start in range(0, len(runs), BATCH):
         done = await services.gate.writer(ImportWrites).take(

@@ -1,4 +1,4 @@
-"""Removes the demo's jobs and resources, and nothing else."""
+"""Removes the demo's jobs, runs and resources, and nothing else."""
 
 from __future__ import annotations
 
@@ -7,18 +7,21 @@ from functools import partial
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from app.features.calendars.writes import CalendarWrites
+from app.features.demo.history import import_label
 from app.features.demo.ownership import has_demo_note, is_demo_template
 from app.features.demo.schemas import DemoCleared
+from app.features.history.writes import carry_out
 from app.features.notifications.writes import IncidentWrites
-from app.features.sql.writes import SavedQueryWrites
 from app.features.templates.writes import TemplateWrites
 from app.writes.refused import Refused
 from engine.core.ids import JobId, sub_request_id
+from engine.guard.need import Need
 from engine.model.demo import is_demo_job, is_demo_resource
 from engine.model.jobs.job_references import deletion_order
 from engine.model.templates.template import template_id
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages.calendars import DeleteCalendar
+from engine.state.messages.imports import DeleteHistory
 from engine.state.messages.incidents import AnswerIncident
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.queries import DeleteQuery
@@ -27,6 +30,7 @@ from engine.state.messages.templates import WithdrawTemplate
 
 if TYPE_CHECKING:
     from app.node.services import Services
+    from engine.model.jobs.job import Job
     from engine.state.messages import Command
 
 INCIDENT_NOTE: Final = "The demo was removed."
@@ -67,6 +71,8 @@ async def remove_demo(services: Services, actor: str, key: str) -> DemoCleared:
     for job in deletion_order(jobs):
         await gate.jobs.delete(job.id, actor=actor, request_id=sub_request_id(key, job.id))
     cleared: DemoCleared = {"deleted": len(jobs), "history": "stays"}
+    if jobs and await _delete_runs(services, jobs, actor, key):
+        cleared["history"] = "deleted"
     if not deletions:
         return cleared
     in_use += await _delete([item for item in deletions if not item.precedes_jobs], actor, key)
@@ -81,6 +87,17 @@ async def remove_demo(services: Services, actor: str, key: str) -> DemoCleared:
         )
     cleared["resources"], cleared["in_use"] = len(deletions) - len(in_use), in_use
     return cleared
+
+
+async def _delete_runs(services: Services, jobs: list[Job], actor: str, key: str) -> bool:
+    """Delete the runs of the demo's deleted jobs, and return False if that is not possible."""
+    view = services.gate.view
+    labels = tuple(label for label in map(import_label, jobs) if view.last_import(label))
+    command = DeleteHistory(labels=labels, jobs=tuple(job.id for job in jobs))
+    if not services.access.permits(Need(command.NEEDS)) or services.context.level() < command.LEVEL:
+        return False
+    await carry_out(services, command, actor, sub_request_id(key, "history"))
+    return True
 
 
 async def _delete(deletions: list[Deletion], actor: str, key: str) -> list[str]:
@@ -114,11 +131,11 @@ def _deletions(services: Services) -> Iterator[Deletion]:
             DeleteCalendar(name=calendar.name),
             partial(gate.writer(CalendarWrites).delete, calendar.name),
         )
-    for query in filter(has_demo_note, view.saved_queries()):
+    for query in filter(has_demo_note, view.saved_queries()):  # loaded by an earlier release
         yield Deletion(
             f"query {query.name}",
             DeleteQuery(name=query.name),
-            partial(gate.writer(SavedQueryWrites).delete, query.name, if_version=None),
+            partial(gate.proposer.propose, DeleteQuery(name=query.name)),
         )
     for versions in view.templates():
         for template in filter(is_demo_template, versions):

@@ -375,12 +375,15 @@ class JobStats(ResponseModel):
     runs: int
     success: int
     failed: int
+    """The number of runs that failed or whose result is unknown, unless a user stopped them."""
     missed: NotRequired[Annotated[int, Field(default=0)]]
     """The number of missed fire times."""
     success_rate: float | None
     """The share of successes among the runs that succeeded, failed or were missed."""
     duration_ms: dict[str, float | None]
     lateness_ms: dict[str, float | None]
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs that the result should cover are only in cold storage."""
     series: list[dict[str, Any]]
 
 

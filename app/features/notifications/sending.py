@@ -73,6 +73,14 @@ class Undelivered(ChronosError):
         self.is_partial = is_partial
 
 
+class Attachment(NamedTuple):
+    """A file that is sent with a notification."""
+
+    name: str
+    media_type: str
+    data: bytes
+
+
 class NotificationContent(NamedTuple):
     """A rendered notification: text for people, and `document` for programs.
 
@@ -89,6 +97,7 @@ class NotificationContent(NamedTuple):
         links: the URLs in `text` that may be shown as links. The rest of `text`, and `title`, can
             come from users and targets and must be escaped.
         is_test: whether a user is testing the channel.
+        attachments: files for the channels that can carry them.
     """
 
     id: str
@@ -104,6 +113,7 @@ class NotificationContent(NamedTuple):
     job_name: str = ""
     links: tuple[str, ...] = ()
     is_test: bool = False
+    attachments: tuple[Attachment, ...] = ()
 
     @property
     def is_about_incident(self) -> bool:

@@ -36,6 +36,12 @@ class Overview(ResponseModel):
 
     window: str
     counts: dict[str, int]
+    runs: NotRequired[Annotated[int, Field(default=0)]]
+    """The number of runs, without skipped fire times and the inline steps of workflows."""
+    failures: NotRequired[Annotated[int, Field(default=0)]]
+    """The number of runs that failed or whose result is unknown, unless a user stopped them."""
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs that the result should cover are only in cold storage."""
     runs_per_minute: float
     missed: NotRequired[Annotated[int, Field(default=0)]]
     """The number of missed fire times, which `counts` includes as skipped or cancelled."""

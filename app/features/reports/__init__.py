@@ -3,7 +3,11 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    routes=(Routes("api:router", under=("/api/v1/reports", "/api/v1/executions/*/report")),),
+    requires=("notifications", "sql"),
+    routes=(
+        Routes("api:router", under=("/api/v1/reports", "/api/v1/executions/*/report")),
+        Routes("query_api:router", under=("/api/v1/sql/report",)),
+    ),
     commands=(
         Command("report", "cli:app", Heading.UNDERSTAND),
         Command("report generate", "cli:export", aliases=("export",)),

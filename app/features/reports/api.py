@@ -1,20 +1,16 @@
-"""REST routes for reports on run history, as JSON, HTML, PDF, XLSX, CSV or Parquet.
-
-Reports are generated outside the node's own process.
-"""
+"""REST routes for reports on run history, as JSON, HTML, PDF, XLSX, CSV or Parquet."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Any, Final
+from typing import Annotated, Any, Final
 
-import orjson
+import msgspec
 from fastapi import Depends, Query
-from msgspec import structs
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.reports.parameters import FORMS, SLO_DEFAULT, ReportParameters
-from analytics.reports.registry import kinds
+from analytics.reports.parameters import FORMS, SLO_DEFAULT, ReportParameters, whole_days_before
+from analytics.reports.wording import file_name
 from app.api.deps import (
     Cursor,
     Limit,
@@ -29,21 +25,20 @@ from app.api.envelope import errors
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
-from app.features.reports.report_dispatch import record_of
+from app.features.reports.definitions import Definition, find_definition, list_definitions
+from app.features.reports.generation import ReportGenerator
+from app.features.reports.scheduled import record_of
 from app.features.reports.schemas import ReportDocument, ReportKinds, WrittenReports
 from app.features.reports.wiring import reporter
-from app.node.worker_tasks import RenderedReport, ReportRequest
-from engine.core.clock import SECOND_US, rfc3339, to_datetime
+from app.features.sql.freshness import wait_for_export
+from app.node.worker_tasks import RenderedReport
+from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
-from engine.guard.visibility import visibility_of
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
-
-if TYPE_CHECKING:
-    from app.node.services import Services
 
 router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["reports"], dependencies=[Depends(confirm_read)]
@@ -53,7 +48,7 @@ WEEK_US: Final = parse_duration("7d")
 SPAN_MAX_US: Final = parse_duration("366d")
 PARAMETERS: Final = {
     "from": "Start of the report period (RFC 3339). Defaults to seven days before `to`.",
-    "to": "End of the report period (RFC 3339). Defaults to now.",
+    "to": "End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.",
     "zone": "IANA time zone in which days and hours are counted. Defaults to UTC.",
     "namespace": "Only runs in this namespace.",
     "tag": "Only runs with this tag, as `key:value` or `key`. If repeated, all tags must match.",
@@ -74,10 +69,7 @@ SANDBOX_HEADERS: Final = {
 @router.get("/reports")
 async def list_reports(request: Request) -> Reply[ReportKinds]:
     """List the available report types, output formats and parameters."""
-    reports = [
-        {"kind": name, "title": kinds.get(name).title, "explanation": kinds.get(name).explanation}
-        for name in kinds.names()
-    ]
+    reports = list_definitions(services_of(request).view)
     parameters = [
         {"name": name, "description": description} for name, description in PARAMETERS.items()
     ]
@@ -117,7 +109,7 @@ async def list_written_reports(
     )
 
 
-@router.get("/reports/{kind}", responses=errors(400, 404))
+@router.get("/reports/{kind:jobref}", responses=errors(400, 404))
 async def write_report(
     request: Request,
     kind: str,
@@ -135,10 +127,12 @@ async def write_report(
     slo: Annotated[float, Query(description=PARAMETERS["slo"])] = SLO_DEFAULT,
     table: Annotated[str | None, Query(description=PARAMETERS["table"])] = None,
 ) -> Reply[ReportDocument]:
-    """Generate a report from this node's run history, which lags by a few seconds at most."""
+    """Generate a report from this node's run history, which lags by a few seconds at most.
+
+    `kind` is a built-in report or query, or a user's report or saved query as `namespace/name`.
+    """
     services = services_of(request)
-    if kind not in kinds.names():
-        raise not_found("report", kind, "one of " + ", ".join(kinds.names()))
+    definition = find_definition(services.view, kind)
     _check_format(format)
     if not 0 < slo < 1:
         raise invalid(
@@ -146,13 +140,15 @@ async def write_report(
             f"{slo:g} is not a fraction between 0 and 1",
             "use a value above 0 and below 1, such as 0.99",
         )
+    _check_zone(zone)
     until_us = instant(until, "to") if until else _whole_second(services.clock.now_us())
     since_us = instant(since, "from") if since else until_us - WEEK_US
+    if definition and definition.whole_days and not (since or until):
+        since_us, until_us = whole_days_before(until_us, 7, zone)
     if not 0 < until_us - since_us <= SPAN_MAX_US:
         raise invalid(
             "from", "must be before to, and at most a year before it", "use a period of up to 366d"
         )
-    _check_zone(zone)
     parameters = ReportParameters(
         since_us=since_us,
         until_us=until_us,
@@ -162,9 +158,7 @@ async def write_report(
         tags=tuple(parse_tag_filters(tag or [])),
         slo=slo,
     )
-    return await _render_report(
-        services, ReportRequest(kind=kind, asked=parameters, form=format, table=table)
-    )
+    return await _render_report(request, kind, definition, parameters, format, table)
 
 
 @router.get(
@@ -190,8 +184,8 @@ async def download_written_report(
     record = record_of(execution["response"]) if execution else None
     if record is None or execution is None or execution["request"]["method"] != "WRITE":
         raise not_found("report", execution_id, "use an execution ID from GET /reports/written")
-    report_request = ReportRequest(kind=record.kind, asked=record.asked, form=format, table=table)
-    return await _render_report(services, report_request)
+    definition = find_definition(services.view, record.kind)
+    return await _render_report(request, record.kind, definition, record.asked, format, table)
 
 
 def _report_summary(report: WrittenReport) -> Document:
@@ -205,25 +199,34 @@ def _report_summary(report: WrittenReport) -> Document:
         "kind": record.kind if record else "",
         "title": record.title if record else "",
         "summary": record.summary if record else "",
+        "sent_to": record.sent_to if record else "",
         "since": rfc3339(record.asked.since_us) if record else None,
         "until": rfc3339(record.asked.until_us) if record else None,
     }
 
 
 async def _render_report(
-    services: Services, report_request: ReportRequest
+    request: Request,
+    kind: str,
+    definition: Definition | None,
+    parameters: ReportParameters,
+    form: str,
+    table: str | None,
 ) -> Reply[ReportDocument]:
-    rows = visibility_of(services.access).rows("executions")
-    report_request = structs.replace(report_request, rows=rows)
-    written = await run_in_threadpool(services.context.get(reporter).write, report_request)
-    if report_request.form == "json":
-        return answer(orjson.loads(written.data))
-    return report_file(written, report_request.kind, report_request.asked.until_us)
+    services = services_of(request)
+    await wait_for_export(request)
+    report = await run_in_threadpool(
+        ReportGenerator(services, parameters).generate, kind, definition
+    )
+    if form == "json":
+        return answer(msgspec.to_builtins(report))
+    rendered = await run_in_threadpool(services.context.get(reporter).draw, report, form, table)
+    return report_file(rendered, kind, parameters.until_us)
 
 
 def report_file(written: RenderedReport, kind: str, until_us: Instant) -> Reply[Any]:
     """Return a report as a file download, named after its type and date."""
-    name = f"chronos-{kind}-{to_datetime(until_us).date()}.{written.suffix}"
+    name = file_name(kind, until_us, written.suffix)
     headers = {"Content-Disposition": f'attachment; filename="{name}"'}
     return Reply(written.data, headers={**headers, **SANDBOX_HEADERS}, media_type=written.media)
 

@@ -32,7 +32,10 @@ Format = Annotated[
 def export(
     context: typer.Context,
     report: Annotated[
-        str, typer.Argument(help="Type of report: weekly, reliability, failures or capacity.")
+        str,
+        typer.Argument(
+            help="A name from `chronosctl report kinds`, or a saved query as namespace/name."
+        ),
     ],
     form: Format = "html",
     since: Annotated[
@@ -45,7 +48,11 @@ def export(
     ] = None,
     until: Annotated[
         str | None,
-        typer.Option("--to", help="End of the report period. Defaults to now.", **TIME),
+        typer.Option(
+            "--to",
+            help="End of the report period. Defaults to now, or for weekly to midnight.",
+            **TIME,
+        ),
     ] = None,
     output: OutputFile = None,
     zone: Annotated[str, typer.Option(help="Time zone in which days start and end.")] = "UTC",

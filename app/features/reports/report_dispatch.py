@@ -8,16 +8,13 @@ as long as the history retains the runs. The report itself is never stored.
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
 import msgspec
 
-from analytics.reports.document import Report
-from analytics.reports.parameters import ReportParameters
-from app.features.reports.reporter import Reporter
-from app.node.worker_process import WorkerFailed
-from app.node.worker_tasks import ReportRequest
+from app.features.notifications.sending import Undelivered
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
@@ -30,53 +27,15 @@ from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 THREADS_MAX: Final = 16
 """Number of attempts that can wait for the reporter, each within its own timeout."""
-SUMMARY_MAX: Final = 500
-"""Maximum summary length, which keeps a record within the response size that is stored."""
-
-
-class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored response of a run that generated a report."""
-
-    kind: str
-    asked: ReportParameters
-    title: str
-    summary: str
-
-
-def record_of(response: str) -> ReportRecord | None:
-    """Parse a run's response as a report record, or return None if it is not one."""
-    try:
-        return msgspec.json.decode(response, type=ReportRecord)
-    except (msgspec.DecodeError, UnicodeError):
-        return None
-
-
-def report_request_for(job: Job, scheduled_us: Instant) -> ReportRequest:
-    """Return the report request that a job makes for a fire time.
-
-    Raises:
-        WorkerFailed: the job does not define a report.
-    """
-    order = job.spec.report
-    if order is None:
-        raise WorkerFailed("the job does not define a report")
-    parameters = ReportParameters(
-        since_us=scheduled_us - order.span_us,
-        until_us=scheduled_us,
-        zone=job.spec.timezone,
-        namespace=order.namespace or None,
-        job=order.job or None,
-        tags=tuple((key, value or None) for key, value in order.tags.items()),
-        slo=order.slo,
-    )
-    return ReportRequest(kind=order.kind, asked=parameters, form="json")
+RunReportJob = Callable[[Request, Instant], str]
+"""Generates and sends the report of an attempt that started at a time; returns its response."""
 
 
 class ReportDispatcher:
     """A `Dispatcher` whose attempts each wait in a thread for a report to be generated."""
 
-    def __init__(self, reporter: Reporter, reactor: Reactor, clock: Clock):
-        self._reporter = reporter
+    def __init__(self, run: RunReportJob, reactor: Reactor, clock: Clock):
+        self._run = run
         self._reactor = reactor
         self._clock = clock
         self._pool = ThreadPoolExecutor(THREADS_MAX, thread_name_prefix="report")
@@ -116,8 +75,12 @@ class ReportDispatcher:
 
     def _run_attempt(self, request: Request, started_us: Instant) -> None:
         outcome, error, response = AttemptOutcome.SUCCESS, "", ""
+        retry_after_us: int | None = 0
         try:
-            response = self._write(request, started_us)
+            response = self._run(request, started_us)
+        except Undelivered as failure:
+            outcome, error = AttemptOutcome.FAILED, str(failure)
+            retry_after_us = None if failure.is_final else failure.retry_after_us
         except InvalidDocument as problem:
             late = self._clock.now_us() - started_us >= request.job.spec.timeout_us
             outcome = AttemptOutcome.TIMEOUT if late else AttemptOutcome.FAILED
@@ -125,34 +88,18 @@ class ReportDispatcher:
         except Exception as failure:  # any error fails only this attempt
             outcome, error = AttemptOutcome.FAILED, str(failure)
         ended_us = self._clock.now_us()
-        self._ended.append(_result(request, outcome, started_us, ended_us, error, response))
+        result = _result(request, outcome, started_us, ended_us, error, response)
+        self._ended.append(msgspec.structs.replace(result, retry_after_us=retry_after_us))
         self._reactor.wake()
 
-    def _write(self, request: Request, started_us: Instant) -> str:
-        report_request = report_request_for(request.job, request.execution.scheduled_us)
-        end_us = started_us + request.job.spec.timeout_us
-        written = self._reporter.write(
-            # Include runs that ended before the attempt began: the segments lag slightly.
-            msgspec.structs.replace(report_request, shows_us=started_us),
-            max(0.0, (end_us - self._clock.now_us()) / 1e6),
-        )
-        report = msgspec.json.decode(written.data, type=Report)
-        record = ReportRecord(
-            kind=report_request.kind,
-            asked=msgspec.structs.replace(report_request.asked, upto=report.upto),
-            title=report.title,
-            summary=report.summary[:SUMMARY_MAX],
-        )
-        return msgspec.json.encode(record).decode()
 
-
-def report_protocol(reporter: Reporter) -> MakeDispatcher:
+def report_protocol(run: RunReportJob) -> MakeDispatcher:
     """Return the factory for a node's report dispatcher."""
 
     def make(
         reactor: Reactor, _limits: WorkerLimits, clock: Clock, _may_send: MaySend
     ) -> ReportDispatcher:
-        return ReportDispatcher(reporter, reactor, clock)
+        return ReportDispatcher(run, reactor, clock)
 
     return make
 
@@ -184,5 +131,5 @@ def _result(
         trace=attempt_trace_json(
             execution, [("request", 0, request_details)], finished_us - started_us, error
         ),
-        reached=False,  # nothing leaves the node, so a failed report is safe to retry
+        reached=bool(spec.report and spec.report.channel),  # otherwise nothing leaves the node
     )

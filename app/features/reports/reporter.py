@@ -1,4 +1,4 @@
-"""Generates reports in subprocesses, with limited concurrency and a timeout."""
+"""Renders reports in subprocesses, with limited concurrency and a timeout."""
 
 from __future__ import annotations
 
@@ -10,10 +10,9 @@ from typing import Final
 
 from analytics.reports.document import Report
 from app.node.worker_process import WorkerFailed, WorkerProcess
-from app.node.worker_tasks import RenderedReport, RenderRequest, ReportRequest
+from app.node.worker_tasks import RenderedReport, RenderRequest
 from engine.core.errors import InvalidDocument, Problem
 
-WRITE: Final = "app.features.reports.report_worker:write"
 DRAW: Final = "app.features.reports.report_worker:draw"
 CONCURRENT_REPORTS_MAX: Final = 2
 SECONDS_MAX: Final = 60.0
@@ -24,7 +23,7 @@ class Reporter:
     """Runs report subprocesses. Can be called from any thread that has no event loop.
 
     Args:
-        export_dir: the directory of the history's exported segments, the only data that is read.
+        export_dir: the node's export directory, which a worker process is started with.
     """
 
     def __init__(self, export_dir: Path):
@@ -33,29 +32,23 @@ class Reporter:
         self._running: set[WorkerProcess[RenderedReport]] = set()
         self._closed = False
 
-    def write(self, wanted: ReportRequest, seconds_max: float = SECONDS_MAX) -> RenderedReport:
-        """Generate a report within `seconds_max`, which includes waiting for a free slot.
+    def draw(
+        self, report: Report, form: str, table: str | None = None, seconds_max: float = SECONDS_MAX
+    ) -> RenderedReport:
+        """Render a report within `seconds_max`, which includes waiting for a free slot.
 
         Raises:
-            InvalidDocument: a parameter is invalid, or the report timed out.
+            InvalidDocument: the table does not exist, or rendering timed out.
             WorkerFailed: the subprocess failed.
         """
-        return self._run_task(WRITE, wanted, seconds_max)
-
-    def draw(self, report: Report, form: str) -> RenderedReport:
-        """Render an existing report in a format. Raises the same errors as `write`."""
-        return self._run_task(DRAW, RenderRequest(report, form), SECONDS_MAX)
-
-    def _run_task(
-        self, task: str, request: ReportRequest | RenderRequest, seconds_max: float
-    ) -> RenderedReport:
+        request = RenderRequest(report, form, table)
         end = time.monotonic() + seconds_max
         if not self._slots.acquire(timeout=seconds_max):
-            raise _timeout_error(task, seconds_max)
+            raise _render_timeout(seconds_max)
         try:
-            return asyncio.run(self._call_worker(task, request, end - time.monotonic()))
+            return asyncio.run(self._call_worker(request, end - time.monotonic()))
         except TimeoutError:
-            raise _timeout_error(task, seconds_max) from None
+            raise _render_timeout(seconds_max) from None
         finally:
             self._slots.release()
 
@@ -65,10 +58,8 @@ class Reporter:
         for worker in tuple(self._running):
             worker.kill()
 
-    async def _call_worker(
-        self, task: str, request: ReportRequest | RenderRequest, seconds: float
-    ) -> RenderedReport:
-        process = WorkerProcess(task, RenderedReport, self._export_dir, nice=10)
+    async def _call_worker(self, request: RenderRequest, seconds: float) -> RenderedReport:
+        process = WorkerProcess(DRAW, RenderedReport, self._export_dir, nice=10)
         async with asyncio.timeout(seconds), process as worker:
             self._running.add(worker)
             try:
@@ -80,8 +71,11 @@ class Reporter:
                 self._running.discard(worker)
 
 
-def _timeout_error(task: str, seconds: float) -> InvalidDocument:
-    reason = f"made the report take longer than {seconds:g} s"
-    if task == DRAW:
-        return InvalidDocument([Problem("format", reason, "use fewer rows, or another format")])
-    return InvalidDocument([Problem("from", reason, TIMEOUT_HINT)])
+def timeout_error(seconds: float, field: str = "from", hint: str = TIMEOUT_HINT) -> InvalidDocument:
+    return InvalidDocument(
+        [Problem(field, f"made the report take longer than {seconds:g} s", hint)]
+    )
+
+
+def _render_timeout(seconds: float) -> InvalidDocument:
+    return timeout_error(seconds, "format", "use fewer rows, or another format")

@@ -24,7 +24,13 @@ from app.api.routing import ApiRouter, needs
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 
-CUSTOM_OPERATIONS: Final = frozenset({"create_key"})
+CUSTOM_OPERATIONS: Final = frozenset(
+    {
+        "create_key",
+        "list_queries",
+        *(f"{verb}_query" for verb in ("create", "read", "update", "patch", "delete")),
+    }
+)
 """Operations that are not generated, because they have a handwritten route."""
 
 

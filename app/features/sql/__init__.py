@@ -3,9 +3,8 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("reports",),
+    requires=("advice", "costs"),
     routes=(
-        Routes("report_api:router", under=("/api/v1/sql/report",)),
         Routes("files_api:router", under=("/api/v1/sql/tables", "/api/v1/sql/queries")),
         Routes("api:router", under=("/api/v1/sql",)),
         Routes("saved_queries_api:router", under=("/api/v1/queries",)),

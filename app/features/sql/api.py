@@ -21,6 +21,7 @@ from app.features.sql.schemas import SqlCancelled, SqlQuestion, SqlRows, SqlRunn
 from app.features.sql.sql_query import parse_sql_query, run_sql_query
 from app.features.sql.table_facts import table_statistics
 from engine.core.clock import rfc3339
+from engine.history.storage.views import published_schema
 
 router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
@@ -49,7 +50,7 @@ async def describe_tables(
 ) -> Reply[SqlSchema]:
     """Describe the stable tables and columns that SQL queries can use."""
     sandbox = services_of(request).sandbox
-    tables = await run_in_threadpool(sandbox.schema)
+    tables = published_schema()
     if facts:
         await wait_for_export(request)
         tables = await run_in_threadpool(table_statistics, sandbox, tables)

@@ -37,7 +37,7 @@ T = TypeVar("T")
 HTTP_NOT_FOUND: Final = 404
 INTERRUPTED: Final = 130
 
-Name = Annotated[str, typer.Argument(help="Name of the saved query.")]
+Name = Annotated[str, typer.Argument(help="The saved query, as name or namespace/name.")]
 Param = Annotated[
     list[str] | None,
     typer.Option(
@@ -361,6 +361,8 @@ def show_sql_result(data: types.SqlRows, output: Output) -> None:
     show(records, output, lines)
     if data["truncated"]:
         _warn_truncated(len(records))
+    if notice := data.get("notice"):
+        print_notice(notice)
 
 
 def _warn_truncated(count: int) -> None:
@@ -369,11 +371,14 @@ def _warn_truncated(count: int) -> None:
 
 def _save(client: ApiClient, document: Document) -> types.Query:
     query = cast("types.QueryRequest", document)  # the node validates it
+    ref = str(document.get("name", "")) or "?"
+    if document.get("namespace"):
+        ref = f"{document['namespace']}/{ref}"
     if not document.get("version"):
         try:
-            client.queries.read(str(document.get("name", "")) or "?")
+            client.queries.read(ref)
         except ApiError as error:
             if error.status == HTTP_NOT_FOUND:
                 return client.queries.create(query)
             raise
-    return client.queries.update(query["name"], query)
+    return client.queries.update(ref, query)

@@ -13,12 +13,14 @@ from app.api.envelope import documents
 from app.api.problems import invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.sql.calls import MEDIA
+from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
-from app.features.sql.saved_queries import find_query
+from app.features.sql.saved_queries_api import find_or_refuse
 from app.features.sql.streaming import StreamedResult
 from engine.core.ids import new_query_id
+from engine.history.retention.window import window_notice
+from engine.history.storage.views import PUBLISHED
 from engine.model.jobs.job import Document
-from engine.model.query_document import query_parameter_values
 
 router = ApiRouter(prefix="/api/v1/sql", needs="execution:read", tags=["sql"])
 
@@ -33,14 +35,13 @@ RESPONSES: Final[dict[int | str, dict[str, Any]]] = {
 @router.get("/tables/{name}.{extension}", responses=RESPONSES)
 async def download_table(request: Request, name: str, extension: Extension) -> Response:
     """Return all rows of a table that the caller may see. JSON is an array of objects."""
-    tables = [table["name"] for table in services_of(request).sandbox.schema()]
-    if name not in tables:
-        raise not_found("table", name, "one of " + ", ".join(sorted(tables)))
+    if name not in PUBLISHED:
+        raise not_found("table", name, "one of " + ", ".join(sorted(PUBLISHED)))
     return await _stream(request, f"FROM {name}", {}, extension)
 
 
 @router.get(
-    "/queries/{name}.{extension}", responses=RESPONSES, dependencies=[Depends(confirm_read)]
+    "/queries/{name:jobref}.{extension}", responses=RESPONSES, dependencies=[Depends(confirm_read)]
 )
 async def download_query(
     request: Request,
@@ -51,11 +52,8 @@ async def download_query(
     ] = None,
 ) -> Response:
     """Return all rows of a saved query. JSON is an array of objects."""
-    query = find_query(services_of(request).view, name)
-    if query is None:
-        raise not_found("saved query", name, "a name from GET /api/v1/queries")
-    parameters = query_parameter_values(query, _arguments(param or []))
-    return await _stream(request, query.sql, parameters, extension)
+    query = find_or_refuse(services_of(request), name).spec
+    return await _stream(request, query.sql, query.values(_arguments(param or [])), extension)
 
 
 def _arguments(pairs: list[str]) -> Document:
@@ -68,7 +66,8 @@ def _arguments(pairs: list[str]) -> Document:
 async def _stream(request: Request, sql: str, values: Document, extension: Extension) -> Response:
     await wait_for_export(request)
     query_id = new_query_id()
-    stream = services_of(request).sandbox.stream(
-        sql, "objects" if extension == "json" else extension, parameters=values, query_id=query_id
+    services, form = services_of(request), "objects" if extension == "json" else extension
+    stream = services.sandbox.stream(
+        sql, form, parameters=values, query_id=query_id, context=query_context(services)
     )
-    return StreamedResult(stream, MEDIA_TYPES[extension], query_id)
+    return StreamedResult(stream, MEDIA_TYPES[extension], query_id, window_notice(services.history))

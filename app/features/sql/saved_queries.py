@@ -1,34 +1,112 @@
-"""Lookup of saved SQL queries, both built in and stored in the cluster."""
+"""Looks up saved queries: `query` resources, those of earlier releases, and built-in ones."""
 
 from __future__ import annotations
 
-from functools import lru_cache
+from dataclasses import asdict
+from functools import cache
 from pathlib import Path
-from typing import Final
+from typing import Final, NamedTuple
 
 from app.formats.definitions import read_yaml
-from engine.model.query_document import parse_query
+from engine.core.clock import DAY_US, SystemClock, rfc3339
+from engine.model.jobs.job import Document
+from engine.model.kinds.query import QuerySpec
+from engine.model.parameter import names_in
+from engine.model.resource import Resource
 from engine.model.saved_query import SavedQuery
 from engine.state.view import View
 
+KIND: Final = "query"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "queries"
 
 
-@lru_cache(maxsize=1)
-def built_in_queries() -> dict[str, SavedQuery]:
-    """Return the queries that ship with Chronos, by name, which is also the file name."""
-    queries = {}
-    for path in sorted(FOLDER.glob("*.yaml")):
-        (document,) = read_yaml(path.read_text(encoding="utf-8"), path.name)
-        queries[path.stem] = parse_query(document | {"name": path.stem})
-    return queries
+class Query(NamedTuple):
+    """A saved query. A built-in one has version 0."""
+
+    resource: Resource
+
+    @property
+    def spec(self) -> QuerySpec:
+        return QuerySpec.model_validate(self.resource.body)
+
+    @property
+    def is_built_in(self) -> bool:
+        return self.resource.version == 0
+
+    @property
+    def ref(self) -> str:
+        """The query as `namespace/name`, or the name of a built-in one."""
+        name = self.resource.name
+        return name if self.is_built_in else f"{self.resource.namespace}/{name}"
+
+    @property
+    def title(self) -> str:
+        return self.resource.body.get("title") or title_of(self.resource.name)
 
 
-def all_queries(view: View) -> list[SavedQuery]:
-    """Return the cluster's saved queries and then the built-in ones, each sorted by name."""
-    return [*view.saved_queries(), *built_in_queries().values()]
+def title_of(name: str) -> str:
+    """Return the title of a query, report or column that has none."""
+    return name.replace("_", " ").replace("-", " ").capitalize()
 
 
-def find_query(view: View, name: str) -> SavedQuery | None:
-    """Look up a saved query by name, preferring the cluster's own to a built-in one."""
-    return view.saved_query(name) or built_in_queries().get(name)
+@cache
+def built_in_names() -> tuple[str, ...]:
+    return tuple(path.stem for path in sorted(FOLDER.glob("*.yaml")))
+
+
+def stored_queries(view: View) -> list[Query]:
+    """Return the users' queries, oldest first. A resource hides an earlier release's query."""
+    resources = [*map(_as_resource, view.saved_queries())]
+    resources += sorted(view.resources(KIND), key=lambda resource: resource.created_us)
+    return [*map(Query, {resource.key: resource for resource in resources}.values())]
+
+
+def all_queries(view: View) -> list[Query]:
+    """Return the users' queries and then the built-in ones, each sorted by name."""
+    stored = sorted(stored_queries(view), key=lambda query: query.resource.name)
+    return [*stored, *map(built_in_query, built_in_names())]
+
+
+def find_query(view: View, ref: str) -> Query | None:
+    """Look up `namespace/name`, or else the oldest query with a name, or else a built-in one."""
+    stored = (query for query in stored_queries(view) if ref in (query.ref, query.resource.name))
+    return next(stored, None) or (built_in_query(ref) if ref in built_in_names() else None)
+
+
+def built_in_query(name: str) -> Query:
+    """Return a built-in query. Outside a report, its period is the last seven days by default."""
+    body = _built_in_body(name)
+    midnight = (SystemClock().now_us() // DAY_US + 1) * DAY_US
+    period = {
+        "since": (rfc3339(midnight - 7 * DAY_US), "Start of the period"),
+        "until": (rfc3339(midnight), "End of the period"),
+        "previous": (rfc3339(midnight - 14 * DAY_US), "Start of the previous period"),
+        "zone": ("UTC", "Time zone of days and hours"),
+    }
+    parameters = [
+        {"name": used, "default": period[used][0], "description": period[used][1]}
+        for used in names_in(body["sql"])
+        if used in period
+    ]
+    body = body | {"parameters": [*body.get("parameters", ()), *parameters]}
+    return Query(Resource(kind=KIND, namespace="default", name=name, body=body, version=0))
+
+
+@cache
+def _built_in_body(name: str) -> Document:
+    (document,) = read_yaml((FOLDER / f"{name}.yaml").read_text(encoding="utf-8"), name)
+    return dict(document)
+
+
+def _as_resource(query: SavedQuery) -> Resource:
+    fields = asdict(query)
+    return Resource(
+        kind=KIND,
+        namespace=query.namespace,
+        name=query.name,
+        body={name: fields[name] for name in QuerySpec.model_fields if name in fields},
+        version=query.version,
+        updated_us=query.updated_at,
+        updated_by=query.updated_by,
+        own={"owner": query.owner},
+    )

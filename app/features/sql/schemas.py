@@ -64,6 +64,8 @@ class SqlRows(ResponseModel):
     elapsed_ms: float
     as_of: str | None
     plan: NotRequired[dict[str, Any] | None]
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs that the result should cover are only in cold storage."""
 
 
 class SqlSchema(ResponseModel):
@@ -116,13 +118,24 @@ class QueryChart(ResponseModel):
     color: NotRequired[Annotated[str, Field(default="")]]
 
 
+class QueryColumn(ResponseModel):
+    """How a report shows one column of a query's result."""
+
+    name: str
+    title: NotRequired[Annotated[str, Field(default="")]]
+    unit: NotRequired[Annotated[str, Field(default="")]]
+    note: NotRequired[Annotated[str, Field(default="")]]
+
+
 class _QueryFields(ResponseModel):
+    kind: NotRequired[Annotated[Literal["query"], Field(default="query")]]
     name: str
     sql: str
     title: NotRequired[Annotated[str, Field(default="")]]
     description: NotRequired[Annotated[str, Field(default="")]]
     namespace: NotRequired[Annotated[str, Field(default="default")]]
     chart: NotRequired[QueryChart | None]
+    columns: NotRequired[Annotated[list[QueryColumn], Field(default=[])]]
 
 
 class QueryRequest(_QueryFields):

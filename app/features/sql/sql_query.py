@@ -11,16 +11,20 @@ from starlette.requests import Request
 
 from app.api.deps import services_of
 from app.api.problems import Reply, answer
+from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.schemas import SqlRows
-from app.features.sql.streaming import StreamedResult
+from app.features.sql.streaming import NOTICE_HEADER, StreamedResult
+from app.node.services import Services
 from app.sdk.chronos_client import frames
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
-from engine.history.sandbox.pool import Explain, Format
+from engine.history.retention.window import window_notice
+from engine.history.sandbox.pool import SqlQueryResult
+from engine.history.sandbox.protocol import Explain, Format
 from engine.model.jobs.job import Document
-from engine.model.query_document import sql_field_problems
+from engine.model.kinds.query import sql_field_problems
 
 LIMIT_DEFAULT: Final = 1000
 LIMIT_MAX: Final = 100_000
@@ -90,17 +94,27 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
     Without a limit, JSON has `LIMIT_DEFAULT` rows, and the other formats stream all rows.
     """
     await wait_for_export(request)
-    sandbox = services_of(request).sandbox
+    services = services_of(request)
+    sandbox, context = services.sandbox, query_context(services)
     accepted = _media_types(request.headers.get("accept", ""))
     supported = (*FORMATS, "application/json", "*/*")
     media = next((media for media in accepted if media in supported), "application/json")
     form: Format = "json" if question.explain else FORMATS.get(media, "json")
     if form != "json" and question.limit is None:
         stream = sandbox.stream(
-            question.sql, form, parameters=question.parameters, query_id=question.id
+            question.sql,
+            form,
+            parameters=question.parameters,
+            query_id=question.id,
+            context=context,
         )
         is_framed = frames.MEDIA_TYPE in accepted
-        return StreamedResult(stream, frames.MEDIA_TYPE if is_framed else media, question.id)
+        return StreamedResult(
+            stream,
+            frames.MEDIA_TYPE if is_framed else media,
+            question.id,
+            window_notice(services.history),
+        )
     result = await run_in_threadpool(
         sandbox.query,
         question.sql,
@@ -109,6 +123,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
         parameters=question.parameters,
         explain=question.explain,
         query_id=question.id,
+        context=context,
     )
     as_of = rfc3339(result.as_of_us or None)
     if form != "json":
@@ -117,6 +132,8 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
             "X-Chronos-As-Of": as_of or "",
             "X-Chronos-Query": question.id,
         }
+        if notice := notice_of(services, result):
+            headers[NOTICE_HEADER] = notice
         return Reply(result.data, headers=headers, media_type=media)
     return answer(
         {
@@ -128,8 +145,15 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
             "elapsed_ms": result.elapsed_ms,
             "as_of": as_of,
             "plan": result.plan,
+            "notice": notice_of(services, result),
         }
     )
+
+
+def notice_of(services: Services, result: SqlQueryResult) -> str:
+    """Return a warning if a query read runs, of which the older ones have left the nodes."""
+    reads_runs = not {"executions", "runs", "step_runs", "costs"}.isdisjoint(result.tables)
+    return window_notice(services.history) if reads_runs else ""
 
 
 def _media_types(header: str) -> list[str]:

@@ -16,6 +16,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.pool import SqlStream
 
+NOTICE_HEADER: Final = "X-Chronos-Notice"
 UNFINISHED_RECORD: Final = {
     "text/csv": b'"',
     "application/vnd.apache.arrow.stream": b"\xff\xff\xff\xff\x00\x00\x10\x00",
@@ -33,10 +34,11 @@ class StreamedResult(Reply[SqlRows]):
     frame if `media_type` is the SDK's framing, and otherwise aborts the connection.
     """
 
-    def __init__(self, stream: SqlStream, media_type: str, query_id: str) -> None:
+    def __init__(self, stream: SqlStream, media_type: str, query_id: str, notice: str) -> None:
         super().__init__(media_type=media_type)
         del self.headers["Content-Length"]
         self.headers.update({"X-Chronos-Truncated": "false", "X-Chronos-Query": query_id})
+        self.headers.update({NOTICE_HEADER: notice} if notice else {})
         self._stream = stream
         self._is_framed = media_type == frames.MEDIA_TYPE
 

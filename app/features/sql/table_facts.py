@@ -6,6 +6,7 @@ from typing import Any, Final
 
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.pool import Sql
+from engine.history.storage.views import COMPUTED
 from engine.model.jobs.job import Document
 
 SAMPLED_ROWS: Final = 200
@@ -14,8 +15,8 @@ SAMPLE_LENGTH_MAX: Final = 60
 TIME_COLUMNS: Final = ("scheduled_time", "completed_at", "happened_at", "recorded_at", "created_at")
 """Columns that can define a table's time range. The first that the table has is used."""
 
-UNCOUNTED: Final = frozenset({"steps"})
-"""Views whose rows are not counted, because that would read every trace."""
+UNCOUNTED: Final = frozenset({"steps", *COMPUTED})
+"""Tables whose rows are not counted, because that would read every trace or run the models."""
 
 
 def table_statistics(sandbox: Sql, tables: list[Document]) -> list[Document]:
@@ -26,7 +27,11 @@ def table_statistics(sandbox: Sql, tables: list[Document]) -> list[Document]:
 def _with_statistics(sandbox: Sql, table: Document) -> Document:
     names = [column["name"] for column in table["columns"]]
     counted = _count(sandbox, table["name"], names)
-    samples = {} if counted["rows"] == 0 else _samples(sandbox, table["name"])
+    samples = (
+        {}
+        if counted["rows"] == 0 or table["name"] in COMPUTED
+        else _samples(sandbox, table["name"])
+    )
     columns = [
         {**column, "samples": samples.get(column["name"], [])} for column in table["columns"]
     ]

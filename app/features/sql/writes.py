@@ -1,36 +1,76 @@
-"""Saves and deletes saved SQL queries."""
+"""Saves and deletes saved queries, including those that an earlier release stored."""
 
 from __future__ import annotations
 
+from app.features.sql.saved_queries import KIND, Query
 from app.writes.gate import Gate
-from engine.model.saved_query import SavedQuery
-from engine.state.messages.queries import DeleteQuery, SaveQuery
+from app.writes.refused import Refused
+from engine.core.ids import sub_request_id
+from engine.model.jobs.job import Document
+from engine.model.kinds import KINDS
+from engine.model.resource import Resource
+from engine.state.messages.queries import DeleteQuery
+from engine.state.messages.resources import ApplyResources
 
 
 class SavedQueryWrites:
-    """Write operations on saved queries."""
+    """Write operations on saved queries. They raise `Refused` if the version is not as expected."""
 
     def __init__(self, gate: Gate):
-        self._proposer = gate.proposer
+        self._gate = gate
 
     async def save(
-        self, query: SavedQuery, *, if_version: int | None, actor: str, request_id: str
-    ) -> None:
-        """Save a validated query under its name. `if_version` is as in `SaveQuery`.
-
-        Raises:
-            Refused: the stored version is not the expected one, or there are too many queries.
-        """
-        command = SaveQuery(query=query, if_version=if_version)
-        await self._proposer.propose(command, actor, request_id)
+        self,
+        document: Document,
+        replaced: Query | None,
+        *,
+        if_version: int | None,
+        actor: str,
+        request_id: str,
+        comment: str = "",
+    ) -> Resource:
+        """Create a query, or replace one. A different namespace in the document moves it."""
+        old = replaced.resource if replaced else None
+        is_moved = old is not None and document["namespace"] != old.namespace
+        if old and (is_moved or self._gate.view.resource(old.key) is None):
+            _check_version(old, if_version)
+            if_version = 0  # the resource is new
+        if old and is_moved:
+            self._gate.proposer.check(ApplyResources(delete=(old.key,)), actor)
+        saved = await self._gate.resources.save(
+            KINDS[KIND],
+            document,
+            if_version=if_version,
+            actor=actor,
+            request_id=request_id,
+            own=old.own if old else {"owner": str(actor)},
+            comment=comment,
+        )
+        if old and is_moved:
+            await self.delete(old, actor=actor, request_id=sub_request_id(request_id, "move"))
+        return saved
 
     async def delete(
-        self, name: str, *, if_version: int | None, actor: str, request_id: str
+        self,
+        query: Resource,
+        *,
+        if_version: int | None = None,
+        actor: str,
+        request_id: str,
+        comment: str = "",
     ) -> None:
-        """Delete a saved query.
+        _check_version(query, if_version)
+        earlier = self._gate.view.saved_query(query.name)
+        if earlier and earlier.namespace == query.namespace:
+            command = DeleteQuery(name=query.name)
+            await self._gate.proposer.propose(command, actor, sub_request_id(request_id, "earlier"))
+        if self._gate.view.resource(query.key):
+            await self._gate.resources.delete(
+                query, actor=actor, request_id=request_id, comment=comment
+            )
 
-        Raises:
-            Refused: the query does not exist, or its version is not the expected one.
-        """
-        command = DeleteQuery(name=name, if_version=if_version)
-        await self._proposer.propose(command, actor, request_id)
+
+def _check_version(query: Resource, expected: int | None) -> None:
+    if expected not in (None, query.version):
+        reason = f"query {query.name} is at version {query.version}, not {expected}"
+        raise Refused("CONFLICT", f"{reason}; reload it and repeat the edit")

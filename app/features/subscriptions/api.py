@@ -13,7 +13,6 @@ from app.api.problems import Reply, answer, fetched
 from app.api.resources import find_resource
 from app.api.routing import needs
 from app.api.status import StatusRouter, each
-from app.config.component_settings import retention
 from app.features.jobs.versions_api import catch_up
 from app.features.subscriptions.schemas import (
     GivenUp,
@@ -73,7 +72,7 @@ def _status_document(services: Services, subscription: Resource) -> Subscription
         state = "behind" if since_us or is_resending else "delivered"
     oldest_us = since_us or (subscription.updated_us if state == "off" else 0)
     if oldest_us and oldest_us < (
-        kept_us := retention(services.config).kept_since(services.clock.now_us())
+        kept_us := services.context.history.retention.kept_since(services.clock.now_us())
     ):
         loss = f"history retention may have deleted waiting events from before {rfc3339(kept_us)}"
         error = f"{error}; {loss}" if error else loss

@@ -1093,7 +1093,7 @@ class AsyncDemo(AsyncAsking):
     async def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
         """Delete the jobs that have the demo tag, and the resources of the demo company.
 
-        Other jobs and resources, and all history, are kept.
+        With `admin:cluster`, this also deletes the runs of those jobs. Nothing else is deleted.
         """
         result: types.DemoCleared = await self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
         return result
@@ -2454,6 +2454,33 @@ class AsyncPolicies(AsyncKind["types.PolicyRequest", "types.PolicyRequestPatch",
 class AsyncQueries(AsyncAsking):
     """The methods of `client.queries`."""
 
+    async def list_versions(self, ref: str) -> types.ResourceVersions:
+        """List the versions of a resource since it was last created, newest first. This also
+        works for a deleted resource.
+        """
+        result: types.ResourceVersions = await self._asks(
+            "GET", f"/api/v1/queries/{ref}/-/versions"
+        )
+        return result
+
+    async def roll_back(
+        self, ref: str, number: int, *, idempotency_key: str | None = None
+    ) -> types.RolledBackResource:
+        """Restore an earlier version of a resource as its newest version. Secrets keep their
+        current values.
+        """
+        result: types.RolledBackResource = await self._asks(
+            "POST", f"/api/v1/queries/{ref}/-/rollback/{number}", key=idempotency_key
+        )
+        return result
+
+    async def read_version(self, ref: str, number: int) -> types.ResourceVersion:
+        """Show an earlier version of a resource, with its secrets redacted."""
+        result: types.ResourceVersion = await self._asks(
+            "GET", f"/api/v1/queries/{ref}/-/versions/{number}"
+        )
+        return result
+
     async def run(
         self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
     ) -> types.SqlRows:
@@ -2479,16 +2506,26 @@ class AsyncQueries(AsyncAsking):
         return result
 
     async def create(
-        self, document: types.QueryRequest, *, idempotency_key: str | None = None
+        self,
+        document: types.QueryRequest,
+        *,
+        comment: str | None = None,
+        idempotency_key: str | None = None,
     ) -> types.Query:
-        """Save a new query."""
+        """Save a new query.
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.Query = await self._asks(
-            "POST", "/api/v1/queries", document=document, key=idempotency_key
+            "POST", "/api/v1/queries", {"comment": comment}, document=document, key=idempotency_key
         )
         return result
 
     async def read(self, name: str) -> types.Query:
-        """Show a saved query."""
+        """Show a saved query, given as `namespace/name`. A name alone means the oldest such
+        query.
+        """
         result: types.Query = await self._asks("GET", f"/api/v1/queries/{name}")
         return result
 
@@ -2497,6 +2534,7 @@ class AsyncQueries(AsyncAsking):
         name: str,
         document: types.QueryRequest,
         *,
+        comment: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
@@ -2504,10 +2542,14 @@ class AsyncQueries(AsyncAsking):
 
         To detect concurrent edits, send the version that you read in the `If-Match` header or,
         failing that, as `version` in the body.
+
+        Args:
+            comment: A comment to store with the new job version.
         """
         result: types.Query = await self._asks(
             "PUT",
             f"/api/v1/queries/{name}",
+            {"comment": comment},
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -2519,13 +2561,19 @@ class AsyncQueries(AsyncAsking):
         name: str,
         document: types.QueryRequestPatch,
         *,
+        comment: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
-        """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
+        """Update some fields of a saved query with a JSON merge patch (RFC 7396).
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.Query = await self._asks(
             "PATCH",
             f"/api/v1/queries/{name}",
+            {"comment": comment},
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -2533,11 +2581,24 @@ class AsyncQueries(AsyncAsking):
         return result
 
     async def delete(
-        self, name: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
+        self,
+        name: str,
+        *,
+        comment: str | None = None,
+        if_match: int | str | None = None,
+        idempotency_key: str | None = None,
     ) -> types.QueryDeleted:
-        """Delete a saved query."""
+        """Delete a saved query.
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.QueryDeleted = await self._asks(
-            "DELETE", f"/api/v1/queries/{name}", key=idempotency_key, if_match=if_match
+            "DELETE",
+            f"/api/v1/queries/{name}",
+            {"comment": comment},
+            key=idempotency_key,
+            if_match=if_match,
         )
         return result
 
@@ -2710,10 +2771,13 @@ class AsyncReports(AsyncAsking):
     ) -> types.ReportDocument:
         """Generate a report from this node's run history, which lags by a few seconds at most.
 
+        `kind` is a built-in report or query, or a user's report or saved query as
+        `namespace/name`.
+
         Args:
             format: Output format: one of the `formats` that GET /api/v1/reports lists.
             from_: Start of the report period (RFC 3339). Defaults to seven days before `to`.
-            to: End of the report period (RFC 3339). Defaults to now.
+            to: End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.
             zone: IANA time zone in which days and hours are counted. Defaults to UTC.
             tag: Only runs with this tag, as `key:value` or `key`. If repeated, all tags must
                 match.
@@ -2792,6 +2856,29 @@ class AsyncRepositories(
         """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
         result: types.RepositoryStatus = await self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
+        )
+        return result
+
+
+class AsyncRetention(AsyncAsking):
+    """The methods of `client.retention`."""
+
+    async def prune_history(self, *, idempotency_key: str | None = None) -> types.HistoryPruned:
+        """Apply the retention policy on all nodes now, and shrink their history files."""
+        result: types.HistoryPruned = await self._asks(
+            "POST", "/api/v1/retention/prune", key=idempotency_key
+        )
+        return result
+
+    async def delete_import(
+        self, label: str, *, idempotency_key: str | None = None
+    ) -> types.ImportDeleted:
+        """Delete the runs that were imported under a label, on all nodes and in cold storage.
+
+        Runs on legal hold are deleted when their hold is.
+        """
+        result: types.ImportDeleted = await self._asks(
+            "DELETE", f"/api/v1/retention/imports/{label}", key=idempotency_key
         )
         return result
 
@@ -3582,8 +3669,15 @@ class AsyncCalls(AsyncAsking):
         )
         self.redrives = AsyncRedrives(asks)
         self.regions = AsyncRegions(asks, "regions")
+        self.report_definitions = AsyncKind[
+            "types.ReportRequest", "types.ReportRequestPatch", "types.Report"
+        ](asks, "report_definitions")
         self.reports = AsyncReports(asks)
         self.repositories = AsyncRepositories(asks, "repositories")
+        self.retention = AsyncRetention(asks)
+        self.retention_policies = AsyncKind[
+            "types.RetentionRequest", "types.RetentionRequestPatch", "types.Retention"
+        ](asks, "retention_policies")
         self.roles = AsyncKind["types.RoleRequest", "types.RoleRequestPatch", "types.Role"](
             asks, "roles"
         )

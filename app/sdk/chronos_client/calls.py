@@ -1075,7 +1075,7 @@ class Demo(Asking):
     def clear(self, *, idempotency_key: str | None = None) -> types.DemoCleared:
         """Delete the jobs that have the demo tag, and the resources of the demo company.
 
-        Other jobs and resources, and all history, are kept.
+        With `admin:cluster`, this also deletes the runs of those jobs. Nothing else is deleted.
         """
         result: types.DemoCleared = self._asks("DELETE", "/api/v1/demo", key=idempotency_key)
         return result
@@ -2416,6 +2416,31 @@ class Policies(Kind["types.PolicyRequest", "types.PolicyRequestPatch", "types.Po
 class Queries(Asking):
     """The methods of `client.queries`."""
 
+    def list_versions(self, ref: str) -> types.ResourceVersions:
+        """List the versions of a resource since it was last created, newest first. This also
+        works for a deleted resource.
+        """
+        result: types.ResourceVersions = self._asks("GET", f"/api/v1/queries/{ref}/-/versions")
+        return result
+
+    def roll_back(
+        self, ref: str, number: int, *, idempotency_key: str | None = None
+    ) -> types.RolledBackResource:
+        """Restore an earlier version of a resource as its newest version. Secrets keep their
+        current values.
+        """
+        result: types.RolledBackResource = self._asks(
+            "POST", f"/api/v1/queries/{ref}/-/rollback/{number}", key=idempotency_key
+        )
+        return result
+
+    def read_version(self, ref: str, number: int) -> types.ResourceVersion:
+        """Show an earlier version of a resource, with its secrets redacted."""
+        result: types.ResourceVersion = self._asks(
+            "GET", f"/api/v1/queries/{ref}/-/versions/{number}"
+        )
+        return result
+
     def run(
         self, name: str, document: types.QueryRun, *, idempotency_key: str | None = None
     ) -> types.SqlRows:
@@ -2441,16 +2466,26 @@ class Queries(Asking):
         return result
 
     def create(
-        self, document: types.QueryRequest, *, idempotency_key: str | None = None
+        self,
+        document: types.QueryRequest,
+        *,
+        comment: str | None = None,
+        idempotency_key: str | None = None,
     ) -> types.Query:
-        """Save a new query."""
+        """Save a new query.
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.Query = self._asks(
-            "POST", "/api/v1/queries", document=document, key=idempotency_key
+            "POST", "/api/v1/queries", {"comment": comment}, document=document, key=idempotency_key
         )
         return result
 
     def read(self, name: str) -> types.Query:
-        """Show a saved query."""
+        """Show a saved query, given as `namespace/name`. A name alone means the oldest such
+        query.
+        """
         result: types.Query = self._asks("GET", f"/api/v1/queries/{name}")
         return result
 
@@ -2459,6 +2494,7 @@ class Queries(Asking):
         name: str,
         document: types.QueryRequest,
         *,
+        comment: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
@@ -2466,10 +2502,14 @@ class Queries(Asking):
 
         To detect concurrent edits, send the version that you read in the `If-Match` header or,
         failing that, as `version` in the body.
+
+        Args:
+            comment: A comment to store with the new job version.
         """
         result: types.Query = self._asks(
             "PUT",
             f"/api/v1/queries/{name}",
+            {"comment": comment},
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -2481,13 +2521,19 @@ class Queries(Asking):
         name: str,
         document: types.QueryRequestPatch,
         *,
+        comment: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.Query:
-        """Update some fields of a saved query with a JSON merge patch (RFC 7396)."""
+        """Update some fields of a saved query with a JSON merge patch (RFC 7396).
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.Query = self._asks(
             "PATCH",
             f"/api/v1/queries/{name}",
+            {"comment": comment},
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -2495,11 +2541,24 @@ class Queries(Asking):
         return result
 
     def delete(
-        self, name: str, *, if_match: int | str | None = None, idempotency_key: str | None = None
+        self,
+        name: str,
+        *,
+        comment: str | None = None,
+        if_match: int | str | None = None,
+        idempotency_key: str | None = None,
     ) -> types.QueryDeleted:
-        """Delete a saved query."""
+        """Delete a saved query.
+
+        Args:
+            comment: A comment to store with the new job version.
+        """
         result: types.QueryDeleted = self._asks(
-            "DELETE", f"/api/v1/queries/{name}", key=idempotency_key, if_match=if_match
+            "DELETE",
+            f"/api/v1/queries/{name}",
+            {"comment": comment},
+            key=idempotency_key,
+            if_match=if_match,
         )
         return result
 
@@ -2670,10 +2729,13 @@ class Reports(Asking):
     ) -> types.ReportDocument:
         """Generate a report from this node's run history, which lags by a few seconds at most.
 
+        `kind` is a built-in report or query, or a user's report or saved query as
+        `namespace/name`.
+
         Args:
             format: Output format: one of the `formats` that GET /api/v1/reports lists.
             from_: Start of the report period (RFC 3339). Defaults to seven days before `to`.
-            to: End of the report period (RFC 3339). Defaults to now.
+            to: End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.
             zone: IANA time zone in which days and hours are counted. Defaults to UTC.
             tag: Only runs with this tag, as `key:value` or `key`. If repeated, all tags must
                 match.
@@ -2750,6 +2812,29 @@ class Repositories(
         """Sync a Git repository now, and carry out the deletions that a user has confirmed."""
         result: types.RepositoryStatus = self._asks(
             "POST", f"/api/v1/repositories/{ref}/-/sync", document=document, key=idempotency_key
+        )
+        return result
+
+
+class Retention(Asking):
+    """The methods of `client.retention`."""
+
+    def prune_history(self, *, idempotency_key: str | None = None) -> types.HistoryPruned:
+        """Apply the retention policy on all nodes now, and shrink their history files."""
+        result: types.HistoryPruned = self._asks(
+            "POST", "/api/v1/retention/prune", key=idempotency_key
+        )
+        return result
+
+    def delete_import(
+        self, label: str, *, idempotency_key: str | None = None
+    ) -> types.ImportDeleted:
+        """Delete the runs that were imported under a label, on all nodes and in cold storage.
+
+        Runs on legal hold are deleted when their hold is.
+        """
+        result: types.ImportDeleted = self._asks(
+            "DELETE", f"/api/v1/retention/imports/{label}", key=idempotency_key
         )
         return result
 
@@ -3530,8 +3615,15 @@ class Calls(Asking):
         )
         self.redrives = Redrives(asks)
         self.regions = Regions(asks, "regions")
+        self.report_definitions = Kind[
+            "types.ReportRequest", "types.ReportRequestPatch", "types.Report"
+        ](asks, "report_definitions")
         self.reports = Reports(asks)
         self.repositories = Repositories(asks, "repositories")
+        self.retention = Retention(asks)
+        self.retention_policies = Kind[
+            "types.RetentionRequest", "types.RetentionRequestPatch", "types.Retention"
+        ](asks, "retention_policies")
         self.roles = Kind["types.RoleRequest", "types.RoleRequestPatch", "types.Role"](
             asks, "roles"
         )

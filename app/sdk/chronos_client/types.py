@@ -2354,7 +2354,8 @@ class CostSummary(TypedDict):
     unpriced_jobs: int
     """Number of jobs that ran but have no price (`rate`) defined."""
     unpriced_executions: int
-    """Number of runs of jobs that have no price (`rate`) defined."""
+    notice: NotRequired[str]
+    """A warning if runs of this period or the previous one are only in cold storage."""
 
 
 class CostTrend(TypedDict):
@@ -2488,14 +2489,16 @@ class Deletion(TypedDict):
 
 
 class DemoCleared(TypedDict):
-    """The number of demo jobs deleted. Their run history is retained.
+    """The number of demo jobs deleted.
+
+    Their runs are deleted too, unless the caller lacks `admin:cluster` or a node is not upgraded.
 
     If the demo company was loaded, `resources` counts its other resources that were deleted, and
     `in_use` lists those that remain because a job or resource of a user refers to them.
     """
 
     deleted: int
-    history: Literal["stays"]
+    history: Literal["stays", "deleted"]
     resources: NotRequired[int]
     in_use: NotRequired[list[str]]
 
@@ -3881,6 +3884,16 @@ class HistoryImported(TypedDict):
     dry_run: bool
 
 
+class HistoryPruned(TypedDict):
+    """What pruning did on the responding node. The other nodes prune at the same time."""
+
+    finished: bool
+    """False if the node is still working. It finishes in the background."""
+    deleted_rows: int
+    bytes_before: int
+    bytes_after: int
+
+
 class HistoryStatus(TypedDict):
     """The status of a node's run history database.
 
@@ -3974,6 +3987,17 @@ class HoldRequestPatch(TypedDict):
     namespaces: NotRequired[list[str] | None]
     jobs: NotRequired[list[str] | None]
     people: NotRequired[list[str] | None]
+
+
+class ImportDeleted(TypedDict):
+    """The result of deleting the runs that were imported under a label."""
+
+    label: str
+    finished: bool
+    """False if the node is still working. It finishes in the background."""
+    deleted: int
+    remaining: int
+    """Once finished, the runs that stay until their legal hold is deleted."""
 
 
 class ImportReport(TypedDict):
@@ -4572,12 +4596,15 @@ class JobStats(TypedDict):
     runs: int
     success: int
     failed: int
+    """The number of runs that failed or whose result is unknown, unless a user stopped them."""
     missed: NotRequired[int]
     """The number of missed fire times."""
     success_rate: float | None
     """The share of successes among the runs that succeeded, failed or were missed."""
     duration_ms: dict[str, float | None]
     lateness_ms: dict[str, float | None]
+    notice: NotRequired[str]
+    """A warning if runs that the result should cover are only in cold storage."""
     series: list[dict[str, Any]]
 
 
@@ -5597,6 +5624,12 @@ class Overview(TypedDict):
 
     window: str
     counts: dict[str, int]
+    runs: NotRequired[int]
+    """The number of runs, without skipped fire times and the inline steps of workflows."""
+    failures: NotRequired[int]
+    """The number of runs that failed or whose result is unknown, unless a user stopped them."""
+    notice: NotRequired[str]
+    """A warning if runs that the result should cover are only in cold storage."""
     runs_per_minute: float
     missed: NotRequired[int]
     """The number of missed fire times, which `counts` includes as skipped or cancelled."""
@@ -6410,12 +6443,14 @@ class Queries(TypedDict):
 class Query(TypedDict):
     """A saved SQL query. `version` counts edits from 1, and is 0 for built-in queries."""
 
+    kind: NotRequired[Literal["query"]]
     name: str
     sql: str
     title: NotRequired[str]
     description: NotRequired[str]
     namespace: NotRequired[str]
     chart: NotRequired[QueryChart | None]
+    columns: NotRequired[list[QueryColumn]]
     parameters: NotRequired[list[QueryParameter]]
     owner: str
     version: int
@@ -6440,6 +6475,15 @@ class QueryChartPatch(TypedDict):
     x: NotRequired[str | None]
     y: NotRequired[str | None]
     color: NotRequired[str | None]
+
+
+class QueryColumn(TypedDict):
+    """How a report shows one column of a query's result."""
+
+    name: str
+    title: NotRequired[str]
+    unit: NotRequired[str]
+    note: NotRequired[str]
 
 
 class QueryDeleted(TypedDict):
@@ -6470,24 +6514,28 @@ class QueryParameterRequest(TypedDict):
 class QueryRequest(TypedDict):
     """An SQL query to save."""
 
+    kind: NotRequired[Literal["query"]]
     name: str
     sql: str
     title: NotRequired[str]
     description: NotRequired[str]
     namespace: NotRequired[str]
     chart: NotRequired[QueryChart | None]
+    columns: NotRequired[list[QueryColumn]]
     parameters: NotRequired[list[QueryParameterRequest]]
 
 
 class QueryRequestPatch(TypedDict):
     """The fields to change. A null value resets a field to its default (RFC 7396)."""
 
+    kind: NotRequired[Literal["query"] | None]
     name: NotRequired[str | None]
     sql: NotRequired[str | None]
     title: NotRequired[str | None]
     description: NotRequired[str | None]
     namespace: NotRequired[str | None]
     chart: NotRequired[QueryChartPatch | None]
+    columns: NotRequired[list[QueryColumn] | None]
     parameters: NotRequired[list[QueryParameterRequest] | None]
 
 
@@ -7280,6 +7328,32 @@ class Replayed(TypedDict):
     """For a dry run, the request that would be sent."""
 
 
+class Report(TypedDict):
+    """A list of saved queries that can be viewed as a dashboard, exported and scheduled."""
+
+    kind: str
+    version: int
+    created_at: str | None
+    updated_at: str | None
+    updated_by: str
+    set_by: dict[str, str]
+    """Who last wrote each field."""
+    used_by: list[str]
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
+    suspended_reason: NotRequired[str]
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
+    name: str
+    namespace: str
+    queries: list[ReportPart]
+    """The report's parts, in order."""
+    title: NotRequired[str]
+    """The heading that readers see."""
+    description: NotRequired[str]
+    """A free-text description."""
+    whole_days: NotRequired[bool]
+    """Whether the default period, and scheduled weeks, end at midnight."""
+
+
 class ReportDocument(TypedDict):
     """A report on the run history.
 
@@ -7304,6 +7378,51 @@ class ReportKinds(TypedDict):
     reports: list[dict[str, str]]
     formats: list[str]
     parameters: list[dict[str, str]]
+
+
+class ReportPart(TypedDict):
+    """One saved query in a report. Consecutive parts with the same title share a section."""
+
+    query: str
+    """A saved query in the report's namespace, or a built-in one."""
+    parameters: NotRequired[dict[str, str | int | float | bool | None]]
+    """Values for the query's parameters."""
+    show: NotRequired[Literal["all", "table", "chart", "figures"]]
+    """What to show. `figures` turns the first row into headline figures."""
+    title: NotRequired[str]
+    """The heading that readers see."""
+    text: NotRequired[str]
+    """A paragraph below the title."""
+    table: NotRequired[str]
+    """The table's name in exports. Defaults to the query's name."""
+    limit: NotRequired[int]
+    """The number of rows that the table shows."""
+
+
+class ReportRequest(TypedDict):
+    """A list of saved queries that can be viewed as a dashboard, exported and scheduled."""
+
+    name: str
+    namespace: NotRequired[str]
+    queries: list[ReportPart]
+    """The report's parts, in order."""
+    title: NotRequired[str]
+    """The heading that readers see."""
+    description: NotRequired[str]
+    """A free-text description."""
+    whole_days: NotRequired[bool]
+    """Whether the default period, and scheduled weeks, end at midnight."""
+
+
+class ReportRequestPatch(TypedDict):
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
+
+    name: NotRequired[str | None]
+    namespace: NotRequired[str | None]
+    queries: NotRequired[list[ReportPart] | None]
+    title: NotRequired[str | None]
+    description: NotRequired[str | None]
+    whole_days: NotRequired[bool | None]
 
 
 class ReportToWrite(TypedDict):
@@ -7626,6 +7745,71 @@ class Resume(TypedDict):
 
     id: str
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+
+
+class Retention(TypedDict):
+    """How long the history is kept, on all nodes and in cold storage. Its name is `default`."""
+
+    kind: str
+    version: int
+    created_at: str | None
+    updated_at: str | None
+    updated_by: str
+    set_by: dict[str, str]
+    """Who last wrote each field."""
+    used_by: list[str]
+    """Jobs (as namespace/name) and resources (as kind/namespace/name) that use this resource."""
+    suspended_reason: NotRequired[str]
+    """Why the resource is suspended. Set while its owner lacks a required permission."""
+    name: str
+    keep: NotRequired[str]
+    """How long runs are kept if no rule matches: 90d, or forever."""
+    rules: NotRequired[list[RetentionRule]]
+    """Other periods for some runs. The first match applies."""
+    incidents: NotRequired[str]
+    """How long resolved incidents and anomalies are kept."""
+    keep_on_nodes: NotRequired[str]
+    """How long the nodes keep runs that are also in cold storage."""
+    description: NotRequired[str]
+    """A free-text description."""
+
+
+class RetentionRequest(TypedDict):
+    """How long the history is kept, on all nodes and in cold storage. Its name is `default`."""
+
+    name: str
+    keep: NotRequired[str]
+    """How long runs are kept if no rule matches: 90d, or forever."""
+    rules: NotRequired[list[RetentionRule]]
+    """Other periods for some runs. The first match applies."""
+    incidents: NotRequired[str]
+    """How long resolved incidents and anomalies are kept."""
+    keep_on_nodes: NotRequired[str]
+    """How long the nodes keep runs that are also in cold storage."""
+    description: NotRequired[str]
+    """A free-text description."""
+
+
+class RetentionRequestPatch(TypedDict):
+    """The fields to change. A null value resets a field to its default (RFC 7396)."""
+
+    name: NotRequired[str | None]
+    keep: NotRequired[str | None]
+    rules: NotRequired[list[RetentionRule] | None]
+    incidents: NotRequired[str | None]
+    keep_on_nodes: NotRequired[str | None]
+    description: NotRequired[str | None]
+
+
+class RetentionRule(TypedDict):
+    """The retention period for the runs of one namespace or one job."""
+
+    keep: str
+    """How long its runs are kept: 7d, or forever."""
+    namespace: NotRequired[str]
+    """The namespace."""
+    job: NotRequired[str]
+    """The job, as namespace/name."""
 
 
 class RetryPolicy(TypedDict):
@@ -8601,6 +8785,8 @@ class SqlRows(TypedDict):
     elapsed_ms: float
     as_of: str | None
     plan: NotRequired[dict[str, Any] | None]
+    notice: NotRequired[str]
+    """A warning if runs that the result should cover are only in cold storage."""
 
 
 class SqlRunning(TypedDict):

@@ -149,3 +149,37 @@ description: "An example, which is disabled and has written nothing. {note}"
 place: /var/backups/chronos-demo
 every: 24h
 enabled: false
+---
+kind: query
+name: demo-hours-by-namespace
+title: "Demo: run time by namespace"
+description: "The hours that each namespace's jobs ran on each day. {note}"
+namespace: demo-data
+sql: |
+  SELECT completed_at::DATE AS day, namespace, round(sum(duration_ms) / 3600000, 2) AS hours
+  FROM runs
+  WHERE namespace LIKE 'demo-%'
+  GROUP BY ALL ORDER BY day, namespace
+chart: {kind: line, x: day, y: hours, color: namespace}
+---
+kind: query
+name: demo-index-rebuild
+title: "Demo: how long the search index takes"
+description: "The median duration of index-rebuild on each day. {note}"
+namespace: demo-shop
+sql: |
+  SELECT scheduled_time::DATE AS day, round(median(duration_ms) / 1000) AS seconds
+  FROM runs
+  WHERE namespace = 'demo-shop' AND job_name = 'index-rebuild' AND is_success
+  GROUP BY ALL ORDER BY day
+chart: {kind: line, x: day, y: seconds}
+---
+kind: report
+name: demo-data-platform
+namespace: demo-data
+title: "Demo: data platform"
+description: "Run time, failures and the slowest jobs. {note}"
+queries:
+  - {query: weekly-totals, show: figures}
+  - demo-hours-by-namespace
+  - {query: failures-by-job, limit: 10}

@@ -17,7 +17,7 @@ import pyarrow as pa
 from engine.core.ids import new_salt
 from engine.history.audit.leaves import HAS_ACTOR, HAS_CONTENTS, ID, WHAT, WHO
 from engine.history.audit.redaction import Contents, is_about, redacted
-from engine.history.export.rewrite import mark_for_rewrite
+from engine.history.export.files import mark_for_rewrite
 from engine.history.readable import Readable
 from engine.history.storage.schema import AUDIT, RESOURCE_VERSIONS, STORED, Column, Table
 from engine.model.erasure import IDENTIFIERS, Eraser

@@ -11,32 +11,34 @@ from __future__ import annotations
 import contextlib
 import shutil
 import threading
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Sequence
 from itertools import takewhile
 from pathlib import Path
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final
 
 import duckdb
 import orjson
 
-from engine.core.clock import SECOND_US, Clock, to_datetime
-from engine.core.containment import report_item_failure, report_item_success
-from engine.core.errors import NotReady
-from engine.core.files import atomic_path, write_atomically
+from engine.core.clock import DAY_US, SECOND_US, Clock, to_datetime
+from engine.core.files import write_atomically
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
-from engine.history.export.jobs import NO_JOBS, JobsFile, JobsSource
-from engine.history.export.rewrite import DELETED_FOLDER_PREFIX, rewrite_marked_exports
-from engine.history.export.segments import Segment, day_folders, read_day, segment_path
+from engine.history.export.files import (
+    DELETED_FOLDER_PREFIX,
+    ExportedTable,
+    rewrite_marked,
+    write_parquet,
+)
+from engine.history.export.jobs import NO_JOBS, JobsFile
+from engine.history.export.manifest import ExportedFile
 from engine.history.export.snapshots import SNAPSHOTS
-from engine.history.retention.policy import ClockStability, Prunable, Retention, prune
-from engine.history.storage.derived import DerivedTableUpdater
-from engine.history.storage.memory_limits import parquet_options
+from engine.history.retention.pruner import Pruner
 from engine.history.storage.progress import WriteProgress
 from engine.history.storage.rounds import pause_s
 from engine.history.storage.schema import INJECTIONS, STORED, Table
-from engine.history.storage.sizes import NamespaceSize, sizes_of
-from engine.history.storage.sqlfiles import quote_literal
+
+if TYPE_CHECKING:
+    from engine.history.store import History
 
 INTERVAL_S: Final = 2.0
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
@@ -45,42 +47,15 @@ JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being 
 JOBS_EARLY_EVERY_US: Final = 4 * SECOND_US
 JOBS_PAUSE_FACTOR: Final = 9  # pause after a jobs export, as a multiple of its duration: 10% CPU
 JOBS_PATIENCE_US_MAX: Final = 60 * SECOND_US  # the longest wait for a quiet round
-PRUNE_EVERY_US: Final = 3600 * SECOND_US
-PRUNE_RETRY_US: Final = 20 * SECOND_US
-ALARM_FAILURES: Final = 3  # consecutive, so that a restart or an election raises no alarm
+CHECK_EVERY_US: Final = 5 * SECOND_US  # for missing or altered files
+HASH_BYTES_PER_CHECK: Final = 4 * 1024 * 1024  # each file is also hashed once a day
 MERGE_AT: Final = 16  # number of small segments in a day that triggers a merge
 SMALL_BYTES: Final = 16 * 1024 * 1024
 # a finished day up to this size is merged into one file
 CLOSED_BYTES_MAX: Final = 512 * 1024 * 1024
-PARQUET_OPTIONS: Final = "COMPRESSION_LEVEL 1"
-"""Level 1 is faster than the default, and its files of history rows are no larger."""
-NEW_SEGMENT_OPTIONS: Final = f"{PARQUET_OPTIONS}, DICTIONARY_SIZE_LIMIT 0"
-"""Dictionaries take time and save no space in a small segment. A merge adds them."""
 PROGRESS: Final = "progress.json"
 REEXPORT_MARKER: Final = "export again"
 """Marker in the `derived` table for the first log entry whose exported rows have changed."""
-
-
-class Exportable(Prunable, Protocol):
-    """The parts of `History` that the exporter uses."""
-
-    data_dir: Path
-    retention: Retention
-    retention_error: str
-    is_standby: Callable[[], bool]
-    bytes_max: Callable[[], Mapping[str, int]]
-    sizes: Mapping[str, int]
-    derived_tables: DerivedTableUpdater
-    jobs_source: JobsSource | None
-
-    @property
-    def progress(self) -> WriteProgress: ...
-
-    @property
-    def job_changes(self) -> int: ...
-
-    @property
-    def has_pending_events(self) -> bool: ...
 
 
 class Exporter:
@@ -92,9 +67,7 @@ class Exporter:
         interval_s: seconds between checks for new rows.
     """
 
-    def __init__(
-        self, history: Exportable, *, clock: Clock, interval_s: float = INTERVAL_S
-    ) -> None:
+    def __init__(self, history: History, *, clock: Clock, interval_s: float = INTERVAL_S) -> None:
         self._history = history
         self._clock = clock
         self._interval_s = interval_s
@@ -111,9 +84,11 @@ class Exporter:
         self._jobs_deferrals = 0
         self._health_key: object = None
         self._begun_at = clock.monotonic_us()
-        self._prune_at = self._begun_at
-        self._prune_failures = 0
-        self._settled = ClockStability(history.data_dir / "retention.json")
+        self._tables = {table.name: ExportedTable(history.export_dir, table) for table in STORED}
+        self._check_at, self._hashed_since = self._begun_at, self._begun_at
+        self._hashed: set[str] = set()
+        self._is_complete = False
+        self.pruner = Pruner(history, clock, self._rewrite_marked)
 
     def start(self) -> None:
         """Clean up after any crash, then start exporting the history in the background."""
@@ -131,21 +106,27 @@ class Exporter:
             self._thread.join()
             self._thread = None
 
-    def wait_for(self, index: int, timeout_s: float) -> bool:
-        """Export at once if the files lack a durable log entry. Return False on timeout."""
+    def wait_for(self, index: int, timeout_s: float, *, is_request: bool = False) -> bool:
+        """Export at once if the files lack a durable log entry. Return False on timeout.
 
-        def is_exported() -> bool:
-            return export_progress(self._history.export_dir)[0] >= index
+        With `is_request`, wait until the entry's request to delete or prune is carried out.
+        """
+
+        def is_done() -> bool:
+            done = (
+                self.pruner.handled if is_request else export_progress(self._history.export_dir)[0]
+            )
+            return done >= index
 
         with self._exported:
-            if not is_exported():
+            if not is_done():
                 self._wake.set()
-            return self._exported.wait_for(is_exported, timeout_s)
+            return self._exported.wait_for(is_done, timeout_s)
 
     def run_once(self) -> int:
         """Export new history rows, and return the last log index in the Parquet files.
 
-        Normally, only the folders that receive a segment are compacted. All of them, and the marks
+        Normally, only the days that receive a segment are compacted. All of them, and the marks
         of changed rows, are checked after a start, an error, midnight or a change to existing rows.
         """
         as_of = self._clock.now_us()
@@ -156,66 +137,61 @@ class Exporter:
         if checks_all:
             self._rewind_for_changed_rows()
             progress = progress._replace(day="")  # a correction may just have moved rows
-        folders = self._export_new_rows(progress)
+        self._repair()
+        days = self._export_new_rows(progress)
         self._save_progress(as_of)
-        self._export_jobs(is_busy=bool(folders) or self._history.has_pending_events)
+        self._export_jobs(is_busy=bool(days) or self._history.has_pending_events)
         if checks_all:
-            root = self._history.export_dir
-            with self._history.cursor() as cursor:
-                rewrite_marked_exports(cursor, root, STORED, _write_parquet)
-            folders = [(table, day) for table in STORED for day in day_folders(root, table.name)]
-        for table, folder in folders:
-            self._compact(table, folder, closed=folder.name[2:] < today)
+            self._rewrite_marked()
+            days = [(table, day) for table in self._tables.values() for day in table.days]
+        for table, day in days:
+            self._compact(table, day, closed=day < today)
         self._checked = (progress.revision, today)
         return self._index
 
     def prune(self) -> int:
-        """Delete the history rows that are past their retention or quota, and return how many.
-
-        Raises:
-            NotReady: legal holds cannot be evaluated; nothing is deleted.
-        """
-        history = self._history
-        beyond = {name: size.keeps_from_us for name, size in self._measure().items()}
-        now = self._clock.now_us()
-        removed = prune(history, history.retention, self._index, now, beyond)
-        if removed:
-            with history.cursor() as cursor:
-                rewrite_marked_exports(cursor, history.export_dir, STORED, _write_parquet)
-            self._history.derived_tables.run_once()
-        return removed
-
-    def _measure(self) -> dict[str, NamespaceSize]:
-        """Measure the size of the stored text of each namespace that has a history quota."""
-        with self._history.cursor() as cursor:
-            sizes = sizes_of(cursor, self._history.bytes_max())
-        self._history.sizes = {name: size.bytes for name, size in sizes.items()}
-        return sizes
+        """Delete the history rows that are past their retention or quota, and return how many."""
+        return self.pruner.prune(self._index)
 
     def prune_if_due(self) -> None:
-        """Prune the history hourly.
+        self.pruner.run_if_due(self._index)
+        with self._exported:
+            self._exported.notify_all()
 
-        If legal holds cannot be evaluated, retry and raise an alarm.
-        """
+    def _rewrite_marked(self) -> None:
+        with self._history.cursor() as db:
+            rewrite_marked(db, self._tables, self._index)
+
+    def _repair(self) -> None:
+        """Write the files again that are missing or altered, or that the manifest lacks."""
         history, now = self._history, self._clock.monotonic_us()
-        bounded = history.bytes_max()
-        if now >= self._prune_at and not history.is_standby():
-            self._prune_at = now + PRUNE_EVERY_US
-            is_on = history.retention.is_on or bounded
-            try:
-                if is_on and self._settled.check_stable(self._clock.now_us()):
-                    self.prune()
-            except NotReady as error:
-                self._prune_at = now + PRUNE_RETRY_US
-                self._prune_failures += 1
-                if self._prune_failures >= ALARM_FAILURES:
-                    history.retention_error = str(error)
-                    report_item_failure("retention", "legal holds", error)  # reaches the leader
-            else:
-                self._prune_failures, history.retention_error = 0, ""
-                report_item_success("retention", "legal holds")
-        if bounded.keys() != history.sizes.keys():  # a quota was added or removed
-            self._measure()
+        if now < self._check_at or history.watermark < self._index:  # rows are still being restored
+            return
+        self._check_at, budget = now + CHECK_EVERY_US, HASH_BYTES_PER_CHECK
+        if now - self._hashed_since > DAY_US:
+            self._hashed_since, self._hashed = now, set()
+
+        def to_hash(file: ExportedFile) -> bool:
+            nonlocal budget
+            if budget <= 0 or file.name in self._hashed:
+                return False
+            budget -= file.size
+            self._hashed.add(file.name)
+            return True
+
+        history.cold_storage.restore_index()
+        if not self._jobs_file.path.exists():
+            self._jobs_seen = self._job_changes = -1
+        damaged = [
+            (table, day) for table in self._tables.values() for day in table.damaged_days(to_hash)
+        ]
+        if damaged or (self._index and not self._is_complete):
+            with history.cursor() as db:
+                for table, day in damaged:
+                    table.rebuild(db, day, self._index)
+                for table in self._tables.values():
+                    table.rebuild_incomplete(db, self._index)
+        self._is_complete = True
 
     def _run(self) -> None:
         last = False
@@ -228,30 +204,23 @@ class Exporter:
             if not last:
                 self.prune_if_due()
 
-    def _export_new_rows(self, progress: WriteProgress) -> list[tuple[Table, Path]]:
-        """Export the rows after the last exported log entry; return the folders written to."""
+    def _export_new_rows(self, progress: WriteProgress) -> list[tuple[ExportedTable, str]]:
+        """Export the rows after the last exported log entry; return the days written to."""
         after, upto = self._index, progress.watermark
         if upto <= after:
             return []
         condition = f"raft_index > {int(after)} AND raft_index <= {int(upto)}"
         known_day = progress.day_of_rows_after(after)
         tables = [table for table in STORED if progress.last_indexes[table.name] > after]
-        folders = []
+        days = []
         with self._history.cursor() as cursor:
             # Labels come first, so that no model reads an affected run without its label.
             for table in sorted(tables, key=lambda table: table is not INJECTIONS):
                 for day in [known_day] if known_day else _days_of_rows(cursor, table, condition):
-                    # Rows are stored in log order, and DuckDB preserves it without a sort.
-                    source = (
-                        # trusted table names
-                        f"SELECT {', '.join(table.names)} FROM {table.name} "  # noqa: S608
-                        f"WHERE {condition} AND recorded_at::DATE = DATE '{day}'"
-                    )
-                    path = segment_path(self._history.export_dir, table.name, day, after + 1, upto)
-                    _write_parquet(cursor, source, path, NEW_SEGMENT_OPTIONS)
-                    folders.append((table, path.parent))
+                    self._tables[table.name].append(cursor, day, after, upto)
+                    days.append((self._tables[table.name], day))
         self._index = upto
-        return folders
+        return days
 
     def _rewind_for_changed_rows(self) -> None:
         """If exported rows have changed, rewind the export to the log entry before them."""
@@ -261,51 +230,24 @@ class Exporter:
             ).fetchone()
             if row is None or row[0] is None:
                 return
-            root = self._history.export_dir
-            segments = [
-                segment
-                for table in STORED
-                for folder in day_folders(root, table.name)
-                for group in read_day(folder)
-                for segment in group
-            ]
+            segments = [file.segment for table in self._tables.values() for file in table.files()]
             index = min(self._index, row[0] - 1)
             while begun := [
                 segment.first for segment in segments if segment.first <= index < segment.last
             ]:
                 index = min(begun) - 1
             self._index = index
-            self._save_progress(
-                export_progress(root)[1]
-            )  # segments beyond this index are now ignored
-            for segment in segments:
-                if segment.first > index:
-                    segment.path.unlink(missing_ok=True)
+            self._save_progress(export_progress(self._history.export_dir)[1])
+            for table in self._tables.values():
+                table.discard_after(index)
             cursor.execute("DELETE FROM derived WHERE name = ?", [REEXPORT_MARKER])
 
-    def _compact(self, table: Table, folder: Path, *, closed: bool) -> None:
-        live, superseded = read_day(folder)
-        for segment in superseded:
-            segment.path.unlink(missing_ok=True)
-        if len(live) < (2 if closed else MERGE_AT):
-            return
-        sizes = [segment.path.stat().st_size for segment in live]
-        if closed and sum(sizes) <= CLOSED_BYTES_MAX:
-            self._merge(table, folder, live)
-        elif count := merge_count(sizes):
-            self._merge(table, folder, live[-count:])
-
-    def _merge(self, table: Table, folder: Path, chosen: list[Segment]) -> None:
-        files = ", ".join(quote_literal(str(segment.path)) for segment in chosen)
-        # The files are read in this order, which is that of the log. Trusted table names.
-        source = f"SELECT {', '.join(table.names)} FROM read_parquet([{files}])"  # noqa: S608
-        path = segment_path(
-            self._history.export_dir, table.name, folder.name[2:], chosen[0].first, chosen[-1].last
-        )
-        with self._history.cursor() as cursor:
-            _write_parquet(cursor, source, path)
-        for segment in chosen:  # immediately, so external readers see no duplicates
-            segment.path.unlink(missing_ok=True)
+    def _compact(self, table: ExportedTable, day: str, *, closed: bool) -> None:
+        sizes = [file.size for file in table.days.get(day, ())]
+        count = len(sizes) if closed and sum(sizes) <= CLOSED_BYTES_MAX else merge_count(sizes)
+        if count > 1:
+            with self._history.cursor() as cursor:
+                table.merge(cursor, day, count, self._index)
 
     def _export_jobs(self, *, is_busy: bool) -> None:
         """Export the jobs after a job changed, and periodically in case their runs changed them.
@@ -342,33 +284,32 @@ class Exporter:
             self._jobs_file.write(source)
         else:  # without pyarrow, which an empty node does not import
             with self._history.cursor() as cursor:
-                _write_parquet(cursor, NO_JOBS, self._jobs_file.path)
+                write_parquet(cursor, NO_JOBS, self._jobs_file.path)
         self._jobs_took_us = self._clock.monotonic_us() - now
         self._jobs_seen, self._jobs_at, self._job_changes = source_changes, now, changes
         self._jobs_count, self._health_key = count, health_key
 
     def _save_progress(self, as_of: Instant) -> None:
         progress = orjson.dumps({"index": self._index, "as_of_us": as_of})
+        self._history.export_dir.mkdir(exist_ok=True)
         write_atomically(self._history.export_dir / PROGRESS, progress)
         with self._exported:
             self._exported.notify_all()
 
     def _recover(self) -> int:
         root = self._history.export_dir
-        index = export_progress(root)[0]
+        ends = (file.segment.last for table in self._tables.values() for file in table.files())
+        index = export_progress(root)[0] if (root / PROGRESS).exists() else max(ends, default=0)
         shutil.rmtree(root / SNAPSHOTS, ignore_errors=True)
         for leftover in root.glob("**/*.tmp"):
             leftover.unlink(missing_ok=True)
         for deleted in root.glob(f"*/{DELETED_FOLDER_PREFIX}*"):
             shutil.rmtree(deleted)
-        for table in STORED:
-            for folder in day_folders(root, table.name):
-                live, superseded = read_day(folder)
-                for segment in (*live, *superseded):
-                    if segment.first > index or segment in superseded:
-                        segment.path.unlink(missing_ok=True)
-        with self._history.cursor() as cursor:  # before any query needs newly added columns
-            rewrite_marked_exports(cursor, root, STORED, _write_parquet)
+        with self._history.cursor() as cursor:
+            for table in self._tables.values():
+                table.adopt(cursor, index)
+                table.discard_after(index)
+            rewrite_marked(cursor, self._tables, index)  # before any query needs new columns
         return index
 
 
@@ -407,12 +348,3 @@ def export_progress(export_dir: Path) -> tuple[int, Instant]:
         noted = orjson.loads((export_dir / PROGRESS).read_bytes())
         return int(noted["index"]), int(noted["as_of_us"])
     return 0, 0
-
-
-def _write_parquet(
-    cursor: duckdb.DuckDBPyConnection, source: str, path: Path, options: str = PARQUET_OPTIONS
-) -> None:
-    path.parent.mkdir(parents=True, exist_ok=True)
-    with atomic_path(path, fsync=True) as temporary:
-        target = quote_literal(str(temporary))
-        cursor.execute(f"COPY ({source}) TO {target} ({parquet_options()}, {options})")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, TypeAlias, TypeVar
 
@@ -11,7 +11,7 @@ import duckdb
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.export.exporter import export_progress
-from engine.history.export.segments import live_paths
+from engine.history.export.manifest import live_paths
 from engine.history.storage.memory_limits import QUERY_MB, memory_limit
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
@@ -36,8 +36,6 @@ class FailureRow(NamedTuple):
 
 
 Rows: TypeAlias = list[tuple[Any, ...]]
-NamedQueryRunner: TypeAlias = Callable[[str], Rows]
-"""Function that runs a named SQL query over the selected runs and returns its rows."""
 
 
 class SegmentReader:
@@ -47,12 +45,10 @@ class SegmentReader:
 
     Args:
         export_dir: the node's `export/` directory.
-        rows: the SQL condition for the runs that the caller may see.
     """
 
-    def __init__(self, export_dir: Path, rows: str = "true"):
+    def __init__(self, export_dir: Path):
         self._export_dir = export_dir
-        self._rows = rows
 
     def jobs_with_runs_after(self, raft_index: int) -> tuple[list[JobId], int]:
         """Return the jobs with runs that finished after a log entry, and the newest such entry."""
@@ -117,20 +113,6 @@ class SegmentReader:
         with self._open() as db:
             return question(db)
 
-    def choose(self, selection: Mapping[str, Any], summarize: Callable[[NamedQueryRunner], T]) -> T:
-        """Select a report's runs once, and return what `summarize` computes from them.
-
-        `summarize` receives a function that runs named SQL queries on the selected runs.
-
-        The keys of `selection` are the parameters of the `report_runs` query.
-        """
-
-        def chosen(db: duckdb.DuckDBPyConnection) -> T:
-            db.execute(sql("report_runs"), dict(selection))
-            return summarize(lambda name: db.execute(sql(name)).fetchall())
-
-        return self._query(chosen)
-
     def export_position(self) -> tuple[int, Instant]:
         """Return the last exported log index and the time of that export, in microseconds UTC."""
         return export_progress(self._export_dir)
@@ -141,8 +123,7 @@ class SegmentReader:
             for table in TABLES:
                 paths = [str(path) for path in live_paths(self._export_dir, table)]
                 if paths:
-                    relation = db.read_parquet(paths, union_by_name=True)
-                    relation.filter(self._rows).create_view(table)
+                    db.read_parquet(paths, union_by_name=True).create_view(table)
                 else:
                     db.execute(sql(f"no_{table}"))
             yield db

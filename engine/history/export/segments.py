@@ -8,6 +8,7 @@ file, so a segment whose range lies within another's is ignored.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -37,22 +38,26 @@ def day_folders(export_dir: Path, table: str) -> list[Path]:
     return sorted((export_dir / table).glob("d=*"))
 
 
-def read_day(folder: Path) -> tuple[list[Segment], list[Segment]]:
-    """Return a day's current export files in log order, and those superseded by a merge."""
-    segments = [
-        Segment(path, int(name[1]), int(name[2]))
-        for path in folder.glob("seg-*.parquet")
-        if (name := _NAME.match(path.name))
-    ]
-    segments.sort(key=lambda segment: (segment.first, -segment.last))
+def segment_of(path: Path) -> Segment | None:
+    """Return the log entries that a file's name stands for, or None if it is not a segment."""
+    name = _NAME.match(path.name)
+    return Segment(path, int(name[1]), int(name[2])) if name else None
+
+
+def split_superseded(segments: Iterable[Segment]) -> tuple[list[Segment], list[Segment]]:
+    """Return a day's current segments in log order, and those superseded by a merge."""
     live: list[Segment] = []
     superseded: list[Segment] = []
-    for segment in segments:
+    for segment in sorted(segments, key=lambda segment: (segment.first, -segment.last)):
         covered = bool(live) and segment.last <= live[-1].last
         (superseded if covered else live).append(segment)
     return live, superseded
 
 
-def live_paths(export_dir: Path, table: str) -> list[Path]:
-    """Return the paths of a table's current exported Parquet files, in log order."""
-    return [segment.path for day in day_folders(export_dir, table) for segment in read_day(day)[0]]
+def paths_on_disk(export_dir: Path, table: str) -> list[Path]:
+    """Return the current segments in a table's folders, in log order, whatever is missing."""
+    days = (
+        filter(None, map(segment_of, day.glob("seg-*.parquet")))
+        for day in day_folders(export_dir, table)
+    )
+    return [segment.path for day in days for segment in split_superseded(day)[0]]

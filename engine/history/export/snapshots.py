@@ -13,7 +13,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from engine.history.export.segments import live_paths
+from engine.history.export.manifest import live_paths
 from engine.history.storage.schema import JOBS
 
 SNAPSHOTS: Final = ".snapshots"

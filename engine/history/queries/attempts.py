@@ -12,7 +12,7 @@ from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
 from engine.history.readable import Readable
-from engine.history.retention.cold_archive import archived_days
+from engine.history.retention.cold_archive import marked_days
 from engine.history.storage.derived import transaction
 from engine.history.storage.sqlfiles import quote_literal, sql
 from engine.model.jobs.job import Document
@@ -46,7 +46,7 @@ def attempts_detail(
     local tables already have the expected number of attempts.
     """
     with history.cursor() as db, transaction(db):
-        archived = archived_days(db)
+        archived = marked_days(db)
         rows = _attempt_rows(db, execution_id, since, until, "")
         labels = injection_labels(db, [execution_id])
     missing = ""

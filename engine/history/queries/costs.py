@@ -105,6 +105,8 @@ class Costs:
     jobs: Mapping[JobVersionKey, CostSums]
     days: Mapping[int, CostSums]
     pools: Mapping[int, CostSums]
+    job_days: Mapping[tuple[JobVersionKey, int], CostSums]
+    """Empty unless it was requested."""
 
 
 class RunCounts(NamedTuple):
@@ -165,6 +167,7 @@ def sum_costs(
     pools: Sequence[PoolDay] = (),
     *,
     executions: Sequence[ExecutionId] | None = None,
+    by_job_and_day: bool = False,
 ) -> Costs:
     """Sum the cost of the runs that finished in a window, omitting those without a price.
 
@@ -176,9 +179,10 @@ def sum_costs(
         charges: the prices, by job version.
         pools: the cost of shared machines, by day.
         executions: if given, only these runs are counted.
+        by_job_and_day: whether to sum each day of each job version too.
     """
     if since >= until or not charges:
-        return Costs({}, {}, {})
+        return Costs({}, {}, {}, {})
     values = {
         "since": since,
         "until": until,
@@ -192,19 +196,23 @@ def sum_costs(
     if executions is not None:  # as one string, because DuckDB converts long lists slowly
         values["executions"] = ",".join(executions)
         only_some = "AND id IN (SELECT unnest(string_split($executions, ',')))"
-    query = sql("cost_sums").format(only_some=only_some)
-    jobs, days, by_pool = {}, {}, {}
+    query = sql("cost_sums").format(
+        only_some=only_some, job_days=", (job_id, job_version, day)" * by_job_and_day
+    )
+    jobs, days, by_pool, job_days = {}, {}, {}, {}
     with history.cursor() as db:
         rows: list[tuple[Any, ...]] = db.execute(query, values).fetchall()
     for job_id, version, day, pool, *numbers in rows:
         sums = CostSums(*map(int, numbers))
-        if job_id is not None:
+        if job_id is not None and day is not None:
+            job_days[(job_id, version), day] = sums
+        elif job_id is not None:
             jobs[job_id, version] = sums
         elif day is not None:
             days[day] = sums
         else:
             by_pool[pool] = sums
-    return Costs(jobs, days, by_pool)
+    return Costs(jobs, days, by_pool, job_days)
 
 
 def _charge_parameters(charges: Mapping[JobVersionKey, Charge]) -> dict[str, list[Any]]:

@@ -21,6 +21,8 @@ from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
 from engine.history.readable import Readable
+from engine.history.retention.requests import read_deletions
+from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile
 from engine.history.storage.run_index import run_positions
 from engine.history.storage.run_rows import imported_by
@@ -47,6 +49,7 @@ _COLUMNS: Final = (
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
     "replay_of, url, method, fires"
 )
+_FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")
 _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
@@ -191,10 +194,11 @@ class Queries:
             raise NotReady("this node's run history has not caught up yet; retry after a moment")
         watermark = self._history.watermark
         with self._history.cursor() as db:
+            deleted = [d.log_index for d in read_deletions(db) if label in d.labels]
             rows = db.execute(
                 "SELECT id, epoch_us(completed_at) FROM executions "
-                "WHERE node_id = ? AND id IN (SELECT unnest(?))",
-                [imported_by(label), list(ids)],
+                "WHERE node_id = ? AND id IN (SELECT unnest(?)) AND raft_index > ?",
+                [imported_by(label), list(ids), max(deleted, default=0)],
             ).fetchall()
         return watermark, dict(rows)
 
@@ -253,30 +257,24 @@ class Queries:
         """
         bucket = max(1, window_us // BUCKETS)
         start = (now_us - window_us) // bucket * bucket
-        window = {"since": start, "until": now_us}
+        window = {"since": now_us - window_us, "until": now_us}
         with self._history.cursor() as db:
-            totals = db.execute(sql("overview_totals"), window).fetchone()
-            series = db.execute(sql("overview_series"), {**window, "bucket": bucket}).fetchall()
+            totals = _totals(db, window, None)
+            steps = {"start": start, "bucket": bucket}
+            series = db.execute(sql("overview_series"), window | steps).fetchall()
             attention = db.execute(
                 sql("attention"), {**window, "late_ms": LATE_MS, "most": ATTENTION_MAX}
             ).fetchall()
             drawn = {**window, "jobs": TIMELINE_JOBS, "bars": TIMELINE_BARS}
             timeline = db.execute(sql("timeline"), drawn).fetchall() if bars else []
-        assert totals is not None  # an aggregate always gives one row
-        names = ("success", "failed", "skipped", "cancelled", "unknown")
-        counts = dict(zip(names, totals[:5], strict=True))
-        missed, lost = totals[7:]
-        first = totals[5] if totals[5] is not None else start
+        first = totals["first_us"] or window["since"]
         minutes = min(max(now_us - first, MINUTE_US), window_us) / MINUTE_US
-        runs = sum(counts.values()) - counts["skipped"]
         by_bucket = {row[0]: row[1:] for row in series}
         buckets = (now_us - start) // bucket + 1
         return {
-            "counts": counts,
-            "runs_per_minute": runs / minutes,
-            "missed": missed,
-            "success_rate": _rate(counts["success"], lost),
-            "lateness_ms": _percentiles(totals[6]),
+            **{name: totals[name] for name in (*_FIGURES, "failures", "counts")},
+            "notice": window_notice(self._history, window["since"]),
+            "runs_per_minute": totals["runs"] / minutes,
             "series": [
                 _bucket(start + number * bucket, by_bucket.get(number)) for number in range(buckets)
             ],
@@ -365,20 +363,15 @@ class Queries:
 
         `series` is ordered oldest first.
         """
-        window = {"job_id": job_id, "since": now_us - window_us, "until": now_us}
+        window = {"since": now_us - window_us, "until": now_us}
         with self._history.cursor() as db:
-            totals = db.execute(sql("job_totals"), window).fetchone()
-            series = db.execute(sql("job_series"), {**window, "most": SERIES_MAX}).fetchall()
-        assert totals is not None  # an aggregate always gives one row
-        runs, success, failed, duration, lateness, missed, lost = totals
+            totals = _totals(db, window, job_id)
+            latest = {**window, "job_id": job_id, "most": SERIES_MAX}
+            series = db.execute(sql("job_series"), latest).fetchall()
         return {
-            "runs": runs,
-            "success": success,
-            "failed": failed,
-            "missed": missed,
-            "success_rate": _rate(success, lost),
-            "duration_ms": _percentiles(duration),
-            "lateness_ms": _percentiles(lateness),
+            **{name: totals[name] for name in (*_FIGURES, "success", "duration_ms")},
+            "failed": totals["failures"],
+            "notice": window_notice(self._history, window["since"]),
             "series": [
                 {
                     "scheduled_time": rfc3339(row[0]),
@@ -491,9 +484,14 @@ def _bucket(time_us: Instant, row: tuple[Any, ...] | None) -> Document:
     }
 
 
-def _rate(success: int, lost: int) -> float | None:
-    ended = success + lost
-    return success / ended if ended else None
+def _totals(
+    db: duckdb.DuckDBPyConnection, window: dict[str, Instant], job_id: JobId | None
+) -> Document:
+    """Return the figures of the runs that ended in a window, for one job or for all."""
+    result = db.execute(sql("run_totals"), {**window, "job_id": job_id})
+    names = (column[0] for column in result.description)
+    totals = dict(zip(names, result.fetchall()[0], strict=True))
+    return totals | {name: _percentiles(totals[name]) for name in ("duration_ms", "lateness_ms")}
 
 
 def _percentiles(values: list[float] | None) -> Document:

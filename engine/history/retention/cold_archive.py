@@ -14,9 +14,12 @@ from typing import TYPE_CHECKING, Final
 import duckdb
 
 from engine.core.ids import Instant
-from engine.history.export.rewrite import mark_for_rewrite
+from engine.history.export.files import mark_for_rewrite
+from engine.history.export.manifest import sha256_of
 from engine.history.export.segments import segment_path
-from engine.history.retention.cold_cache import Day, Piece, sha256_of
+from engine.history.retention.cold_cache import Day, Piece
+from engine.history.retention.expiry import bind_condition, held_runs
+from engine.history.retention.policy import archive_expired_rows
 from engine.history.storage.memory_limits import parquet_options, rows_that_fit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
 from engine.history.storage.sqlfiles import quote_literal
@@ -26,8 +29,11 @@ if TYPE_CHECKING:
 
 MOVED_DAY_PREFIX: Final = "moved "
 """Prefix of the marker in the `derived` table for a day whose attempts are in cold storage."""
+ARCHIVED_DAY_PREFIX: Final = "archived "
+"""Prefix of the marker for a day whose attempts this node has written to its `archive`."""
+LOCAL_SINCE_MARKER: Final = "local since"
 TABLES: Final = (EXECUTIONS, ATTEMPTS)
-"""The tables written to cold storage. Runs are included for external readers, and stay on nodes."""
+"""The tables written to cold storage. Runs also stay on the nodes, unless a window is set."""
 ROWS_MAX: Final = 200_000
 """Approximate maximum rows per cold storage file. Showing a run reads one whole file."""
 OF_DAY: Final = "recorded_at >= $day::TIMESTAMP AND recorded_at < $day::TIMESTAMP + INTERVAL 1 DAY"
@@ -37,7 +43,8 @@ SELECT count(*), coalesce(bit_xor(hash(raft_index, raft_pos, execution_id)), 0):
 FROM attempts WHERE {OF_DAY}
 """  # noqa: S608  # trusted SQL
 _DUE: Final = f"""
-SELECT DISTINCT recorded_at::DATE::VARCHAR AS day FROM attempts
+SELECT DISTINCT recorded_at::DATE::VARCHAR AS day
+FROM (SELECT recorded_at FROM attempts UNION ALL SELECT recorded_at FROM executions)
 WHERE recorded_at < make_timestamp($until) \
 AND '{MOVED_DAY_PREFIX}' || day NOT IN (SELECT name FROM derived)
 ORDER BY day
@@ -49,12 +56,10 @@ def days_to_archive(db: duckdb.DuckDBPyConnection, until: Instant) -> list[str]:
     return [day for (day,) in db.execute(_DUE, {"until": until}).fetchall()]
 
 
-def archived_days(db: duckdb.DuckDBPyConnection) -> set[str]:
-    """Return the days whose attempts have been moved to cold storage."""
-    rows = db.execute(
-        "SELECT name FROM derived WHERE starts_with(name, ?)", [MOVED_DAY_PREFIX]
-    ).fetchall()
-    return {name.removeprefix(MOVED_DAY_PREFIX) for (name,) in rows}
+def marked_days(db: duckdb.DuckDBPyConnection, prefix: str = MOVED_DAY_PREFIX) -> set[str]:
+    """Return the days that have a marker; by default, those whose attempts have moved."""
+    rows = db.execute("SELECT name FROM derived WHERE starts_with(name, ?)", [prefix]).fetchall()
+    return {name.removeprefix(prefix) for (name,) in rows}
 
 
 def write_day(db: duckdb.DuckDBPyConnection, folder: Path, day: str, depot: str) -> Day:
@@ -79,12 +84,70 @@ def delete_archived_day(history: History, day: Day) -> bool:
         and _has_unarchived_attempts(history, day)
     ):
         return False
+    archive = history.retention.archive if count else None
+    if archive:  # the leader may delete them from cold storage at any time after this
+        with history.cursor() as db:
+            archive_expired_rows(db, history.export_dir, ATTEMPTS, day.day, "true", {}, archive)
     with history.exclusive_transaction() as db:
+        if archive:
+            db.execute("INSERT INTO derived VALUES (?, 0)", [ARCHIVED_DAY_PREFIX + day.day])
         # trusted SQL
         db.execute(f"DELETE FROM attempts WHERE {OF_DAY}", {"day": day.day})  # noqa: S608
         db.execute("INSERT INTO derived VALUES (?, ?)", [MOVED_DAY_PREFIX + day.day, day.upto])
         mark_for_rewrite(db, ATTEMPTS.name, day.day)
     return True
+
+
+def archive_moved_day(history: History, day: Day, archive: Path) -> None:
+    """Write the attempts of a day to the archive that moved before this node had an archive."""
+    at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, patience_s=None)
+    with at_hand as paths, history.cursor() as db:
+        if paths:
+            db.execute(
+                "CREATE TEMP TABLE cold AS SELECT * REPLACE (trace::JSON AS trace) "
+                "FROM read_parquet(?)",
+                [[*map(str, paths)]],
+            )
+            archive_expired_rows(
+                db, history.export_dir, ATTEMPTS, day.day, "true", {}, archive, "temp.cold"
+            )
+        db.execute("INSERT INTO derived VALUES (?, 0)", [ARCHIVED_DAY_PREFIX + day.day])
+
+
+def delete_local_runs(history: History, day: Day) -> None:
+    """Delete this node's runs of a day that are verified to be in cold storage.
+
+    Runs on legal hold stay, and so do workflow runs, through which a hold finds their steps.
+
+    Raises:
+        NotReady: the cold storage cannot be read, or legal holds cannot be evaluated.
+    """
+    held = history.held()
+    may_go = f"""
+        {OF_DAY} AND id NOT IN (SELECT run_id FROM workflow_steps)
+        AND id NOT IN ({held_runs(held.condition)})
+    """  # noqa: S608  # trusted SQL
+    any_run = f"SELECT 1 FROM executions WHERE {may_go} LIMIT 1"  # noqa: S608  # trusted SQL
+    in_files = "(raft_index, id) IN (SELECT (raft_index, id) FROM read_parquet($paths))"
+    values = held.values | {"day": day.day}
+    with history.cursor() as db:
+        has_any = db.execute(*bind_condition(any_run, values)).fetchone()
+        if day.end_us > history.cold_storage.local_since_us:
+            db.execute("INSERT INTO derived VALUES (?, ?)", [LOCAL_SINCE_MARKER, day.end_us])
+            history.cold_storage.local_since_us = day.end_us
+    if not has_any:
+        return
+    with history.cold_storage.local_copies([day], 0, 1 << 60, EXECUTIONS, patience_s=None) as paths:
+        condition = bind_condition(
+            f"{may_go} AND {in_files}", values | {"paths": [*map(str, paths)]}
+        )
+        if archive := history.retention.archive:
+            with history.cursor() as db:
+                archive_expired_rows(
+                    db, history.export_dir, EXECUTIONS, day.day, *condition, archive
+                )
+        statement = f"DELETE FROM executions WHERE {condition.sql}"  # noqa: S608  # trusted SQL
+        history.remove([(statement, condition.values)], [(EXECUTIONS.name, day.day)])
 
 
 def _day_summary(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:
@@ -122,6 +185,10 @@ def write_rows(
         f"FROM {source} WHERE {OF_DAY}) GROUP BY part ORDER BY part",
         {"day": day},
     ).fetchall()
+    # Table formats such as Iceberg reject Parquet's JSON type.
+    columns = ", ".join(
+        f"{c.name}::VARCHAR AS {c.name}" if c.type == "JSON" else c.name for c in table.columns
+    )
     pieces, after = [], -1
     for (upto,) in dict.fromkeys(ends):
         rows = (
@@ -136,7 +203,7 @@ def write_rows(
         path.parent.mkdir(parents=True, exist_ok=True)
         target = quote_literal(str(path))
         db.execute(
-            f"COPY (SELECT {', '.join(table.names)} {rows} ORDER BY raft_index, raft_pos) "
+            f"COPY (SELECT {columns} {rows} ORDER BY raft_index, raft_pos) "
             f"TO {target} ({parquet_options()})"
         )
         sha256 = sha256_of(path)

@@ -8,23 +8,24 @@ there is space.
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import os
 import re
 import threading
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Final
 
 import msgspec
 
+from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.files import atomic_path, write_atomically
 from engine.core.ids import Instant
 from engine.core.value import Record
-from engine.history.export.segments import day_folders
+from engine.history.export.manifest import StoredFile, sha256_of
 from engine.history.retention.query_days import create_placeholder
 from engine.history.storage.schema import ATTEMPTS, Table
 
@@ -42,14 +43,10 @@ It receives the name of the cold storage and the name of the file.
 """
 
 
-class Piece(Record, frozen=True):
+class Piece(StoredFile, frozen=True):
     """A cold storage file: a history table's rows of one day, from `first_us` to `last_us`."""
 
-    name: str
     table: str
-    rows: int
-    size: int
-    sha256: str
     first_us: Instant
     last_us: Instant
 
@@ -73,6 +70,10 @@ class Day(Record, frozen=True):
     judged: str = ""
     erased: int = 0
 
+    @property
+    def end_us(self) -> Instant:
+        return from_datetime(datetime.fromisoformat(self.day).replace(tzinfo=UTC)) + DAY_US
+
     def pieces_for(self, table: str) -> list[Piece]:
         """Return the day's files for one table."""
         return [piece for piece in self.pieces if piece.table == table]
@@ -93,6 +94,7 @@ class ColdStorageCache:
         fetch: downloads a file; set by the component that manages cold storage.
         errors: for each failing cold storage, why no data is being moved to it.
         bytes_max: the maximum total size of the cached files.
+        local_since_us: the time before which runs have left this node, or 0 if none have.
     """
 
     def __init__(self, export_dir: Path):
@@ -100,6 +102,8 @@ class ColdStorageCache:
         self.fetch: ColdFileFetcher = _fetch_unavailable
         self.errors: dict[str, str] = {}
         self.bytes_max = BYTES_MAX
+        self.local_since_us = 0
+        self._verified: set[Path] = set()
         self._readers: Counter[Path] = Counter()
         self._lock = threading.Lock()
         self._fetching: dict[Path, threading.Lock] = {}
@@ -137,6 +141,12 @@ class ColdStorageCache:
             for path in {*self.folder.glob(f"*/d={day.day}/*.parquet")} - listed:
                 if not self._readers[path]:
                     path.unlink()
+
+    def restore_index(self) -> None:
+        """Store the manifests again that were deleted from the disk."""
+        for day in (self._days or {}).values():
+            if not (self.folder / DAYS / f"{day.day}.json").exists():
+                self.learn(day)
 
     def alarms(self) -> list[str]:
         """Return an alarm message for each cold storage to which no data can be moved."""
@@ -204,12 +214,14 @@ class ColdStorageCache:
         with self._lock:
             alone = self._fetching.setdefault(path, threading.Lock())
         with alone:
-            if not path.exists():
+            is_cached = path.exists() and path.stat().st_size == piece.size
+            if not (is_cached and (path in self._verified or sha256_of(path) == piece.sha256)):
                 path.parent.mkdir(parents=True, exist_ok=True)
                 with atomic_path(path) as temporary:
                     self.fetch(depot, piece.name, temporary)
                     if sha256_of(temporary) != piece.sha256:
                         raise NotReady(f"{piece.name} in the cold storage {depot} is damaged")
+            self._verified.add(path)
             os.utime(path)
 
     def _evict(self) -> None:
@@ -227,22 +239,6 @@ class ColdStorageCache:
                 if not self._readers[path]:
                     path.unlink()
                     size -= file_size
-
-
-def days_in_cold_storage(export_dir: Path) -> list[str]:
-    """Return the days whose attempts are only in cold storage, by reading the export folder.
-
-    This works in a process other than the node.
-    """
-    exported = {folder.name for folder in day_folders(export_dir, ATTEMPTS.name)}
-    manifests = sorted((export_dir / FOLDER / DAYS).glob("*.json"))
-    return [file.stem for file in manifests if f"d={file.stem}" not in exported]
-
-
-def sha256_of(path: Path) -> str:
-    """Return the SHA-256 digest of a file, in hexadecimal."""
-    with path.open("rb") as file:
-        return hashlib.file_digest(file, "sha256").hexdigest()
 
 
 def _fetch_unavailable(depot: str, name: str, path: Path) -> None:

@@ -32,17 +32,6 @@ JOB_REFERENCES: Final = f"[job_id, namespace || '/' || job_name, {OWNER_ID}, {OW
 """SQL list of all the names by which a retention rule can refer to a row's job."""
 
 _NO_JOB: Final = "'' AS job_id, '' AS job_name"
-_JOURNAL_ROWS: Final = f"""
-SELECT row_id, raft_index, recorded_at, coalesce(job.namespace, entry.namespace) AS namespace,
-    owner AS job_id, coalesce(job.name, '') AS job_name
-FROM (SELECT rowid AS row_id, raft_index, recorded_at, namespace, {OWNER_ID} AS owner FROM journal)
-    AS entry
-LEFT JOIN (
-    SELECT job_id AS owner, arg_max(namespace, raft_index) AS namespace,
-        arg_max(job_name, raft_index) AS name
-    FROM job_versions GROUP BY job_id
-) AS job USING (owner)
-"""  # noqa: S608  # trusted SQL
 _UNDELIVERED_ROWS: Final = (
     # trusted SQL
     f"SELECT rowid AS row_id, raft_index, recorded_at, namespace, {_NO_JOB} FROM undelivered"  # noqa: S608
@@ -70,6 +59,25 @@ class Condition(NamedTuple):
 def bind_condition(sql: str, values: Mapping[str, Any]) -> Condition:
     """Return a SQL condition with only the values it uses, because DuckDB rejects others."""
     return Condition(sql, {name: values[name] for name in re.findall(r"\$(\w+)", sql)})
+
+
+def _with_job_names(source: str, namespace: str) -> str:
+    """Return SQL that gives rows with a `job_id` the columns that retention rules read."""
+    return f"""
+        SELECT row_id, raft_index, recorded_at,
+            coalesce(job.namespace, entry.namespace) AS namespace,
+            owner AS job_id, coalesce(job.name, '') AS job_name
+        FROM (
+            SELECT rowid AS row_id, raft_index, recorded_at, {namespace} AS namespace,
+                {OWNER_ID} AS owner
+            FROM {source}
+        ) AS entry
+        LEFT JOIN (
+            SELECT job_id AS owner, arg_max(namespace, raft_index) AS namespace,
+                arg_max(job_name, raft_index) AS name
+            FROM job_versions GROUP BY job_id
+        ) AS job USING (owner)
+    """  # noqa: S608  # trusted SQL
 
 
 def protected_runs(is_held: str) -> str:
@@ -126,13 +134,24 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
             )) AND run_id NOT IN ({protected})
         """  # noqa: S608  # trusted SQL
 
-    of_runs = f"execution_id IN (SELECT id FROM executions WHERE {runs})"  # noqa: S608  # trusted
+    def with_the_run(table: Table) -> str:
+        # A run that is only in cold storage leaves these rows behind.
+        orphans = f"""(
+            SELECT rowid, * FROM {table.name} WHERE execution_id NOT IN (SELECT id FROM executions)
+        )"""  # noqa: S608  # trusted SQL
+        return f"""
+            execution_id IN (SELECT id FROM executions WHERE {runs}) OR (
+                rowid IN (SELECT row_id FROM ({_with_job_names(orphans, "''")}) WHERE {expired})
+                AND execution_id NOT IN ({protected})
+            )
+        """  # noqa: S608  # trusted SQL
+
     return {
-        **dict.fromkeys((REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS), of_runs),
+        **{table: with_the_run(table) for table in (REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS)},
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",
-        JOURNAL: events(_JOURNAL_ROWS),
+        JOURNAL: events(_with_job_names(JOURNAL.name, "namespace")),
         UNDELIVERED: events(_UNDELIVERED_ROWS),
         EVENTS: expired,
         ATTEMPTS: f"{expired} AND execution_id NOT IN ({protected})",

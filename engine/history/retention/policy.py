@@ -16,9 +16,11 @@ from __future__ import annotations
 import contextlib
 import logging
 import shutil
+import threading
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, fields
+from functools import partial
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Final, Protocol
@@ -39,9 +41,13 @@ from engine.history.retention.expiry import (
     expired_rows,
     held_runs,
 )
+from engine.history.retention.requests import Deletion
 from engine.history.storage.memory_limits import parquet_options
-from engine.history.storage.schema import Table
+from engine.history.storage.run_rows import imported_by
+from engine.history.storage.schema import EXECUTIONS, FINDINGS, Table
 from engine.history.storage.sqlfiles import quote_literal
+from engine.model.kinds.retention import RetentionSpec, days_of
+from engine.model.resource import Resource
 
 GRACE_US: Final = DAY_US
 CHECK_GAP_MAX_US: Final = 2 * DAY_US
@@ -74,19 +80,27 @@ class Retention:
     """Retention settings for the history. The first rule that matches a run applies.
 
     `days` applies to all other runs; None keeps them forever. `incident_days` counts from the last
-    change of a resolved incident or anomaly.
+    change of a resolved incident or anomaly. After `local_days`, runs are only in cold storage.
+    `changed_us` is when the cluster's policy was last edited.
     """
 
     days: int | None = None
     incident_days: int | None = None
     rules: tuple[Rule, ...] = ()
     archive: Path | None = None
+    local_days: int | None = None
+    changed_us: Instant = 0
+    deletions: tuple[Deletion, ...] = ()
 
     @property
     def is_on(self) -> bool:
         """Whether any retention limit is set."""
         limits = (self.days, self.incident_days, *(rule.days for rule in self.rules))
         return any(days is not None for days in limits)
+
+    def applies_at(self, now_us: Instant) -> bool:
+        """Return whether the policy is a day old. Until then, a mistake can still be corrected."""
+        return now_us - self.changed_us >= GRACE_US
 
     def kept_since(self, now_us: Instant) -> Instant:
         """Return the time from which no run or event has expired, or 0 if none ever does."""
@@ -219,6 +233,48 @@ class Prunable(Protocol):
         ...
 
 
+def expiry_conditions(
+    retention: Retention,
+    now_us: Instant,
+    held: LegalHoldScope,
+    *,
+    upto: int = 1 << 62,
+    beyond: Mapping[str, Instant] = MappingProxyType({}),
+) -> dict[Table, Condition]:
+    """Return the condition for the rows to delete from each table, in the order of deletion."""
+    of_runs, values = retention.expiry_condition(now_us)
+    for number, (namespace, from_us) in enumerate(beyond.items()):
+        if from_us:
+            values |= {f"full{number}": namespace, f"from{number}": from_us}
+            is_beyond = f"recorded_at < make_timestamp($from{number}::BIGINT)"
+            of_runs = f"{of_runs} OR (namespace = $full{number} AND {is_beyond})"
+    of_jobs, of_imports = ["false"], ["false"]
+    for number, deletion in enumerate(retention.deletions):
+        values |= {
+            f"jobs{number}": deletion.jobs,
+            f"nodes{number}": [*map(imported_by, deletion.labels)],
+        }
+        is_earlier = f"raft_index < {int(deletion.log_index)}"
+        of_jobs.append(f"list_contains($jobs{number}::VARCHAR[], {OWNER_ID})")
+        of_imports.append(f"({is_earlier} AND list_contains($nodes{number}::VARCHAR[], node_id))")
+    is_exported, of_deleted_job = f"raft_index <= {int(upto)}", " OR ".join(of_jobs)
+    conditions = expired_rows(f"{is_exported} AND ({of_runs} OR {of_deleted_job})", held.condition)
+    if retention.incident_days is not None:
+        values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
+        is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
+        conditions |= expired_incidents(is_old, held.condition)
+    if retention.deletions:
+        for table, is_deleted in (
+            (EXECUTIONS, " OR ".join(of_imports)),
+            (FINDINGS, of_deleted_job),
+        ):
+            unheld = f"{is_exported} AND ({is_deleted}) AND NOT {held.condition}"
+            conditions[table] = f"({conditions.get(table, 'false')}) OR ({unheld})"
+    return {
+        table: bind_condition(f"({sql})", values | held.values) for table, sql in conditions.items()
+    }
+
+
 def prune(
     history: Prunable,
     retention: Retention,
@@ -235,26 +291,7 @@ def prune(
         NotReady: the legal holds cannot be evaluated; nothing is deleted.
         OSError: the archive cannot be written; nothing is deleted.
     """
-    of_runs, values = retention.expiry_condition(now_us)
-    for number, (namespace, from_us) in enumerate(beyond.items()):
-        if from_us:
-            values |= {f"full{number}": namespace, f"from{number}": from_us}
-            is_beyond = f"recorded_at < make_timestamp($from{number}::BIGINT)"
-            of_runs = f"{of_runs} OR (namespace = $full{number} AND {is_beyond})"
-    is_exported = f"raft_index <= {int(upto)}"
-    if retention.incident_days is not None:
-        values["incidents_from"] = max(0, (now_us // DAY_US - retention.incident_days) * DAY_US)
-
-    def expired(held: LegalHoldScope) -> dict[Table, Condition]:
-        conditions = expired_rows(f"{is_exported} AND ({of_runs})", held.condition)
-        if retention.incident_days is not None:
-            is_old = f"{is_exported} AND recorded_at < make_timestamp($incidents_from::BIGINT)"
-            conditions |= expired_incidents(is_old, held.condition)
-        return {
-            table: bind_condition(f"({sql})", values | held.values)
-            for table, sql in conditions.items()
-        }
-
+    expired = partial(expiry_conditions, retention, now_us, upto=upto, beyond=beyond)
     held = history.held()
     days: dict[Table, list[str]] = {}
     with history.cursor() as db:
@@ -262,9 +299,7 @@ def prune(
             days[table] = _days(db, table, *expiry)
             if (archive := retention.archive) is not None:
                 for day in days[table]:
-                    archive_expired_rows(
-                        db, history.export_dir, table, day, *expiry, archive, table.name
-                    )
+                    archive_expired_rows(db, history.export_dir, table, day, *expiry, archive)
     if not any(days.values()):
         return 0
     held |= history.held()  # archiving can take long, and a hold may have been set meanwhile
@@ -300,11 +335,15 @@ def archive_expired_rows(
     expired_sql: str,
     values: dict[str, Any],
     archive: Path,
-    source: str,
+    source: str = "",
 ) -> None:
     """Write one day's expired rows of a table, read from `source`, to the archive."""
     condition = f"recorded_at::DATE = DATE '{day}' AND {expired_sql}"
-    with _temporary_parquet(db, spare, table, condition, values, source) as (file, rows, name):
+    with _temporary_parquet(db, spare, table, condition, values, source or table.name) as (
+        file,
+        rows,
+        name,
+    ):
         if rows:
             _move(file, archive / table.name / f"d={day}" / f"{name}.parquet")
 
@@ -323,7 +362,7 @@ def _temporary_parquet(
     The file is in a folder that DuckDB may write to. The name depends only on the rows, so it is
     the same for the same rows whatever else was removed from that day before.
     """
-    path = export_dir / "pruned.tmp"
+    path = export_dir / f"pruned-{threading.get_ident()}.tmp"
     chosen = (
         # trusted SQL
         f"SELECT {', '.join(table.names)} FROM {source} WHERE {condition} "  # noqa: S608
@@ -349,6 +388,23 @@ def _move(file: Path, to: Path) -> None:
         shutil.copyfile(file, temporary)
 
 
+def retention_of(resource: Resource | None) -> Retention | None:
+    """Return the policy of the cluster's `retention` resource, if it has one."""
+    if resource is None:
+        return None
+    spec = RetentionSpec.model_validate(resource.body)
+    return Retention(
+        days=days_of(spec.keep),
+        incident_days=days_of(spec.incidents),
+        rules=tuple(
+            Rule(days=days_of(rule.keep), namespace=rule.namespace, job=rule.job)
+            for rule in spec.rules
+        ),
+        local_days=days_of(spec.keep_on_nodes),
+        changed_us=resource.updated_us,
+    )
+
+
 def describe_retention(retention: Retention) -> Sequence[str]:
     """Describe the retention settings, with one phrase for each rule.
 
@@ -359,7 +415,8 @@ def describe_retention(retention: Retention) -> Sequence[str]:
         f"{f'job {rule.job}' if rule.job else f'namespace {rule.namespace}'} {_span(rule.days)}"
         for rule in retention.rules
     ]
-    return [*phrases, f"{'all others' if phrases else 'all runs'} {_span(retention.days)}"]
+    window = f" ({retention.local_days} days on the nodes)" if retention.local_days else ""
+    return [*phrases, f"{'all others' if phrases else 'all runs'} {_span(retention.days)}{window}"]
 
 
 def _span(days: int | None) -> str:

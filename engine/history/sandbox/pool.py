@@ -10,31 +10,36 @@ import json
 import subprocess
 import sys
 import threading
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, Final, Literal, Protocol
+from typing import Any, Final, Protocol
 
+import msgspec
 import orjson
+from msgspec.structs import replace
 
 import engine
 from engine.core.clock import SystemClock
-from engine.core.errors import InvalidDocument, Problem
+from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, new_query_id
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import export_progress
 from engine.history.export.snapshots import snapshot
 from engine.history.retention.cold_cache import ColdCacheLimitExceeded, ColdStorageCache
-from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
+from engine.history.sandbox.protocol import (
+    REDUCE_QUERY_HINT,
+    Explain,
+    Format,
+    QueryRequest,
+    read_frame,
+    write_frame,
+)
 from engine.history.storage.memory_limits import QUERY_MB
-from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Column
-from engine.history.storage.sqlfiles import sql as stored_sql
+from engine.history.storage.schema import JOBS, STORED
 from engine.model.jobs.job import Document
 
-Format = Literal["json", "objects", "csv", "arrow", "parquet"]
-"""`objects` is a JSON file with an object for each row."""
-Explain = Literal["", "plan", "analyze"]
 WORKERS_MAX: Final = 2
 STREAM_SECONDS_MAX: Final = 3600.0
 """Time limit of a streamed query, including the time that its client takes to read it."""
@@ -43,7 +48,7 @@ STARTUP_S: Final = 20.0
 """Extra time for the first query of a worker, which includes starting the process."""
 FOREVER_US: Final = 1 << 60
 FILTERED_SQL_TABLES: Final = (JOBS.name, *(table.name for table in STORED))
-"""The tables whose rows are filtered by what the caller may see. `steps` follows `attempts`."""
+"""The tables whose rows are filtered by what the caller may see. Views follow their tables."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -63,6 +68,33 @@ class SqlQueryResult:
     as_of_us: Instant
     plan: dict[str, Any] | None = None
     """The query plan, if it was requested: the tree, the tree as text, and the total time."""
+    tables: tuple[str, ...] = ()
+    """The published tables that the query names."""
+
+
+def _no_rows_available(table: str) -> Iterable[Document]:
+    raise _problem(f"reads {table}, which is not available here", "use POST /api/v1/sql")
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class QueryContext:
+    """What a query's tables contain, besides what its caller may see.
+
+    Attributes:
+        compute: returns the rows of a computed table.
+        filters: see `QueryRequest`, also for `has_steps`.
+        is_report: whether the query has the workers and the longer time limit of reports.
+        is_trusted: whether the SQL is Chronos's own, so that a filter is enough to hide rows.
+    """
+
+    compute: Callable[[str], Iterable[Document]] = _no_rows_available
+    filters: Mapping[str, str] = field(default_factory=dict)
+    has_steps: bool = False
+    is_report: bool = False
+    is_trusted: bool = False
+
+
+PLAIN_QUERY: Final = QueryContext()
 
 
 @dataclass(slots=True)
@@ -116,6 +148,7 @@ class _WorkerGroup:
 
     seconds_max: float
     total_seconds_max: float
+    queue_seconds_max: float = 0.0
     slots: threading.Semaphore = field(
         default_factory=lambda: threading.BoundedSemaphore(WORKERS_MAX)
     )
@@ -135,6 +168,7 @@ class Sql(Protocol):
         explain: Explain = "",
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
         """Run one query over the history tables that users may query."""
         ...
@@ -147,12 +181,9 @@ class Sql(Protocol):
         parameters: Document | None = None,
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
         """Return the whole result of one query as a file."""
-        ...
-
-    def schema(self) -> list[Document]:
-        """Return the schema of the history tables that users may query."""
         ...
 
     def running(self) -> list[RunningQuery]:
@@ -167,14 +198,14 @@ class Sql(Protocol):
 class SqlSandbox:
     """A small pool of SQL worker processes, which are started on demand and then reused.
 
-    Streams have workers of their own, so that long downloads do not delay other queries.
+    Streams and reports have workers of their own, so that they do not delay other queries.
 
     Args:
         export_dir: the folder of the segments. The workers may read nothing else.
         cold_storage: fetches the attempts that a query needs from cold storage.
         rows_max: the maximum number of rows in a result.
         seconds_max: the time limit of a query. A worker that ignores it is killed 3 s later.
-        chunk_seconds_max: the time limit for each chunk of a streamed result.
+        chunk_seconds_max: the time limit for each chunk of a stream, and for a report's query.
         memory_mb: DuckDB's memory limit in a worker, in MiB. The process has another 2 GiB of
             address space.
     """
@@ -195,6 +226,7 @@ class SqlSandbox:
         self._memory_mb = memory_mb
         self._query_workers = _WorkerGroup(seconds_max, seconds_max)
         self._stream_workers = _WorkerGroup(chunk_seconds_max, STREAM_SECONDS_MAX)
+        self._report_workers = _WorkerGroup(chunk_seconds_max, chunk_seconds_max, chunk_seconds_max)
         self._lock = threading.Lock()
         self._alive: set[subprocess.Popen[bytes]] = set()
         self._running: dict[str, RunningQuery] = {}
@@ -205,8 +237,8 @@ class SqlSandbox:
         self._open = False
         with self._lock:
             alive = list(self._alive)
-            self._query_workers.idle.clear()
-            self._stream_workers.idle.clear()
+            for workers in (self._query_workers, self._stream_workers, self._report_workers):
+                workers.idle.clear()
         for process in alive:
             self._kill_worker(process)
 
@@ -220,6 +252,7 @@ class SqlSandbox:
         explain: Explain = "",
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlQueryResult:
         """Run one query over the history tables that users may query.
 
@@ -233,29 +266,47 @@ class SqlSandbox:
             explain: `plan` returns the plan without running the query; `analyze` also runs it.
             query_id: the id by which `cancel` finds the query; generated if empty.
             sight: what the caller may see.
+            context: the computed tables, and the filters of a report.
 
         Raises:
             InvalidDocument: the SQL was rejected, failed, timed out or was cancelled; the reason
                 says which.
+            NotReady: a file of the export is being rebuilt.
         """
         running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
-        request: Document = {
-            "sql": sql,
-            "limit": max(1, min(limit, self._rows_max)),
-            "format": "json" if explain else format,
-            "parameters": parameters or {},
-            "explain": explain,
-            "rows": _visible_rows(sight),
-            "older": [] if explain == "plan" else None,
-        }
+        request = replace(
+            _request(sql, parameters, sight, context),
+            limit=max(1, min(limit, self._rows_max)),
+            format="json" if explain else format,
+            explain=explain,
+            cold_days=[*self._cold_storage.days()],
+            older=[] if explain == "plan" else None,
+        )
+        workers = self._report_workers if context.is_report else self._query_workers
+
+        def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
+            with self._slot(workers):
+                as_of = export_progress(self._export_dir)[1]
+                ((header, payload),) = self._responses(workers, running, request)
+            return header, payload, as_of
+
         with self._registered(running):
-            outcome = self._run_query(running, request)
-            if isinstance(outcome, SqlQueryResult):
-                return outcome
-            with self._cold_files(outcome, sight) as older:
-                outcome = self._run_query(running, request | {"older": older})
-            assert isinstance(outcome, SqlQueryResult)  # it needs no further days
-            return outcome
+            header, payload, as_of = run(request)
+            if "needs" in header:
+                with self._supplied(request, header["needs"], sight, context) as request:
+                    header, payload, as_of = run(request)
+        loaded = orjson.loads(payload) if request.format == "json" else None
+        return SqlQueryResult(
+            columns=header["columns"],
+            rows=None if explain else loaded,
+            data=None if request.format == "json" else payload,
+            plan=loaded if explain else None,
+            row_count=header["row_count"],
+            truncated=header["truncated"],
+            elapsed_ms=header["elapsed_ms"],
+            as_of_us=as_of,
+            tables=tuple(header["tables"]),
+        )
 
     def stream(
         self,
@@ -265,29 +316,32 @@ class SqlSandbox:
         parameters: Document | None = None,
         query_id: str = "",
         sight: Visibility = FULL_VISIBILITY,
+        context: QueryContext = PLAIN_QUERY,
     ) -> SqlStream:
         """Return the whole result of one query as a file. See `query`."""
         running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
-        request: Document = {
-            "sql": sql,
-            "limit": None,
-            "format": format,
-            "parameters": parameters or {},
-            "rows": _visible_rows(sight),
-            "snapshot": None,
-        }
-        as_of = export_progress(self._export_dir)[1]
-        return SqlStream(self._chunks(running, request), as_of, lambda: self._cancel(running))
+        request = replace(
+            _request(sql, parameters, sight, context),
+            format=format,
+            cold_days=[*self._cold_storage.days()],
+        )
+        as_of, chunks = (
+            export_progress(self._export_dir)[1],
+            self._chunks(running, request, context),
+        )
+        return SqlStream(chunks, as_of, lambda: self._cancel(running))
 
-    def _chunks(self, running: RunningQuery, request: Document) -> Generator[bytes, None, None]:
+    def _chunks(
+        self, running: RunningQuery, request: QueryRequest, context: QueryContext
+    ) -> Generator[bytes, None, None]:
         workers = self._stream_workers
         with self._registered(running), self._slot(workers):
-            ((needs, _),) = self._responses(workers, running, request)
+            ((header, _),) = self._responses(workers, running, request)
             with (
-                snapshot(self._export_dir, needs["tables"]) as files,
-                self._cold_files(needs["wanted"], running.visibility) as older,
+                snapshot(self._export_dir, header["needs"]["files"]) as files,
+                self._supplied(request, header["needs"], running.visibility, context) as request,
                 closing(
-                    self._responses(workers, running, request | {"snapshot": files, "older": older})
+                    self._responses(workers, running, replace(request, snapshot=files))
                 ) as responses,
             ):
                 for header, payload in responses:
@@ -295,8 +349,20 @@ class SqlSandbox:
                         yield payload
 
     @contextmanager
+    def _supplied(
+        self, request: QueryRequest, needs: Document, sight: Visibility, context: QueryContext
+    ) -> Iterator[QueryRequest]:
+        """Provide a request with the computed rows and the cold files that its query needs."""
+        computed = {
+            name: orjson.dumps([*context.compute(name)]).decode() for name in needs["computed"]
+        }
+        with self._cold_files(needs["days"], sight) as older:
+            yield replace(request, older=older, computed=computed)
+
+    @contextmanager
     def _slot(self, workers: _WorkerGroup) -> Iterator[None]:
-        if not workers.slots.acquire(timeout=self._query_workers.seconds_max + KILL_EXTRA_S):
+        patience_s = workers.queue_seconds_max or self._query_workers.seconds_max
+        if not workers.slots.acquire(timeout=patience_s + KILL_EXTRA_S):
             raise _problem("was not run: other queries are running", "try again in a moment")
         try:
             yield
@@ -355,43 +421,8 @@ class SqlSandbox:
             with self._lock:
                 del self._running[running.id]
 
-    def schema(self) -> list[Document]:
-        """Return each user-queryable table's name, description and columns, and a view's SQL."""
-        stored = [(table, (*table.columns, DAY)) for table in STORED]
-        tables = [*stored, (STEPS, STEPS.columns), (JOBS, JOBS.columns)]
-        return [
-            {
-                "name": table.name,
-                "description": table.description,
-                "columns": [_column(column) for column in columns],
-                **({"definition": stored_sql(table.name)} if table is STEPS else {}),
-            }
-            for table, columns in tables
-        ]
-
-    def _run_query(self, running: RunningQuery, request: Document) -> SqlQueryResult | list[str]:
-        """Run a query in a worker. Return its result, or the days it needs from cold storage."""
-        with self._slot(self._query_workers):
-            as_of = export_progress(self._export_dir)[1]
-            ((header, payload),) = self._responses(self._query_workers, running, request)
-        if "wanted" in header:
-            days: list[str] = header["wanted"]
-            return days
-        plain = request["format"] == "json"
-        loaded = orjson.loads(payload) if plain else None
-        return SqlQueryResult(
-            columns=header["columns"],
-            rows=None if request["explain"] else loaded,
-            data=None if plain else payload,
-            plan=loaded if request["explain"] else None,
-            row_count=header["row_count"],
-            truncated=header["truncated"],
-            elapsed_ms=header["elapsed_ms"],
-            as_of_us=as_of,
-        )
-
     def _responses(
-        self, workers: _WorkerGroup, running: RunningQuery, request: Document
+        self, workers: _WorkerGroup, running: RunningQuery, request: QueryRequest
     ) -> Generator[tuple[Document, bytes], None, None]:
         """Send a request to a worker, and yield any chunks and then its final response."""
         idle = self._take_idle_worker(workers)
@@ -416,6 +447,8 @@ class SqlSandbox:
                     workers.idle.append(process)
             if not is_reusable:
                 self._kill_worker(process)
+        if "not_ready" in header:
+            raise NotReady(header["not_ready"])
         if "problems" in header:
             raise InvalidDocument([Problem(*problem) for problem in header["problems"]])
         yield header, payload
@@ -464,7 +497,7 @@ class SqlSandbox:
 
 def _exchange(
     process: subprocess.Popen[bytes],
-    request: Document | None,
+    request: QueryRequest | None,
     seconds_max: float,
     startup_s: float,
     running: RunningQuery,
@@ -486,7 +519,7 @@ def _exchange(
     timer.start()
     try:
         if request is not None:
-            write_frame(process.stdin, orjson.dumps(request))  # type: ignore[arg-type]  # a pipe is a BinaryIO
+            write_frame(process.stdin, msgspec.json.encode(request))  # type: ignore[arg-type]  # a pipe is a BinaryIO
             process.stdin.flush()
         header = read_frame(process.stdout)  # type: ignore[arg-type]  # a pipe is a BinaryIO
         payload = read_frame(process.stdout)  # type: ignore[arg-type]  # a pipe is a BinaryIO
@@ -504,15 +537,22 @@ def _exchange(
     raise _problem("exceeded the memory limit for queries", REDUCE_QUERY_HINT)
 
 
-def _visible_rows(sight: Visibility) -> dict[str, str] | None:
-    """Return the SQL condition for each table's visible rows, or None if all are visible."""
-    if sight == FULL_VISIBILITY:
-        return None
-    return {name: sight.rows(name) for name in FILTERED_SQL_TABLES}
-
-
-def _column(column: Column) -> Document:
-    return {"name": column.name, "type": column.type, "description": column.description}
+def _request(
+    sql: str, parameters: Document | None, sight: Visibility, context: QueryContext
+) -> QueryRequest:
+    names = () if sight == FULL_VISIBILITY else FILTERED_SQL_TABLES
+    request = QueryRequest(
+        sql=sql,
+        limit=None,
+        parameters=parameters or {},
+        hidden={name: rows for name in names if (rows := sight.rows(name)) != "true"},
+        filters=dict(context.filters),
+        has_steps=context.has_steps,
+    )
+    if not context.is_trusted:
+        return request
+    filters = {name: request.condition(name) for name in request.hidden | request.filters}
+    return replace(request, hidden={}, filters=filters)
 
 
 def _problem(reason: str, hint: str) -> InvalidDocument:

@@ -5,8 +5,13 @@ It is separate so that the node does not have to import the worker.
 
 from __future__ import annotations
 
-from typing import BinaryIO, Final
+from typing import Any, BinaryIO, Final, Literal
 
+import msgspec
+
+Format = Literal["json", "objects", "csv", "arrow", "parquet"]
+"""`objects` is a JSON file with an object for each row."""
+Explain = Literal["", "plan", "analyze"]
 REDUCE_QUERY_HINT: Final = (
     "narrow the query: fewer days (column d), columns or rows; explain shows what it reads"
 )
@@ -20,6 +25,44 @@ def read_frame(source: BinaryIO) -> bytes | None:
     size = int.from_bytes(head, "big")
     body = source.read(size)
     return body if len(body) == size else None
+
+
+class QueryRequest(msgspec.Struct, frozen=True, kw_only=True):
+    """A query for a worker.
+
+    If the query needs more than the request has, the worker responds with its `needs`, and the
+    request is sent again with `older`, `computed` and, for a stream, `snapshot`.
+
+    Attributes:
+        limit: the number of rows to return, or None to stream all of them.
+        hidden: for each table with rows that the SQL must not learn of, the condition for the rest.
+        filters: further conditions by table, which protect nothing.
+        has_steps: whether `runs` includes the inline steps of workflows.
+        cold_days: the days that cold storage has.
+        older: files with attempts that were fetched from cold storage.
+        computed: the rows of each computed table, as a JSON array of objects.
+        snapshot: the files of each table, instead of the current ones.
+    """
+
+    sql: str
+    limit: int | None
+    format: Format = "json"
+    parameters: dict[str, Any] = {}
+    explain: Explain = ""
+    hidden: dict[str, str] = {}
+    filters: dict[str, str] = {}
+    has_steps: bool = False
+    cold_days: list[str] = []
+    older: list[str] | None = None
+    computed: dict[str, str] | None = None
+    snapshot: dict[str, list[str]] | None = None
+
+    def condition(self, table: str) -> str:
+        """Return the SQL condition for the rows of a table that the query reads."""
+        parts = (
+            conditions[table] for conditions in (self.hidden, self.filters) if table in conditions
+        )
+        return " AND ".join(f"({part})" for part in parts) or "true"
 
 
 def write_frame(sink: BinaryIO, body: bytes) -> None:

@@ -10,28 +10,26 @@ an Arrow stream from a second database, which runs only SQL that contains nothin
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from typing import Final, NamedTuple
 
 import duckdb
+import orjson
 import pyarrow as pa
 
 from engine.history.export.snapshots import table_paths
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
+from engine.history.sandbox.protocol import QueryRequest
 from engine.history.sandbox.query_files import ROOT, QueryFiles
+from engine.history.sandbox.validation import ValidatedQuery
 from engine.history.storage.memory_limits import memory_limit
-from engine.history.storage.schema import ATTEMPTS, DAY, EXECUTIONS, JOBS, STEPS, STORED, Table
-from engine.history.storage.sqlfiles import quote_literal, sql
+from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, JOBS, Table
+from engine.history.storage.sqlfiles import quote_literal
+from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS_AND_STEPS, VIEWS
 
-TABLES: Final = {
-    **{table.name: Table(table.name, "", (*table.columns, DAY)) for table in STORED},
-    JOBS.name: JOBS,
-}
-"""The published tables that are read from files. `steps` is a view of `attempts`."""
-PUBLISHED: Final = frozenset({*TABLES, STEPS.name})
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62
 
@@ -76,44 +74,48 @@ class PublishedTables:
         return self._unused
 
     @contextmanager
-    def database(
-        self,
-        names: frozenset[str],
-        conditions: Mapping[str, str] | None = None,
-        older: Sequence[Path] = (),
-        snapshot: Mapping[str, Sequence[str]] | None = None,
-    ) -> Iterator[QueryDatabase]:
-        """Provide a new database that has the named tables and no others.
-
-        Args:
-            names: the published tables to provide.
-            conditions: the SQL condition for the visible rows of each table; None if all are
-                visible.
-            older: files with attempts that were fetched from cold storage.
-            snapshot: the files of each of the `tables_read`, instead of the current ones.
-        """
+    def database(self, query: ValidatedQuery, request: QueryRequest) -> Iterator[QueryDatabase]:
+        """Provide a new database that has the tables that a query needs, and no others."""
 
         def select(name: str, locate: Callable[[Path], str] = str) -> str:
-            paths = (
-                [*map(Path, snapshot[name])] if snapshot else table_paths(self._export_dir, name)
-            )
-            return self._select(name, [*older, *paths] if name == ATTEMPTS.name else paths, locate)
+            if name not in read:  # it is only listed
+                return self._select(name, (), locate)
+            older = (request.older or []) if name == ATTEMPTS.name else []
+            snapshot = request.snapshot
+            paths = snapshot[name] if snapshot else table_paths(self._export_dir, name)
+            return self._select(name, [*map(Path, (*older, *paths))], locate)
 
+        read = tables_read(query.tables, request)
+        names = PUBLISHED if query.lists_tables else query.tables
         database, self._unused = self.prepare(), None
         with ExitStack() as stack, database.cursor as cursor:
-            for name in _stored(names):
-                if conditions is None or conditions[name] == "true":
-                    cursor.execute(f"CREATE VIEW {name} AS {select(name, database.files.add)}")
+            for name in _exported(names):
+                condition = request.condition(name) if name in read else "true"
+                if name in request.hidden and name in read:
+                    rows = _filter(select(name), condition, select)
+                    _create_stream(cursor, EXPORTED[name], self._reader(rows, stack))
                 else:
-                    visible = _filter(select(name), conditions[name], select)
-                    _create_stream(cursor, TABLES[name], self._reader(visible, stack))
-            if STEPS.name in names:
-                cursor.execute(f"CREATE VIEW steps AS {sql(STEPS.name)}")
+                    public = partial(select, locate=database.files.add)
+                    cursor.execute(
+                        f"CREATE VIEW {name} AS {_filter(public(name), condition, public)}"
+                    )
+            views = VIEWS | (
+                {RUNS_AND_STEPS.table.name: RUNS_AND_STEPS} if request.has_steps else {}
+            )
+            for name in views.keys() & names:
+                cursor.execute(f"CREATE VIEW {name} AS {views[name].definition}")
+            for name in COMPUTED.keys() & names:
+                source, text = _json_rows(COMPUTED[name]), (request.computed or {}).get(name, "[]")
+                if text != "[]" and request.condition(name) != "true":
+                    rows = _filter(source, request.condition(name), select)
+                    as_json = f"SELECT to_json(coalesce(list(row), [])) FROM ({rows}) AS row"  # noqa: S608  # trusted SQL
+                    ((text,),) = self.trusted.execute(as_json, [text]).fetchall()
+                cursor.execute(f"CREATE TABLE {name} AS {source}", [text])
             yield database
 
     def _select(self, name: str, paths: Sequence[Path], locate: Callable[[Path], str]) -> str:
         """Return the query for all rows of a history table, from its exported Parquet files."""
-        table = TABLES[name]
+        table = EXPORTED[name]
         options = "" if table is JOBS else ", hive_partitioning=true, hive_types={'d': DATE}"
         if not paths:
             nulls = ", ".join(f'NULL::{column.type} AS "{column.name}"' for column in table.columns)
@@ -149,20 +151,28 @@ class PublishedTables:
         return read
 
 
-def tables_read(names: frozenset[str], conditions: Mapping[str, str] | None) -> set[str]:
-    """Return the tables whose files a database with these tables and conditions reads."""
-    stored = _stored(names)
-    if conditions and any(EXECUTIONS.name in conditions[name] for name in stored):
-        stored.add(EXECUTIONS.name)
-    return stored
+def tables_read(names: Collection[str], request: QueryRequest) -> set[str]:
+    """Return the tables whose files a query of these tables reads."""
+    exported = _exported(names)
+    if any(EXECUTIONS.name in request.condition(name) for name in (*names, *exported)):
+        exported.add(EXECUTIONS.name)
+    return exported
 
 
-def _stored(names: frozenset[str]) -> set[str]:
-    return {ATTEMPTS.name if name == STEPS.name else name for name in names}
+def _exported(names: Collection[str]) -> set[str]:
+    return {VIEWS[name].source.name if name in VIEWS else name for name in names} & EXPORTED.keys()
+
+
+def _json_rows(table: Table) -> str:
+    """Return the query for a table's rows, given as a JSON array of objects in its parameter."""
+    types = orjson.dumps([{column.name: column.type for column in table.columns}]).decode()
+    return f"SELECT unnest(from_json_strict(?, {quote_literal(types)}), max_depth := 2)"
 
 
 def _filter(source: str, condition: str, select: Callable[[str], str]) -> str:
     """Return the query for the rows that meet a condition, which may refer to `executions`."""
+    if condition == "true":
+        return source
     query = f"FROM ({source}) WHERE {condition}"
     if EXECUTIONS.name in condition:
         return f"WITH executions AS ({select(EXECUTIONS.name)}) {query}"

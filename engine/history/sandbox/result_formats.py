@@ -24,18 +24,18 @@ CHUNK_BYTES: Final = 4 * 1024 * 1024
 """Approximate size of the Arrow data in one chunk of a file, and in one Parquet row group."""
 
 
-def encode(table: pa.Table, kind: str) -> bytes:
+def encode(table: pa.Table, kind: str, *, is_utc: bool = True) -> bytes:
     """Encode a result table in the format `kind`.
 
-    JSON is an array of row arrays, with timestamps as RFC 3339 in UTC.
+    JSON is an array of row arrays. Its timestamps end in Z if they have a zone, or with `is_utc`.
     """
     if kind != "json":
         return b"".join(encode_chunks(table.schema, table.to_batches(), kind))
-    return orjson.dumps(list(_json_rows(table)))
+    return orjson.dumps(list(_json_rows(table, is_utc)))
 
 
 def encode_chunks(
-    schema: pa.Schema, batches: Iterable[pa.RecordBatch], kind: str
+    schema: pa.Schema, batches: Iterable[pa.RecordBatch], kind: str, *, is_utc: bool = True
 ) -> Iterator[bytes]:
     """Encode batches as consecutive parts of one JSON, CSV, Arrow or Parquet file.
 
@@ -44,7 +44,7 @@ def encode_chunks(
     if kind == "objects":
         names, separator = distinct_names(schema.names), b"["
         for batch in _resize(batches):
-            objects = [dict(zip(names, row, strict=True)) for row in _json_rows(batch)]
+            objects = [dict(zip(names, row, strict=True)) for row in _json_rows(batch, is_utc)]
             yield separator + orjson.dumps(objects)[1:-1]
             separator = b","
         yield b"]" if separator == b"," else b"[]"
@@ -72,8 +72,11 @@ def encode_chunks(
     yield sink.getvalue()
 
 
-def _json_rows(table: pa.Table | pa.RecordBatch) -> Iterator[tuple[Any, ...]]:
-    return zip(*(map(_json_value, column.to_pylist()) for column in table.columns), strict=True)
+def _json_rows(table: pa.Table | pa.RecordBatch, is_utc: bool) -> Iterator[tuple[Any, ...]]:
+    columns = (
+        [_json_value(value, is_utc) for value in column.to_pylist()] for column in table.columns
+    )
+    return zip(*columns, strict=True)
 
 
 def _resize(batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:
@@ -107,7 +110,7 @@ def _flatten_for_csv(table: pa.Table) -> pa.Table:
     return pa.Table.from_arrays(arrays, names=table.column_names)
 
 
-def _json_value(value: Any) -> Any:  # one branch for each type of value
+def _json_value(value: Any, is_utc: bool = True) -> Any:  # one branch for each type of value
     if value is None or isinstance(value, str | bool):
         return value
     if isinstance(value, int):
@@ -115,7 +118,7 @@ def _json_value(value: Any) -> Any:  # one branch for each type of value
     if isinstance(value, float):
         return value if math.isfinite(value) else None
     if isinstance(value, datetime):
-        return value.replace(tzinfo=None).isoformat() + "Z"
+        return value.replace(tzinfo=None).isoformat() + ("Z" if is_utc or value.tzinfo else "")
     if isinstance(value, date | time):
         return value.isoformat()
     if isinstance(value, timedelta):
@@ -128,7 +131,7 @@ def _json_value(value: Any) -> Any:  # one branch for each type of value
     if isinstance(value, bytes):
         return b64encode(value).decode()
     if isinstance(value, dict):
-        return {str(key): _json_value(item) for key, item in value.items()}
+        return {str(key): _json_value(item, is_utc) for key, item in value.items()}
     if isinstance(value, list | tuple):
-        return [_json_value(item) for item in value]
+        return [_json_value(item, is_utc) for item in value]
     return str(value)

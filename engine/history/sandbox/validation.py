@@ -32,6 +32,8 @@ TABLE_FUNCTIONS: Final = frozenset(
     }
 )
 """The others read files, change the database, take pointers, or run text as SQL."""
+_TABLE_MACROS: Final = frozenset({"histogram", "histogram_values", "query_table"})
+"""Functions that read a table, which the syntax tree does not show as one."""
 _QUERY_HINT: Final = "one SELECT, PIVOT, UNPIVOT, DESCRIBE, SHOW, SUMMARIZE or EXPLAIN"
 _CATALOG: Final = re.compile(r"show|describe|pragma|information_schema|(duckdb|pg|sqlite)_\w+")
 _DISGUISED_WRITE: Final = re.compile(
@@ -40,6 +42,7 @@ _DISGUISED_WRITE: Final = re.compile(
     re.IGNORECASE,
 )
 """Statements that DuckDB can parse as one of the `QUERY_TYPES`, and that would have no effect."""
+_TABLE_IN_TREE: Final = re.compile(r'"table_name":"(\w+)"')
 _CALL_IN_TREE: Final = re.compile(r'"function_name":"(\w+)"')
 _CALL_IN_TEXT: Final = re.compile(r'\b(\w+)(?:"|[^!-~])*(?:\(|--|/\*)', re.ASCII)
 """A word before a parenthesis, or before what may be a comment. DuckDB skips Unicode spaces."""
@@ -49,13 +52,15 @@ class ValidatedQuery(NamedTuple):
     """A user's SQL statement.
 
     Attributes:
-        tables: the published tables that it may read or list.
+        tables: the published tables that it may read.
+        lists_tables: whether it may read the catalog, which must then have all tables.
         parameters: the names of its parameters, in lower case.
         has_plan: whether DuckDB can plan it without running any part of it.
     """
 
     sql: str
     tables: frozenset[str]
+    lists_tables: bool
     parameters: frozenset[str]
     has_plan: bool
 
@@ -91,25 +96,21 @@ def validate_sql(
         raise sql_error("the statement is not a SELECT or another read-only query")
     if any(name.isdigit() for name in parameters):
         raise sql_error("the query has a parameter without a name", "$name instead of ? or $1")
-    if refused := _called_functions(parser, sql) & _refused_functions(parser):
+    ((tree,),) = parser.execute("SELECT lower(json_serialize_sql(?::VARCHAR))", [sql]).fetchall()
+    has_tree, text = tree.startswith('{"error":false'), sql.lower()
+    calls = set(_CALL_IN_TREE.findall(tree) if has_tree else _CALL_IN_TEXT.findall(text))
+    if refused := calls & _refused_functions(parser):
         hint = "read the history's tables; SHOW TABLES lists them"
         raise sql_error(f"the query reads from {min(refused)}(), which is not allowed", hint)
-    words = set(re.findall(r"\w+", sql.lower()))
-    lists_tables = any(map(_CATALOG.fullmatch, words))
+    words = set(re.findall(r"\w+", text))
+    is_exact = has_tree and not calls & _TABLE_MACROS
     return ValidatedQuery(
         sql,
-        frozenset(table for table in published if lists_tables or table in words),
+        frozenset(_TABLE_IN_TREE.findall(tree) if is_exact else words).intersection(published),
+        any(map(_CATALOG.fullmatch, words)),
         frozenset(name.lower() for name in parameters),
         has_plan=kind == "SELECT",
     )
-
-
-def _called_functions(parser: duckdb.DuckDBPyConnection, sql: str) -> set[str]:
-    """Return the functions that a statement calls, or may call if DuckDB has no tree for it."""
-    ((tree,),) = parser.execute("SELECT json_serialize_sql(?::VARCHAR)", [sql]).fetchall()
-    if tree.startswith('{"error":false'):
-        return set(_CALL_IN_TREE.findall(tree.lower()))
-    return set(_CALL_IN_TEXT.findall(sql.lower()))
 
 
 @cache

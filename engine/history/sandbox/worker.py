@@ -20,21 +20,24 @@ from pathlib import Path
 from typing import Any, Final
 
 import duckdb
+import msgspec
 import orjson
 import pyarrow as pa
 import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are set
 
-from engine.core.errors import InvalidDocument
+from engine.core.errors import InvalidDocument, NotReady
 from engine.core.system.limits import limit_memory
-from engine.history.retention.cold_cache import FOLDER, NONE, days_in_cold_storage
+from engine.history.export.manifest import live_paths
+from engine.history.retention.cold_cache import FOLDER, NONE
 from engine.history.retention.query_days import days_read, placeholder_files, scans_attempts
 from engine.history.sandbox.parameters import bind_parameters as bound_values
 from engine.history.sandbox.plan import plan_document
-from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, read_frame, write_frame
-from engine.history.sandbox.published import PUBLISHED, PublishedTables, tables_read
+from engine.history.sandbox.protocol import REDUCE_QUERY_HINT, QueryRequest, read_frame, write_frame
+from engine.history.sandbox.published import PublishedTables, tables_read
 from engine.history.sandbox.result_formats import encode, encode_chunks
 from engine.history.sandbox.validation import ValidatedQuery, sql_error, validate_sql
 from engine.history.storage.schema import ATTEMPTS, STEPS
+from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED
 
 ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
 FILES_MAX: Final = 256
@@ -65,8 +68,9 @@ def main() -> None:
         write_frame(sink, payload)
         sink.flush()
 
-    while (request := read_frame(source)) is not None:
-        respond(*worker.handle_request(orjson.loads(request), partial(respond, {"chunk": True})))
+    while (frame := read_frame(source)) is not None:
+        request = msgspec.json.decode(frame, type=QueryRequest)
+        respond(*worker.handle_request(request, partial(respond, {"chunk": True})))
         worker.tables.prepare()
 
 
@@ -101,7 +105,7 @@ class Worker:
         self.tables = PublishedTables(export_dir, self._seconds_max, memory_mb)
 
     def handle_request(
-        self, request: dict[str, Any], send_chunk: Callable[[bytes], None] | None = None
+        self, request: QueryRequest, send_chunk: Callable[[bytes], None] | None = None
     ) -> tuple[dict[str, Any], bytes]:
         """Handle one SQL request and return the response header and body.
 
@@ -110,98 +114,90 @@ class Worker:
         """
         begun = time.monotonic_ns()
         try:
-            checked = validate_sql(self.tables.trusted, request["sql"], PUBLISHED)
-            if request["limit"] is None:
-                assert send_chunk is not None
-                header, payload = self._stream(request, checked, send_chunk), b""
-            else:
-                header, payload = self._run(request, checked)
+            query = validate_sql(self.tables.trusted, request.sql, PUBLISHED)
+            header, payload = self._run_with_retries(request, query, send_chunk)
         except InvalidDocument as error:
             problems = [[p.field, p.reason, p.hint] for p in error.problems]
             return {"problems": problems}, b""
-        header["elapsed_ms"] = (time.monotonic_ns() - begun) / 1e6
-        return header, payload
+        except NotReady as error:
+            return {"not_ready": str(error)}, b""
+        elapsed_ms = (time.monotonic_ns() - begun) / 1e6
+        return header | {"tables": sorted(query.tables), "elapsed_ms": elapsed_ms}, payload
 
-    def _run(
-        self, request: dict[str, Any], checked: ValidatedQuery
+    def _run_with_retries(
+        self,
+        request: QueryRequest,
+        query: ValidatedQuery,
+        send_chunk: Callable[[bytes], None] | None,
     ) -> tuple[dict[str, Any], bytes]:
-        question, values = request["sql"], bound_values(checked.parameters, request["parameters"])
-        older = [Path(path) for path in request["older"] or ()]
-        for attempt in range(FILE_READ_TRIES):
+        values = bound_values(query.parameters, request.parameters)
+        tries_left = 1 if request.snapshot else FILE_READ_TRIES
+        while True:
+            tries_left -= 1
             try:
                 signal.alarm(self._alarm_s)
-                if request["older"] is None and (
-                    needed_days := self._needed_cold_days(request, values, checked)
-                ):
-                    return {"wanted": needed_days}, b""
-                with (
-                    self.tables.database(checked.tables, request["rows"], older) as (cursor, _),
-                    _locating_errors(cursor, question, values),
-                ):
-                    if request["explain"]:
-                        return _explain(cursor, question, values, request["explain"] == "analyze")
-                    return _fetch(cursor, question, values, request["limit"], request["format"])
-            except InvalidDocument:
+                return self._run(request, query, values, send_chunk)
+            except (InvalidDocument, NotReady):
                 raise
             except Exception as error:  # the worker must respond to any error that a query causes
                 # A segment that vanished was merged into another one, which the next try will find.
-                if not _is_vanished(error) or attempt + 1 == FILE_READ_TRIES:
+                if not (tries_left and _is_vanished(error)):
                     raise self._user_error(error) from error
             finally:
                 signal.alarm(0)
-        raise sql_error("could not be read", "try again")
 
-    def _stream(
-        self, request: dict[str, Any], checked: ValidatedQuery, send_chunk: Callable[[bytes], None]
-    ) -> dict[str, Any]:
-        """Send a query's whole result, or return what it reads if the request has no snapshot."""
-        question, values = request["sql"], bound_values(checked.parameters, request["parameters"])
-        try:
-            signal.alarm(self._alarm_s)
-            if request["snapshot"] is None:
-                return {
-                    "wanted": self._needed_cold_days(request, values, checked),
-                    "tables": sorted(tables_read(checked.tables, request["rows"])),
-                }
-            older = [Path(path) for path in request["older"]]
-            with (
-                self.tables.database(
-                    checked.tables, request["rows"], older, request["snapshot"]
-                ) as (cursor, _),
-                _locating_errors(cursor, question, values),
-            ):
-                reader: Any = cursor.sql(question, params=values or None).to_arrow_reader(
-                    BATCH_ROWS
-                )
-                for chunk in encode_chunks(reader.schema, reader, request["format"]):
-                    signal.alarm(0)  # sending waits for the client
-                    send_chunk(chunk)
-                    signal.alarm(self._alarm_s)
-        except InvalidDocument:
-            raise
-        except Exception as error:  # the worker must respond to any error that a query causes
-            raise self._user_error(error) from error
-        finally:
-            signal.alarm(0)
-        return {}
+    def _run(
+        self,
+        request: QueryRequest,
+        query: ValidatedQuery,
+        values: dict[str, Any],
+        send_chunk: Callable[[bytes], None] | None,
+    ) -> tuple[dict[str, Any], bytes]:
+        if request.older is None:
+            days, computed = (
+                self._cold_days(request, query, values),
+                [*query.tables & COMPUTED.keys()],
+            )
+            if days or computed or request.limit is None:
+                files = sorted(tables_read(query.tables, request))
+                return {"needs": {"days": days, "computed": computed, "files": files}}, b""
+        # Times without a zone are UTC in the stored tables. From views, they are local times.
+        is_utc = bool(query.tables & (EXPORTED.keys() | {STEPS.name})) or not query.tables
+        with (
+            self.tables.database(query, request) as (cursor, _),
+            _locating_errors(cursor, query.sql, values),
+        ):
+            if request.explain:
+                return _explain(cursor, query.sql, values, request.explain == "analyze")
+            result = cursor.sql(query.sql, params=values or None)  # execute() would not stream
+            if request.limit is not None:
+                return _fetch(result, request.limit, request.format, is_utc=is_utc)
+            assert send_chunk is not None
+            reader: Any = result.to_arrow_reader(BATCH_ROWS)
+            for chunk in encode_chunks(reader.schema, reader, request.format, is_utc=is_utc):
+                signal.alarm(0)  # sending waits for the client
+                send_chunk(chunk)
+                signal.alarm(self._alarm_s)
+        return {}, b""
 
-    def _needed_cold_days(
-        self, request: dict[str, Any], values: dict[str, Any], checked: ValidatedQuery
+    def _cold_days(
+        self, request: QueryRequest, query: ValidatedQuery, values: dict[str, Any]
     ) -> list[str]:
         """Return the days of attempts that a query reads and that are only in cold storage."""
-        if not checked.tables & {ATTEMPTS.name, STEPS.name}:
+        if not query.tables & {ATTEMPTS.name, STEPS.name}:
             return []
-        days = days_in_cold_storage(self._export_dir)
+        exported = {path.parent.name for path in live_paths(self._export_dir, ATTEMPTS.name)}
+        days = [day for day in request.cold_days if f"d={day}" not in exported]
         if not days:
             return []
         with (
-            self.tables.database(checked.tables, request["rows"]) as (cursor, files),
-            _locating_errors(cursor, checked.sql, values),
+            self.tables.database(query, request) as (cursor, files),
+            _locating_errors(cursor, query.sql, values),
         ):
-            if not checked.has_plan:
-                return days if scans_attempts(cursor, checked.sql, values) else []
+            if not query.has_plan:
+                return days if scans_attempts(cursor, query.sql, values) else []
             placeholders = placeholder_files(self._export_dir / FOLDER / NONE, days)
-            return days_read(cursor, checked.sql, values, days, [*map(files.add, placeholders)])
+            return days_read(cursor, query.sql, values, days, [*map(files.add, placeholders)])
 
     def _user_error(self, error: Exception) -> InvalidDocument:
         """Convert a query failure to an error for the user. Arrow may wrap DuckDB's errors."""
@@ -249,9 +245,8 @@ def _explain(
 
 
 def _fetch(
-    cursor: duckdb.DuckDBPyConnection, question: str, values: dict[str, Any], limit: int, kind: str
+    result: duckdb.DuckDBPyRelation, limit: int, kind: str, *, is_utc: bool
 ) -> tuple[dict[str, Any], bytes]:
-    result = cursor.sql(question, params=values or None)  # unlike execute(), it streams into Arrow
     types = [
         {"name": name, "type": str(kind)}
         for name, kind in zip(result.columns, result.types, strict=True)
@@ -273,7 +268,7 @@ def _fetch(
             truncated = True
             break
     header = {"columns": types, "row_count": rows, "truncated": truncated}
-    return header, encode(pa.Table.from_batches(batches, reader.schema), kind)
+    return header, encode(pa.Table.from_batches(batches, reader.schema), kind, is_utc=is_utc)
 
 
 def _is_vanished(error: Exception) -> bool:

@@ -6,9 +6,9 @@ WITH segments AS (
         unnest($offsets::BIGINT[]) AS shift
 ),
 runs AS (
-    SELECT epoch_us(coalesce(started_at, scheduled_time)) AS at_us, status, trigger, fires,
+    SELECT epoch_us(coalesce(started_at, scheduled_time)) AS at_us, is_run, is_failure, skipped,
         duration_ms, lateness_ms
-    FROM executions
+    FROM {runs}
     WHERE completed_at >= make_timestamp($since)
         AND coalesce(started_at, scheduled_time) >= make_timestamp($since)
         AND coalesce(started_at, scheduled_time) < make_timestamp($until)
@@ -28,11 +28,11 @@ SELECT
     day,
     weekday,
     hour,
-    count(*) FILTER (status != 'skipped') AS runs,
-    count(*) FILTER (status = 'failed') AS failed,
-    coalesce(sum(fires) FILTER (status = 'skipped'), 0)::BIGINT AS skipped,
+    count(*) FILTER (is_run) AS runs,
+    count(*) FILTER (is_failure) AS failed,
+    coalesce(sum(skipped), 0)::BIGINT AS skipped,
     quantile_cont(duration_ms, 0.95) AS duration_p95_ms,
-    quantile_cont(lateness_ms, 0.95) FILTER (trigger = 'schedule') AS lateness_p95_ms
+    quantile_cont(lateness_ms, 0.95) AS lateness_p95_ms
 FROM placed
 GROUP BY GROUPING SETS ((day), (weekday, hour))
 ORDER BY day, weekday, hour

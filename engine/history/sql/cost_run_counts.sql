@@ -2,7 +2,7 @@
 -- imported or started by a workflow, and their mean duration.
 SELECT job_id, count(*), count(*) FILTER (job_version = 0),
     count(*) FILTER (job_version > 0 AND trigger = 'workflow'), coalesce(avg(duration_ms), 0)
-FROM executions
+FROM {all_runs}
 WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-    AND attempts > 0 AND status <> 'skipped'
+    AND attempts > 0 AND is_run
 GROUP BY job_id

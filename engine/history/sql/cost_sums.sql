@@ -23,18 +23,18 @@ once AS (
     SELECT job_id, job_version, (epoch_us(completed_at) + $shift) // 86400000000 AS day,
         step_ms, least_ms, count(*) AS runs,
         sum(greatest(ceil(duration_ms / step_ms) * step_ms, least_ms))::BIGINT AS busy_ms,
-        sum(greatest(lateness_ms, 0)::BIGINT)::BIGINT AS late_ms
-    FROM executions CROSS JOIN meters
+        sum(greatest(delay_ms, 0)::BIGINT)::BIGINT AS late_ms
+    FROM {all_runs} CROSS JOIN meters
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-        AND attempts = 1 AND status <> 'skipped' {only_some}
+        AND attempts = 1 AND is_run {only_some}
     GROUP BY ALL
 ),
 retried AS (
     SELECT id, job_id, job_version, (epoch_us(completed_at) + $shift) // 86400000000 AS day,
-        attempts, greatest(duration_ms, 0) AS lasted_ms, greatest(lateness_ms, 0)::BIGINT AS late_ms
-    FROM executions
+        attempts, greatest(duration_ms, 0) AS lasted_ms, greatest(delay_ms, 0)::BIGINT AS late_ms
+    FROM {all_runs}
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-        AND attempts > 1 AND status <> 'skipped' {only_some}
+        AND attempts > 1 AND is_run {only_some}
 ),
 tries AS (
     SELECT execution_id AS id, step_ms, least_ms, sum(greatest(duration_ms, 0)) AS took_ms,
@@ -109,4 +109,4 @@ SELECT job_id, job_version, day, pool, sum(runs)::BIGINT, sum(attempts)::BIGINT,
     sum(again + machines_again) AS retries, sum(waiting) AS waiting,
     sum(machines + machines_again) AS machines
 FROM costs
-GROUP BY GROUPING SETS ((job_id, job_version), (day), (pool))
+GROUP BY GROUPING SETS ((job_id, job_version), (day), (pool){job_days})

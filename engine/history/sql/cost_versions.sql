@@ -4,9 +4,9 @@ WITH ran AS (
     SELECT job_id, job_version, any_value(job_name) AS job_name, any_value(namespace) AS namespace,
         any_value(tags) AS tags, any_value(url) AS url, any_value(method) AS method,
         count(*) AS runs
-    FROM executions
+    FROM {all_runs}
     WHERE completed_at >= make_timestamp($since) AND completed_at < make_timestamp($until)
-        AND attempts > 0 AND status <> 'skipped'
+        AND attempts > 0 AND is_run
         AND ($jobs IS NULL OR list_has_any($jobs::VARCHAR[], [job_id, split_part(job_id, '.', 1)]))
     GROUP BY job_id, job_version
 ),

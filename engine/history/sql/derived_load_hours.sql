@@ -6,7 +6,7 @@ FROM (
         floor(4 * log2(greatest(duration_ms, 0.001)))::INTEGER AS bucket,
         1 AS durations,
         0 AS latenesses
-    FROM executions
+    FROM {runs}
     WHERE raft_index > $after AND raft_index <= $upto AND duration_ms IS NOT NULL
     UNION ALL
     SELECT
@@ -14,7 +14,7 @@ FROM (
         floor(4 * log2(greatest(lateness_ms, 0.001)))::INTEGER,
         0,
         1
-    FROM executions
+    FROM {runs}
     WHERE raft_index > $after AND raft_index <= $upto
         AND lateness_ms IS NOT NULL AND trigger = 'schedule'
 ) seen

@@ -6,7 +6,7 @@ SELECT
     job_id,
     ((at_us + shift) // 3600000000 + 72) % 168 AS hour,
     count(*) AS runs,
-    count(*) FILTER (status != 'success') AS failed,
+    count(*) FILTER (is_failure) AS failed,
     count(duration_ms) AS timed,
     avg(duration_ms) AS duration_mean,
     var_pop(duration_ms) * count(duration_ms) AS duration_m2,
@@ -17,15 +17,15 @@ SELECT
     var_pop(lateness_ms) * count(lateness_ms) AS lateness_m2,
     max(lateness_ms) AS lateness_max
 FROM (
-    SELECT job_id, epoch_us(scheduled_time) AS at_us, status, duration_ms, lateness_ms,
+    SELECT job_id, epoch_us(scheduled_time) AS at_us, is_failure, duration_ms, lateness_ms,
         coalesce(clocks.zone, 'UTC') AS zone
-    FROM executions LEFT JOIN (
+    FROM {all_runs} LEFT JOIN (
         SELECT job_id, job_version, zone FROM temp.clocks
         UNION ALL
         SELECT job_id, 0, arg_min(zone, job_version) FROM temp.clocks GROUP BY job_id
     ) clocks USING (job_id, job_version)
     WHERE raft_index > $after AND raft_index <= $upto
-        AND trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
+        AND trigger = 'schedule' AND is_run
         AND id NOT IN (SELECT execution_id FROM injections)
         AND ($job_id IS NULL OR job_id = $job_id)
 ) runs

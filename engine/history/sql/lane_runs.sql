@@ -3,7 +3,7 @@
 -- tag keys in $keys must be present.
 WITH spans AS (
     SELECT
-        id, job_id, job_name, namespace, status, trigger, lateness_ms, fires, raft_index, raft_pos,
+        id, job_id, job_name, namespace, status, is_failure, trigger, lateness_ms, fires, raft_index, raft_pos,
         started_at,
         epoch_us(scheduled_time) AS fire_us,
         epoch_us(coalesce(started_at, scheduled_time)) AS began_us,
@@ -12,7 +12,7 @@ WITH spans AS (
         CASE $by WHEN 'job' THEN job_id
                  WHEN 'namespace' THEN namespace
                  ELSE coalesce(json_extract_string(tags, $pointer), '') END AS lane
-    FROM executions
+    FROM {all_runs}
     WHERE completed_at >= make_timestamp($since)
         AND coalesce(started_at, scheduled_time) < make_timestamp($until)
         AND ($namespace IS NULL OR namespace = $namespace)

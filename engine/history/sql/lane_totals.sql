@@ -4,7 +4,7 @@ SELECT
     arg_max(namespace, (raft_index, raft_pos)) AS namespace,
     arg_max(job_name, (raft_index, raft_pos)) AS job_name,
     count(*) AS runs,
-    count(*) FILTER (status = 'failed') AS failed,
+    count(*) FILTER (is_failure) AS failed,
     count(*) OVER () AS lanes
 FROM runs
 GROUP BY lane

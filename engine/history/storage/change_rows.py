@@ -21,6 +21,7 @@ from engine.model.jobs.job import Job
 from engine.state.messages import Committed, Rejected
 from engine.state.messages.audit import AttemptsNoted
 from engine.state.messages.findings import FindingChanged
+from engine.state.messages.imports import DeleteHistory
 
 AUDIT_IDS_MAX: Final = 100
 _CAPITAL: Final = re.compile(r"(?<=[a-z])(?=[A-Z])")
@@ -96,7 +97,7 @@ def audit_row(head: tuple[int, Instant], position: int, committed: Committed) ->
     else:
         outcome = "accepted"
         value = result.value
-        if isinstance(value, str | int | float):
+        if isinstance(value, str | int | float) or committed.kind == DeleteHistory.__name__:
             detail = {"value": value}
         elif isinstance(value, list | tuple) and all(isinstance(item, str) for item in value):
             detail = {"count": len(value), "values": list(value[:AUDIT_IDS_MAX])}

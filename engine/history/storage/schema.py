@@ -13,6 +13,8 @@ from typing import TYPE_CHECKING, Final
 if TYPE_CHECKING:
     import pyarrow as pa
 
+TIMESTAMPTZ: Final = "TIMESTAMP WITH TIME ZONE"
+
 
 @dataclass(frozen=True, slots=True)
 class Column:
@@ -54,6 +56,7 @@ def _arrow_schema(columns: tuple[Column, ...]) -> pa.Schema:
         "DOUBLE": pa.float64(),
         "BOOLEAN": pa.bool_(),
         "TIMESTAMP": pa.timestamp("us"),
+        TIMESTAMPTZ: pa.timestamp("us", "UTC"),
         "DATE": pa.date32(),
     }
     return pa.schema([(column.name, types[column.type]) for column in columns])

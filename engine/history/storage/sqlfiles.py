@@ -13,15 +13,24 @@ from engine.model.runs.outcome import OUTCOME_SQL, REASON_SQL
 
 @cache
 def sql(name: str) -> str:
-    """Return the text of the query in `sql/<name>.sql`.
-
-    A query can use `{outcome}` for the outcome of a run, `{reason}` for the `Reason` why it was
-    skipped, and `{work}` to include `work.sql`.
+    """Return the text of the query in `sql/<name>.sql`, with its placeholders expanded.
 
     Raises:
         FileNotFoundError: there is no such query, which is a bug in Chronos.
     """
-    text = files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8")
+    return expand(files("engine.history").joinpath("sql", f"{name}.sql").read_text("utf-8"))
+
+
+def expand(text: str) -> str:
+    """Replace the placeholders in a query.
+
+    `{runs}` is the view from which figures about runs are computed, and `{all_runs}` also has the
+    inline steps of workflows. `{outcome}` is the outcome of a row of `executions`, `{reason}` the
+    `Reason` why it was skipped, and `{work}` includes `work.sql`.
+    """
+    text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
+    if "{all_runs}" in text:
+        text = text.replace("{all_runs}", f"({sql('all_runs')})")
     if "{work}" in text:
         text = text.replace("{work}", sql("work"))
     return text.replace("{outcome}", OUTCOME_SQL).replace("{reason}", REASON_SQL)

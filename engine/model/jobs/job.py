@@ -172,7 +172,8 @@ class ReportOrder(Value, frozen=True, kw_only=True):
     """The settings of a report job: the kind of report, and the runs that it covers.
 
     The report covers the `span_us` microseconds before the fire time, measured in the job's time
-    zone. Empty filters match all runs, and the tag value "" matches any value.
+    zone. Empty filters match all runs, and the tag value "" matches any value. `format` is that
+    of the file that is sent to `channel`.
     """
 
     kind: str
@@ -181,6 +182,14 @@ class ReportOrder(Value, frozen=True, kw_only=True):
     job: str = ""
     tags: dict[str, str] = field(default_factory=dict)
     slo: float = 0.99
+    channel: str = ""
+    format: str = "pdf"
+    only_if_rows: bool = False
+
+    @property
+    def scope(self) -> str:
+        """The namespace whose runs the report covers, or "" for all."""
+        return self.namespace or self.job.rpartition("/")[0]
 
 
 class Target(Value, frozen=True, kw_only=True):

@@ -43,6 +43,8 @@ from engine.model.targets import PROTOCOLS, options_document, read_options
 from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 from engine.model.validation.urls import sendable_url
 
+REPORT_FORMATS: Final = ("pdf", "xlsx", "html", "csv")
+_RESOURCE: Final = re.compile(r"[\w.-]+/[\w.-]+", re.ASCII)
 TYPES: Final = ("http", "report", *PROTOCOLS)
 """The protocols that a job can name."""
 SPAN_US_MIN: Final = 3600 * SECOND_US
@@ -137,10 +139,10 @@ def heartbeat_with_key(spec: JobSpec) -> Document:
 
 
 def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
-    kind = reader.text("kind", most=64)
-    if not kind or (kinds and kind not in kinds):
+    kind = reader.text("kind", most=257)
+    if not kind or (kinds and kind not in kinds and not _RESOURCE.fullmatch(kind)):
         reason = f"{shown(kind)} is not a report" if kind else "is missing"
-        reader.add_problem("kind", reason, one_of(kind, kinds))
+        reader.add_problem("kind", reason, f"{one_of(kind, kinds)}, or namespace/name")
     built_in = ReportOrder(kind=kind)
     tags = reader.strings("tags")
     if sum(len(f"{name}{text}".encode()) for name, text in tags.items()) > TAGS_BYTES_MAX:
@@ -154,7 +156,16 @@ def _report(reader: Reader, kinds: Sequence[str]) -> ReportOrder:
         job=reader.text("job", most=300),
         tags=tags,
         slo=reader.number("slo", built_in.slo, SLO_MIN, SLO_MAX, float),
+        channel=reader.text("channel", most=128),
+        format=match_spelling(reader.text("format") or built_in.format, REPORT_FORMATS),
+        only_if_rows=reader.flag("only_if_rows", False),
     )
+    if order.format not in REPORT_FORMATS:
+        reason = f"{shown(order.format)} is not a format"
+        reader.add_problem("format", reason, one_of(order.format, REPORT_FORMATS))
+    if "/" in order.channel or (not order.channel and _delivery(order)):
+        hint = "the name of a channel in the job's namespace or in default"
+        reader.add_problem("channel", "is missing, or has a namespace", hint)
     reader.close()
     return order
 
@@ -388,6 +399,18 @@ def report_document(order: ReportOrder) -> Document:
         "span": format_duration(order.span_us),
         **{name: value for name, value in filters.items() if value},
         "slo": order.slo,
+        **_delivery(order),
+    }
+
+
+def _delivery(order: ReportOrder) -> Document:
+    """Return the fields that say how a report is sent, without their defaults."""
+    usual = ReportOrder(kind="")
+    fields = ("channel", "format", "only_if_rows")
+    return {
+        name: getattr(order, name)
+        for name in fields
+        if getattr(order, name) != getattr(usual, name)
     }
 
 

@@ -49,6 +49,10 @@ class Spec(Checked):
         """Return problems that prevent saving the resource but not reading a stored one."""
         return []
 
+    def name_problem(self, name: str) -> str:
+        """Return why this kind does not allow a name, or "" if it does."""
+        return ""
+
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces whose data the resource exposes; "" stands for all."""
         return ()
@@ -95,6 +99,7 @@ class Kind(NamedTuple):
     Attributes:
         is_global: its resources belong to the cluster rather than to a namespace.
         guard: the permission that all changes require, if the kind has no permissions of its own.
+        permissions: the permission for each verb, if these are not named after the kind.
         owner: the field that names a resource's owner, who needs no permission for that resource.
         identity: the field that identifies a resource. If it is `id`, then `name` can hold a title.
     """
@@ -106,6 +111,7 @@ class Kind(NamedTuple):
     guard: str = ""
     owner: str = ""
     identity: str = "name"
+    permissions: tuple[tuple[str, str], ...] = ()
 
     @property
     def description(self) -> str:
@@ -114,7 +120,7 @@ class Kind(NamedTuple):
 
     def permission(self, verb: str) -> str:
         """Return the permission needed to `create`, `read`, `update` or `delete` a resource."""
-        return self.guard or f"{self.name}:{verb}"
+        return self.guard or dict(self.permissions).get(verb, f"{self.name}:{verb}")
 
     def route_permission(self, verb: str) -> str:
         """Return the permission that the kind's routes require; "" if resources have owners."""
@@ -157,6 +163,8 @@ class Kind(NamedTuple):
             problems += problems_of(error, self.spec, also_known=identifiers)
         else:
             problems += spec.new_problems()
+            if reason := spec.name_problem(str(self.name_in(document))):
+                problems.append(Problem(self.identity, reason))
         if problems:
             raise InvalidDocument(problems)
         hidden = self.secret_fields
@@ -226,6 +234,7 @@ def kind(
     guard: str = "",
     owner: str = "",
     identity: str = "name",
+    permissions: Mapping[str, str] | None = None,
 ) -> Callable[[S], S]:
     """Return a decorator that registers a resource kind; the arguments are those of `Kind`."""
 
@@ -234,7 +243,8 @@ def kind(
             registered.plural for registered in KINDS.values()
         }:
             raise ValueError(f"the kind {name} or its plural {plural} is already registered")
-        KINDS[name] = Kind(name, plural, spec, is_global, guard, owner, identity)
+        by_verb = tuple((permissions or {}).items())
+        KINDS[name] = Kind(name, plural, spec, is_global, guard, owner, identity, by_verb)
         return spec
 
     return keep

@@ -73,3 +73,36 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
     def to_document(self, reading: EventContext) -> Document:
         description = f"{len(self.runs)} executions under {self.label}"
         return reading.with_actor("imported", description)
+
+
+class DeleteHistory(Command, frozen=True, kw_only=True):
+    """Delete the runs that were imported under `labels` so far, and all runs of deleted `jobs`.
+
+    Each node reads the request from its audit log, and spares what is on legal hold.
+    """
+
+    LEVEL = 5
+    FEATURE = "deleting history"
+    NEEDS = "admin:cluster"
+
+    labels: tuple[str, ...] = ()
+    jobs: tuple[JobId, ...] = ()
+
+    @property
+    def audit_subject(self) -> str:
+        return ", ".join(self.labels)
+
+
+class PruneHistory(Command, frozen=True, kw_only=True):
+    """Make every node apply its retention now, and shrink its history file."""
+
+    LEVEL = 5
+    FEATURE = "pruning the history on request"
+    NEEDS = "admin:cluster"
+
+
+class ImportDeleted(Event, frozen=True, kw_only=True):
+    """The runs that were imported under a label were deleted by a log entry."""
+
+    label: str
+    index: int

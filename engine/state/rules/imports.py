@@ -13,7 +13,14 @@ from typing import Final
 from engine.core.ids import Instant
 from engine.model.runs.execution import Status
 from engine.state.messages import Accepted, Rejected
-from engine.state.messages.imports import ExecutionsImported, ImportedRun, ImportExecutions
+from engine.state.messages.imports import (
+    DeleteHistory,
+    ExecutionsImported,
+    ImportDeleted,
+    ImportedRun,
+    ImportExecutions,
+    PruneHistory,
+)
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import IMPORT_LABELS_MAX, State
 
@@ -55,9 +62,29 @@ def _is_storable(run: ImportedRun, jobs: int) -> bool:
     )
 
 
+@decides(DeleteHistory)
+def delete_history(state: State, command: DeleteHistory, context: Context) -> Decision:
+    """Accept a request to delete history. Its result is the audit record that nodes act on."""
+    if any(job in state.jobs for job in command.jobs):
+        return Rejected(code="CONFLICT", message="only the runs of deleted jobs can be deleted")
+    for label in command.labels:
+        yield ImportDeleted(label=label, index=context.index)
+    return Accepted(
+        value={"index": context.index, "labels": [*command.labels], "jobs": [*command.jobs]}
+    )
+
+
+@decides(PruneHistory)
+def prune_history(state: State, command: PruneHistory, context: Context) -> Decision:
+    """Accept a request to prune, which each node finds in its audit log."""
+    yield from ()
+    return Accepted(value={"index": context.index})
+
+
+@evolves(ImportDeleted)
 @evolves(ExecutionsImported)
-def runs_imported(state: State, event: ExecutionsImported) -> None:
-    """Store the log index of the latest import of runs under an import label.
+def runs_imported(state: State, event: ExecutionsImported | ImportDeleted) -> None:
+    """Store the log index of the latest import or deletion of runs under a label.
 
     Beyond the limit, the least recently used label is dropped, and `imports_floor` takes its place.
     """

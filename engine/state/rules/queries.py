@@ -1,4 +1,4 @@
-"""State machine rules for saved queries, which are stored by name and edited by version."""
+"""State machine rules for the saved queries of releases up to 0.1.2. New ones are resources."""
 
 from __future__ import annotations
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from pathlib import Path
-from types import SimpleNamespace
 
 import httpx
 import pytest
 
-from app.features.reports.wiring import reporter
+from engine.core.clock import HOUR_US, rfc3339
 from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
@@ -247,20 +246,17 @@ async def test_visible_jobs_are_updated_after_each_edit(
         assert {job["namespace"] for job in data["jobs"]} == {"red"}
 
 
-async def test_a_report_covers_only_the_runs_that_its_caller_may_see(pair, monkeypatch) -> None:
+async def test_a_report_covers_only_the_runs_that_its_caller_may_see(pair) -> None:
     door, client = pair
     await create_resource(client, "namespaces", name="shop")
     viewer, _ = await create_user_with_keys(client, "ann", shop="viewer")
-    conditions = []
-
-    def write(request):
-        conditions.append(request.rows)
-        return SimpleNamespace(data=b"{}")
-
-    monkeypatch.setattr(door.context.get(reporter), "write", write)
-    transport = httpx.ASGITransport(door.app)  # the empty report would fail response validation
-    async with httpx.AsyncClient(transport=transport, base_url=client.base_url) as unchecked:
-        for headers in (ROOT, viewer):
-            assert (await unchecked.get("/api/v1/reports/weekly", headers=headers)).is_success
-    assert conditions[0] == "true"
-    assert "'shop'" in conditions[1]
+    run = {
+        "job_name": "a",
+        "status": "failed",
+        "completed_at": rfc3339(door.clock.now_us() - HOUR_US),
+    }
+    history = {"label": "old", "executions": [run | {"namespace": name} for name in ("shop", "x")]}
+    assert (await client.post("/api/v1/history/import", json=history, headers=ROOT)).is_success
+    for headers, failures in ((ROOT, 2), (viewer, 1)):
+        report = (await client.get("/api/v1/reports/failures", headers=headers)).json()["data"]
+        assert report["figures"][0]["value"] == failures

@@ -14,7 +14,7 @@ from streamlit.testing.v1 import AppTest
 from analytics.demo import facts
 from app.api.problems import answer
 from app.features.forecasts.trainer_worker import train
-from app.features.reports.report_dispatch import ReportRecord, report_request_for
+from app.features.reports.scheduled import ReportRecord, parameters_of
 from app.node.current_jobs import CurrentJobs
 from app.node.worker_tasks import TrainingRequest
 from engine.model.runs.execution import AttemptOutcome
@@ -257,7 +257,8 @@ def write_report(node: PageNode, name: str, zone: str) -> str:
     """Run a new job that writes the weekly report, and return the ID of the run."""
     dispatch = {"type": "report", "report": {"kind": "weekly"}}
     job, store = node.create_job(name, timezone=zone, dispatch=dispatch), node.door.store
-    asked = report_request_for(store.view.job(job["id"]), store.now_us()).asked
+    spec = store.view.job(job["id"]).spec
+    asked = parameters_of(spec.report, zone, store.now_us(), whole_days=False)
     record = ReportRecord(kind="weekly", asked=asked, title="Weekly operations", summary="")
     return node.finished_run(job, AttemptOutcome.SUCCESS, msgspec.json.encode(record).decode())
 

@@ -21,9 +21,9 @@ QUERIES = {
     for file in files("engine.history").joinpath("sql").iterdir()
     if file.name.endswith(".sql")
 }
-NOT_QUERIES = {"take_back_skips", "no_executions", "no_injections", "steps", "work"}
-"""An update by the history's writer, three views of the exported files, and a fragment."""
-TEMPORARY_TABLES = ("profile_clocks", "report_runs")
+NOT_QUERIES = {"take_back_skips", "no_executions", "no_injections", "steps", "anomalies", "work"}
+"""An update by the history's writer, four views of the exported files, and a fragment."""
+TEMPORARY_TABLES = ("profile_clocks",)
 PREFIXES = {
     "calendar_counts": "WITH parts AS (FROM load_quarters)",
     "calendar_quantiles": "WITH parts AS (FROM load_hours)",
@@ -57,7 +57,7 @@ def histories(tmp_path_factory):
 
 
 def run(cursor, name):
-    text = PREFIXES.get(name, "") + "\n" + sql(name).replace("{only_some}", "")
+    text = PREFIXES.get(name, "") + "\n" + re.sub("{only_some}|{job_days}", "", sql(name))
     text = re.sub(r"--.*", "", text)
     values = {key: VALUES.get(key, 1) for key in re.findall(r"\$([a-z_]+)", text)}
     values |= {key: [] for key in re.findall(r"\$([a-z_]+)::[A-Z]+\[\]", text)}

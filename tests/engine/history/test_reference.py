@@ -5,6 +5,7 @@ from pathlib import Path
 import pytest
 
 from engine.history.storage.schema import DAY, JOBS, STEPS, STORED, Table
+from engine.history.storage.views import ANOMALIES, COMPUTED, RUNS
 
 PAGE = Path(__file__).resolve().parents[3] / "docs" / "reference" / "sql-tables.md"
 SHARED = [
@@ -22,7 +23,11 @@ def rows(name: str) -> list[str]:
     return [line for line in section(name).splitlines() if line.startswith("| `")]
 
 
-@pytest.mark.parametrize("table", [*STORED, JOBS, STEPS], ids=lambda table: table.name)
+@pytest.mark.parametrize(
+    "table",
+    [*STORED, JOBS, STEPS, RUNS, ANOMALIES, *COMPUTED.values()],
+    ids=lambda table: table.name,
+)
 def test_the_reference_lists_every_column_in_order(table: Table) -> None:
     columns = [column for column in table.columns if table not in STORED or column not in SHARED]
     assert rows(table.name) == [

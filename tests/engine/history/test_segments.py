@@ -2,7 +2,7 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from engine.history.export.segments import live_paths, read_day, segment_path
+from engine.history.export.segments import paths_on_disk, segment_path
 
 
 def touch(root: Path, day: str, first: int, last: int) -> Path:
@@ -14,12 +14,10 @@ def touch(root: Path, day: str, first: int, last: int) -> Path:
 
 def test_a_segment_within_a_wider_one_is_superseded(tmp_path: Path) -> None:
     merged = touch(tmp_path, "2026-11-25", 1, 30)
-    first = touch(tmp_path, "2026-11-25", 1, 10)
-    second = touch(tmp_path, "2026-11-25", 11, 30)
+    touch(tmp_path, "2026-11-25", 1, 10)
+    touch(tmp_path, "2026-11-25", 11, 30)
     later = touch(tmp_path, "2026-11-25", 31, 32)
-    live, superseded = read_day(merged.parent)
-    assert [segment.path for segment in live] == [merged, later]
-    assert [segment.path for segment in superseded] == [first, second]
+    assert paths_on_disk(tmp_path, "executions") == [merged, later]
 
 
 def test_segments_are_listed_in_log_order_across_days(tmp_path: Path) -> None:
@@ -30,5 +28,5 @@ def test_segments_are_listed_in_log_order_across_days(tmp_path: Path) -> None:
     ]
     (paths[0].parent / "seg-broken.parquet").touch()
     (paths[0].parent / "seg-000000000001-000000000009.tmp").touch()
-    assert live_paths(tmp_path, "executions") == paths
-    assert live_paths(tmp_path, "audit") == []
+    assert paths_on_disk(tmp_path, "executions") == paths
+    assert paths_on_disk(tmp_path, "audit") == []

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import duckdb
 import pytest
 
-from app.features.sql.saved_queries import built_in_queries
+from app.features.sql.saved_queries import built_in_names, built_in_query
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.published import PUBLISHED
 from engine.history.sandbox.validation import validate_sql
@@ -59,8 +59,6 @@ def parser() -> Iterator[duckdb.DuckDBPyConnection]:
         ),
         ("VALUES (1), (2)", set()),
         ("PIVOT (FROM executions WHERE job_name = 'query-1') ON status", {"executions"}),
-        ("SHOW TABLES", PUBLISHED),
-        ("FROM information_schema.columns", PUBLISHED),
     ],
 )
 def test_queries_on_published_tables_are_accepted(
@@ -142,6 +140,12 @@ def test_a_refused_function_is_found_in_any_spelling(parser, statement, call):
         validate_sql(parser, statement.format(f"{call}('SELECT 1')"), PUBLISHED)
 
 
+@pytest.mark.parametrize("sql", ["SHOW TABLES", "FROM information_schema.columns"])
+def test_the_catalog_is_listed_without_reading_any_table(parser, sql):
+    query = validate_sql(parser, sql, PUBLISHED)
+    assert (query.lists_tables, query.tables) == (True, set())
+
+
 def test_the_built_in_queries_pass(parser):
-    for query in built_in_queries().values():
-        assert validate_sql(parser, query.sql, PUBLISHED).tables
+    for query in map(built_in_query, built_in_names()):
+        assert validate_sql(parser, query.spec.sql, PUBLISHED).tables

@@ -6,7 +6,9 @@ import pyarrow.parquet as pq
 
 from app.node.current_jobs import CurrentJobs
 from engine.history.export.jobs import JobsFile
+from engine.history.sandbox.protocol import QueryRequest
 from engine.history.sandbox.published import PublishedTables
+from engine.history.sandbox.validation import ValidatedQuery
 from engine.model.jobs.health import Health
 from tests.engine.state.machine import MINUTE, NOW, ONCE, Machine
 
@@ -42,6 +44,7 @@ def test_sql_reads_the_jobs_file_of_an_earlier_release(machine, tmp_path):
     file.write(current_jobs(machine))
     pq.write_table(pq.ParquetFile(file.path).read().drop_columns("health"), file.path)
     tables = PublishedTables(tmp_path, 60, 100)
-    with tables.database(frozenset({"jobs"})) as (db, _):
+    query = ValidatedQuery("", frozenset({"jobs"}), False, frozenset(), True)
+    with tables.database(query, QueryRequest(sql="", limit=1)) as (db, _):
         assert db.execute("SELECT name, health FROM jobs").fetchall() == [("a", None)]
     tables.close()

@@ -23,8 +23,8 @@ from app.features.anomalies.queries import RunReader
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import HOUR_US, SECOND_US
 from engine.core.ids import Instant, JobId
+from engine.history.export.manifest import live_paths
 from engine.history.export.reader import SegmentReader
-from engine.history.export.segments import live_paths
 from engine.model.finding import Finding
 from tests.features.anomalies.exported_history import ExportedHistory, Row, run_row
 from tests.kit.runs import MONDAY_US

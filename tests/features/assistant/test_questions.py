@@ -261,7 +261,7 @@ def test_an_added_phrase_changes_the_query_or_is_refused(addition: str, size) ->
         ("the 5 longest runs of backup", "The 5 longest runs of default/backup."),
         (
             "did backup fail yesterday?",
-            "Whether there are any failed runs of default/backup, scheduled on Tue 11 Mar 2025. "
+            "Whether there are any failed runs of default/backup, finished on Tue 11 Mar 2025. "
             "Times are in UTC.",
         ),
         ("count faild runs", 'Number of failed runs. "faild" was read as "failed".'),
@@ -309,8 +309,8 @@ def test_no_reading_has_a_column_name() -> None:
 def test_last_night_follows_the_clocks_of_the_callers_time_zone() -> None:
     now = datetime(2027, 3, 28, 12, tzinfo=ZoneInfo("Europe/Berlin"))
     sql = plan_question("what failed last night", now, CATALOG).sql()
-    assert ">= TIMESTAMP '2027-03-27 17:00:00'" in sql
-    assert "< TIMESTAMP '2027-03-28 04:00:00'" in sql, "the clocks went forward"
+    assert ">= TIMESTAMPTZ '2027-03-27 17:00:00Z'" in sql
+    assert "< TIMESTAMPTZ '2027-03-28 04:00:00Z'" in sql, "the clocks went forward"
     assert "LIMIT" not in sql
 
 

@@ -12,8 +12,9 @@ from engine.core.containment import ItemFailures, item_failures
 from engine.core.errors import NotReady
 from engine.guard.access import FULL_ACCESS
 from engine.guard.caller import Caller
-from engine.history.export.exporter import ALARM_FAILURES, PRUNE_RETRY_US, Exporter
+from engine.history.export.exporter import Exporter
 from engine.history.retention.policy import ClockStability, Retention, prune
+from engine.history.retention.pruner import ALARM_FAILURES, PRUNE_RETRY_US
 from engine.scheduler.preparation import plan_preparations
 from engine.state.messages.audit import ErasePerson
 from engine.state.messages.events import ReadyBatch, StartBatches
@@ -133,7 +134,7 @@ async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_run
         await node.run("other")
         await cluster.call("PATCH", "jobs/default/outer", {"name": "renamed"})
         await cluster.hold(jobs=["default/renamed"])
-        node.door.history.retention = Retention(days=1)
+        node.door.history.node_retention = Retention(days=1)
         await node.depots.move_due_history()
         before = sorted((tmp_path / "depot").rglob("*.parquet"))
         node.clock.ahead_us += DAY_US
@@ -204,7 +205,7 @@ async def test_a_hold_that_this_release_cannot_read_stops_retention(cluster):
 async def test_a_node_without_a_leader_deletes_nothing_and_raises_an_alarm(cluster):
     await cluster.run(await cluster.job("shop/export"))
     history, clock = cluster.door.history, FutureClock()
-    history.retention = Retention(days=1)
+    history.node_retention = Retention(days=1)
     ClockStability(history.data_dir / "retention.json").check_stable(clock.now_us() - DAY_US)
     exporter, failures = Exporter(history, clock=clock), ItemFailures("history-export")
     assert cluster.column("SELECT job_name FROM executions") == ["export"]

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from pathlib import Path
 from typing import Any
@@ -11,7 +12,8 @@ import pytest
 
 from tests.cluster.job_load import start_jobs, stop_jobs
 from tests.kit.certificates import Authority
-from tests.kit.cluster import Cluster, Node, cluster, target, wait_for
+from tests.kit.cluster import ROOT, Cluster, Node, cluster, target, wait_for
+from tests.kit.servers import engines
 from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
@@ -44,6 +46,10 @@ def test_every_node_still_shows_attempts_moved_to_cold_storage(tmp_path: Path) -
                 wait_for(lambda node=node: has_moved(node), what=f"those of {node.name}")
                 assert detail(node, run) == before
                 assert node.status()["alarms"] == []
+            totals = "SELECT count(*) FILTER (is_run), count(*) FILTER (is_failure) FROM runs"
+            (expected,) = leader.request("POST", "/api/v1/sql", json={"sql": totals})["rows"]
+            assert expected[0] > 2
+            assert read_with_other_engines(stack, tmp_path) == [expected, expected]
     finally:
         stack.stop()
 
@@ -59,6 +65,37 @@ def backdate_history(nodes: Cluster) -> None:
                 db.execute(f"UPDATE {table} SET {changes}")
         shutil.rmtree(node.data_dir / "export")
     nodes.start()
+
+
+def read_with_other_engines(stack: Ministack, folder: Path) -> Any:
+    """Return the runs and failures that the manual's recipes count with chDB and PyIceberg."""
+    manual = (ROOT / "docs/operations/scaling.md").read_text()
+    clickhouse, _, iceberg = re.findall(r"```\w+\n(.*?)```", manual, re.DOTALL)
+    url = f"http://127.0.0.1:{stack.port}"
+    clickhouse = clickhouse.replace(
+        "https://s3.example.com/company-history/chronos", f"{url}/old/runs"
+    )
+    clickhouse = clickhouse.replace("'KEY', 'SECRET'", f"'{KEY}', '{SECRET}'")
+    objects = stack.client("s3").list_objects_v2(Bucket="old", Prefix="runs/executions/")
+    access = {"endpoint": url, "access-key-id": KEY, "secret-access-key": SECRET, "region": REGION}
+    program = f"""
+import json, os
+os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+import chdb, pyarrow.fs
+from pyiceberg.catalog.sql import SqlCatalog
+options = {{f"s3.{{name}}": value for name, value in {access!r}.items()}}
+catalog = SqlCatalog("local", uri="sqlite:///catalog.db", warehouse="s3://old/iceberg", **options)
+catalog.create_namespace("chronos")
+s3 = pyarrow.fs.S3FileSystem(
+    endpoint_override={url!r}, access_key={KEY!r}, secret_key={SECRET!r}, region={REGION!r}
+)
+files = {[f"s3://old/{entry['Key']}" for entry in objects["Contents"]]!r}
+{iceberg}
+statuses = table.scan(row_filter="status != 'skipped'").to_arrow()["status"].to_pylist()
+counted = [*map(int, str(chdb.query({clickhouse!r}, "CSV")).split(","))]
+print(json.dumps([counted, [len(statuses), statuses.count("failed")]]))
+"""
+    return engines.run(program, folder)
 
 
 def columns(db: duckdb.DuckDBPyConnection, table: str) -> list[str]:

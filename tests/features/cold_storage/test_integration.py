@@ -157,7 +157,7 @@ async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
         short, long = await node.run("short"), await node.run("long")
         rules = (Rule(days=None, job="default/long"),)
         archive = tmp_path / "archive"
-        node.door.history.retention = Retention(days=41, rules=rules, archive=archive)
+        node.door.history.node_retention = Retention(days=41, rules=rules, archive=archive)
         await node.depots.move_due_history()
         before = sorted((tmp_path / "depot").rglob("*.parquet"))
         for _ in range(3):
@@ -166,7 +166,7 @@ async def test_retention_also_applies_in_cold_storage(tmp_path: Path) -> None:
         state = await node.read("/api/v1/depots/old/-/status")
         assert state["state"] == "kept", state
         assert attempts_in(tmp_path / "depot", before) == [long]
-        assert attempts_in(archive) == [short]
+        assert sorted(attempts_in(archive)) == sorted([short, long])
         assert not any(file.exists() for file in before), "what is in no list goes later"
         detail = await node.read(f"/api/v1/executions/{long}")
         assert len(detail["attempts_detail"]) == 1
@@ -264,3 +264,62 @@ async def test_a_second_resource_for_one_location_deletes_nothing(tmp_path):
             await node.depots.move_due_history()
             node.clock.ahead_us += ORPHAN_GRACE_US
         assert sorted((tmp_path / "depot").rglob("*.*")) == files
+
+
+async def test_a_follower_archives_attempts_before_the_leader_deletes_them(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        identity = await node.run("nightly")
+        history, archive = node.door.history, tmp_path / "archive"
+        await node.depots.move_due_history()
+        node.leads, history.node_retention = False, Retention(archive=archive)
+        await node.depots.move_due_history()
+        node.leads, history.node_retention = True, Retention(days=2)
+        for _ in range(3):
+            node.clock.ahead_us += DAY_US
+            await node.depots.move_due_history()
+        assert (await node.read("/api/v1/depots/old/-/status"))["attempts"] == 0
+        assert attempts_in(archive) == [identity]
+
+
+@pytest.mark.slow
+async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        moved, held = await node.run("nightly"), await node.run("disputed")
+        hold = {"name": "case", "jobs": ["default/disputed"], "reason": "a case"}
+        for path, document in (
+            ("holds", hold),
+            ("retention_policies", {"name": "default", "keep_on_nodes": "35d"}),
+        ):
+            assert (await node.client.post(f"/api/v1/{path}", json=document)).is_success
+        await node.depots.move_due_history()
+        assert (await node.read("/api/v1/depots/old/-/status"))["state"] == "kept"
+        assert [run["id"] for run in (await node.read("/api/v1/executions"))["executions"]] == [
+            held
+        ]
+        files = tmp_path / "depot/executions/*/*.parquet"
+        assert {*duckdb.execute(f"SELECT id FROM '{files}'").fetchall()} == {(moved,), (held,)}
+        result = await node.client.post("/api/v1/sql", json={"sql": "FROM runs"})
+        notices = [
+            result.json()["data"]["notice"],
+            (await node.client.get("/api/v1/sql/tables/runs.csv")).headers["X-Chronos-Notice"],
+            (await node.read("/api/v1/reports/failures"))["summary"],
+            (await node.read("/api/v1/overview"))["notice"],
+            (await node.read("/api/v1/cost/summary"))["notice"],
+        ]
+        assert all("earlier ones are in cold storage" in notice for notice in notices)
+
+
+async def test_a_deleted_import_also_leaves_cold_storage(tmp_path: Path) -> None:
+    async with node_with_depot(tmp_path) as node:
+        run = {"job_name": "a", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}
+        for label in ("wrong", "right"):
+            await node.client.post(
+                "/api/v1/history/import", json={"label": label, "executions": [run]}
+            )
+        assert node.door.history.wait_for(node.door.store.index, 60)
+        await node.depots.move_due_history()
+        assert (await node.client.delete("/api/v1/retention/imports/wrong")).is_success
+        await node.depots.move_due_history()
+        ((piece,),) = (day.pieces for day in node.door.history.cold_storage.days().values())
+        rows = duckdb.execute(f"SELECT node_id FROM '{tmp_path}/depot/{piece.name}'").fetchall()
+        assert rows == [("import:right",)]

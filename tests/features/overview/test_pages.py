@@ -208,7 +208,7 @@ def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(module_pages
     assert len(column(at, "job")) == 3
     at.text_input(key="executions_until").set_value("").run(timeout=30)
     assert len(column(at, "job")) == 4
-    at.text_input(key="executions_since").set_value("at noon").run(timeout=30)
+    at.text_input(key="executions_since").set_value("after lunch").run(timeout=30)
     assert "is not a time" in texts(at)
 
 

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 import msgspec
 
-from app.features.reports.report_dispatch import ReportRecord, report_request_for
+from app.features.reports.scheduled import ReportRecord, parameters_of
 from tests.kit.routes.requests import JOB, Case
 
 if TYPE_CHECKING:
@@ -14,6 +14,11 @@ if TYPE_CHECKING:
 
 
 CASES = {
+    "export_sql_report": Case(
+        "sql/report",
+        {"sql": "SELECT job_name, duration_ms FROM executions", "format": "xlsx"},
+        is_expensive=True,
+    ),
     "write_report": Case("reports/weekly", is_expensive=True),
     "download_written_report": Case("executions/$report_run/report", is_expensive=True),
 }
@@ -28,7 +33,10 @@ async def report_run(data: Data) -> str:
     job, now = store.view.job(identity), store.now_us()
     assert job is not None
     record = ReportRecord(
-        kind="weekly", asked=report_request_for(job, now).asked, title="", summary=""
+        kind="weekly",
+        asked=parameters_of(job.spec.report, "UTC", now, whole_days=False),
+        title="",
+        summary="",
     )
     data.door.begin(run)
     data.door.finish(run, response=msgspec.json.encode(record).decode())

@@ -12,11 +12,6 @@ if TYPE_CHECKING:
 
 CASES = {
     "run_sql": Case("sql", {"sql": "SELECT count(*) FROM executions"}),
-    "export_sql_report": Case(
-        "sql/report",
-        {"sql": "SELECT job_name, duration_ms FROM executions", "format": "xlsx"},
-        is_expensive=True,
-    ),
     "download_table": Case("sql/tables/executions.csv", is_expensive=True),
     "download_query": Case("sql/queries/$query.json", is_expensive=True),
     "cancel_sql": Case("sql/finished", status=404),

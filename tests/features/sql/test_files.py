@@ -57,7 +57,7 @@ def test_json_has_all_rows_of_a_large_result(served):
 @pytest.mark.parametrize(
     ("path", "status", "text"),
     [
-        ("tables/nope.csv", 404, "one of attempts"),
+        ("tables/nope.csv", 404, "one of anomalies"),
         ("tables/executions.xml", 400, "parquet"),
         ("queries/n.csv?param=limit=5", 400, "limit does not appear"),
         ("queries/nope.csv", 404, "saved query"),

@@ -15,7 +15,7 @@ import pytest
 
 from app.client.api import ApiClient
 from app.client.errors import ApiError
-from app.features.sql.saved_queries import built_in_queries
+from app.features.sql.saved_queries import built_in_names
 from tests.kit.cluster import Cluster, Node, wait_for
 
 pytestmark = pytest.mark.slow
@@ -64,7 +64,7 @@ def client(node: Node) -> Iterator[ApiClient]:
         yield client
 
 
-@pytest.mark.parametrize("name", sorted(built_in_queries()))
+@pytest.mark.parametrize("name", sorted(built_in_names()))
 def test_a_built_in_query_returns_rows_for_the_demo_history(client: ApiClient, name: str) -> None:
     days = {"hours": 2160} if name == "failures-last-night" else {}
 

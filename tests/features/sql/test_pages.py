@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from app.features.sql.saved_queries import built_in_queries
+from app.features.sql.saved_queries import built_in_names
 from pages.sql.library import SAMPLES
 from pages.sql.sql import REQUEST
 from tests.kit.cluster import wait_for
@@ -13,7 +13,7 @@ from tests.kit.page_node import buttons, press, texts
 
 
 def test_a_sample_query_runs_with_one_click(module_pages: Pages) -> None:
-    assert set(SAMPLES) <= set(built_in_queries())
+    assert set(SAMPLES) <= set(built_in_names())
     at = module_pages.open("sql.sql")
     assert "Write a query first" in texts(press(at, "Run"))
     at.button(key="open_runs-per-day").click().run()

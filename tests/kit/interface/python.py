@@ -11,6 +11,7 @@ from pydantic import BaseModel
 
 import chronos_client
 from engine.core import registry
+from tests.kit.cluster import ROOT
 
 EXTENSION_IMPORTS = {
     "analytics.models.detector": "Detector Judgement Signal banded detectors",
@@ -51,6 +52,7 @@ def entry_point_groups():
     """Each group that is loaded, with the names that Chronos itself registers in it."""
     modules = {name: import_module(name) for name in EXTENSION_IMPORTS}
     groups = {known._group: known.names() for known in registry._REGISTRIES}
+    groups["chronos.reports"] = [path.stem for path in ROOT.glob("data/reports/*.yaml")]
     # Kinds and protocols have no registry: their modules load the group when they are imported.
     kinds, targets = modules["engine.model.kinds"], modules["engine.model.targets"]
     for decorator, names in ((kinds.kind, kinds.KINDS), (targets.protocol, targets.PROTOCOLS)):

@@ -50,9 +50,12 @@ RESOURCES: dict[str, dict[str, Any]] = {
     "placement": {"namespaces": ["nowhere"]},
     "plugin": {"module": "$module", "enabled": False},
     "policy": POLICY,
+    "query": {"sql": "SELECT 1"},
     "rate": {"call": 0.01},
     "region": {"connection": "default/$resource:connection"},
+    "report": {"queries": ["runs-per-day"]},
     "repository": {"url": "$url/jobs.git"},
+    "retention": {},
     "role": {"permissions": ["job:read"]},
     "rota": {"channels": ["$resource:channel"], "since": "2026-01-01"},
     "rule": {"jobs": ["default/*"]},
@@ -76,12 +79,15 @@ def _cases_of(kind: Kind) -> dict[str, Case]:
     shared, new = (
         f"{kind.plural}/${placeholder}:{name}" for placeholder in ("resource", "new_resource")
     )
+    shared = new if name == "retention" else shared  # a new one replaces it
     options: dict[str, Any] = {"is_global": kind.is_global, "also_needs": kind.guard}
     # A channel in `default` can receive the alerts of all namespaces.
     saving = options | {"is_global": kind.is_global or name == "channel"}
     return {
         f"list_{kind.plural}": Case(kind.plural),
-        f"create_{name}": Case(kind.plural, {kind.identity: "$new_name"} | document, **saving),
+        f"create_{name}": Case(
+            kind.plural, {kind.identity: f"$new_name:{name}"} | document, **saving
+        ),
         f"read_{name}": Case(shared, **options),
         f"update_{name}": Case(shared, document, **saving),
         f"patch_{name}": Case(shared, {}, **saving),

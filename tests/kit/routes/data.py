@@ -105,11 +105,14 @@ class Data:
         self.door.finish(run, outcome)
         return run
 
-    async def new_name(self) -> str:
+    async def new_name(self, kind: str = "") -> str:
+        if kind == "retention":  # a cluster has only one
+            await self._client.delete("/api/v1/retention_policies/default")
+            return "default"
         return f"name-{next(self.numbers)}"
 
     async def new_resource(self, kind: str) -> str:
-        document = {KINDS[kind].identity: "$new_name"} | RESOURCES[kind]
+        document = {KINDS[kind].identity: f"$new_name:{kind}"} | RESOURCES[kind]
         return str((await self.call(KINDS[kind].plural, document))[KINDS[kind].identity])
 
     async def new_job(self) -> str:

@@ -20,7 +20,7 @@ from app.features.assistant.questions.parts import (
 from app.features.assistant.questions.plan import all_of
 from app.features.assistant.questions.reading import describe_rows
 
-STARTED: Final = Condition("status", "status <> 'skipped'", "that were skipped", is_exception=True)
+STARTED: Final = Condition("status", "is_run", "that were skipped", is_exception=True)
 """The meaning of "ran"."""
 _OWNERS_OF_RUNS: Final = ("job", "namespace", "node", *TIME_NOUNS)
 

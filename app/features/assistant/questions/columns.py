@@ -29,7 +29,7 @@ MEASURES: Final = {
     ),
     "failed_attempts": Column(
         "failed_attempts",
-        "greatest(attempts - (status = 'success')::INTEGER, 0)",
+        "greatest(attempts - is_success::INTEGER, 0)",
         "number of failed attempts",
         superlatives=("most often failed", "least often failed"),
     ),
@@ -66,9 +66,9 @@ def _plain(*names: str) -> tuple[Column, ...]:
 
 _NAMESPACE: Final = Column("namespace", "namespace", "namespace")
 RUNS_TABLE: Final = Table(
-    "executions",
+    "runs",
     "run",
-    "scheduled_time",
+    "completed_at",
     (
         *_plain("scheduled_time", "namespace", "job_name", "status"),
         MEASURES["duration"],

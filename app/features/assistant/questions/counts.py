@@ -36,7 +36,9 @@ def count_column(draft: Draft, conditions: Sequence[Condition] = (), name: str =
     tests += [draft.clause_rows] if draft.clause_rows else []
     if counted and draft.plan.counted_row != "*":
         tests.append("id IS NOT NULL")
-    sql = f"count({argument})" + (f" FILTER ({' AND '.join(tests)})" if tests else "")
+    where = f" FILTER ({' AND '.join(tests)})" if tests else ""
+    is_of_runs = draft.table is RUNS_TABLE and not counted  # a skipped range has several
+    sql = f"coalesce(sum(fires){where}, 0)" if is_of_runs else f"count({argument}){where}"
     words = f"number of {describe_rows(plural(noun), conditions)}"
     return Column(name or f"{noun}s", sql, words, counts=Count(noun, tuple(conditions)))
 
@@ -60,7 +62,10 @@ def take_counts(draft: Draft, is_descending: bool) -> list[Column]:
         return [count_column(draft, outcomes)]
     if STARTED in plan.scope and not plan.groups and not plan.window:
         plan.scope.remove(STARTED)
-        return [count_column(draft, [STARTED]), Column("including_skipped", "count(*)")]
+        return [
+            count_column(draft, [STARTED]),
+            Column("including_skipped", count_column(draft).sql),
+        ]
     columns = [count_column(draft)]
     if listed and not draft.subject.total:
         parts.take(Kind.VERSUS)

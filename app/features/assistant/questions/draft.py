@@ -16,6 +16,7 @@ from app.features.assistant.questions.parts import (
     Kind,
     Part,
     Parts,
+    is_a,
     literal,
     misfit,
 )
@@ -48,7 +49,7 @@ class Draft:
         self.parts = parts
         self.now = now
         self.table = table = choose_table(parts)
-        self.plan = QueryPlan(table.name, table.noun)
+        self.plan = QueryPlan(_source(parts, table), table.noun)
         self.time = _time_column(parts, table)
         self.row_noun = next(
             (noun for noun in parts.find(Kind.NOUN) if noun.value == table.noun), None
@@ -69,6 +70,8 @@ class Draft:
         zone = str(self.now.tzinfo)
         if zone == "UTC":
             return self.time
+        if self.table is RUNS_TABLE:
+            return f"timezone({literal(zone)}, {self.time})"
         return f"timezone({literal(zone)}, timezone('UTC', {self.time}))"
 
     def on_time_column(self, template: Condition) -> Condition:
@@ -104,11 +107,25 @@ class Draft:
         return []
 
 
+def _source(parts: Parts, table: Table) -> str:
+    """Return the table to read. The inline steps of workflows only count if one may be named."""
+    may_name_step = any(is_a(part, Kind.SCOPE, "job") and "." in part.text for part in parts)
+    is_with_steps = table is RUNS_TABLE and may_name_step
+    return "(FROM runs UNION ALL FROM step_runs)" if is_with_steps else table.name
+
+
 def _time_column(parts: Parts, table: Table) -> str:
-    """Return the end time for "finished after 6pm", and otherwise the table's usual time."""
+    """Return the fire time for "at 2am", "per hour" and "when", unless they are about the end.
+
+    Otherwise, return the table's usual time.
+    """
     is_about_end = any(
         verb.text.lower().startswith(("finish", "complete")) for verb in parts.find(Kind.RAN)
     )
-    if is_about_end and table is RUNS_TABLE and parts.find(Kind.CLOCK, Kind.WHEN):
-        return "completed_at"
+    is_about_clock = parts.find(Kind.CLOCK, Kind.WHEN) or any(
+        part.kind in (Kind.GROUP, Kind.NOUN) and part.value in ("hour", "hour_of_day")
+        for part in parts
+    )
+    if is_about_clock and table is RUNS_TABLE and not is_about_end:
+        return "scheduled_time"
     return table.time

@@ -82,8 +82,8 @@ def _timeline_sql(draft: Draft) -> str:
     """
     time, (since, until) = draft.time, _range(draft)
     scope = f" WHERE {all_of(draft.plan.scope)}" if draft.plan.scope else ""
-    start = timestamp(since) if since else f"(SELECT min({time}) FROM executions{scope})"  # noqa: S608  # literals are quoted
-    end = f"(SELECT max({time}) FROM executions)"  # noqa: S608  # a constant
+    start = timestamp(since) if since else f"(SELECT min({time}) FROM runs{scope})"  # noqa: S608  # literals are quoted
+    end = f"(SELECT max({time}) FROM runs)"  # noqa: S608  # a constant
     if since or until:
         end = timestamp(until or draft.now)
     minutes = gcd(60, *(bound.minute for part in draft.parts for bound in part.hours or ()))

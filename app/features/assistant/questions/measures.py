@@ -35,8 +35,8 @@ TREND_FACTOR: Final = 1.2
 """The factor by which the median duration must change for a job to count as slower or faster."""
 _DECIDED: Final = Condition(
     "status",
-    "status IN ('success', 'failed', 'unknown')",
-    "that were skipped or cancelled",
+    "evaluated > 0",
+    "that a user skipped or cancelled",
     is_exception=True,
 )
 """The runs that success and failure rates are based on, as in the job statistics."""

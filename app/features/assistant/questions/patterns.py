@@ -92,7 +92,7 @@ def _span_words(span: Span) -> str:
 
 
 def timestamp(moment: datetime) -> str:
-    return f"TIMESTAMP '{moment.astimezone(UTC):%Y-%m-%d %H:%M:%S}'"
+    return f"TIMESTAMPTZ '{moment.astimezone(UTC):%Y-%m-%d %H:%M:%S}Z'"
 
 
 def _period(span: Span, now: datetime, column: str = "period") -> list[Part]:

@@ -77,9 +77,7 @@ def _take_verbs(draft: Draft) -> None:
         negation = parts.before(verb)
         if negation and negation.kind is Kind.NOT and not negation.is_used:
             negation.is_used = True
-            plan.outcomes.append(
-                Condition("", "status = 'skipped'", "that were skipped", "skipped")
-            )
+            plan.outcomes.append(Condition("", "NOT is_run", "that were skipped", "skipped"))
         elif draft.table is CHANGES_TABLE:
             raise misfit(verb)
         elif is_unconditional and draft.table is RUNS_TABLE and STARTED not in plan.scope:

@@ -60,7 +60,9 @@ def _status(status: str) -> Part:
         "failed": ("that failed", "failed"),
         "unknown": ("with an unknown outcome", ""),
     }.get(status, (f"that were {status}", status))
-    return outcome("status", f"status = {literal(status)}", words, status, adjective=adjective)
+    sql = {"success": "is_success", "failed": "is_failure"}.get(status)
+    sql = sql or f"status = {literal(status)}"
+    return outcome("status", sql, words, status, adjective=adjective)
 
 
 def _trigger(trigger: str, cause: str) -> Part:
@@ -96,13 +98,13 @@ HAS_ERROR: Final = outcome("has error", "coalesce(error, '') <> ''", "with an er
 FIRST_ATTEMPTS: Final = {
     "success": outcome(
         "status",
-        "(status = 'success' AND attempts <= 1)",
+        "(is_success AND attempts <= 1)",
         "that succeeded on the first attempt",
         "first_attempt",
     ),
     "failed": outcome(
         "status",
-        "(status = 'failed' OR attempts > 1)",
+        "(is_failure OR attempts > 1)",
         "whose first attempt failed",
         "first_failed",
     ),
@@ -187,7 +189,7 @@ PHRASES: Final[dict[str, tuple[Part, ...]]] = {
         FAILED,
     ),
     r"unsuccessful(?:ly)?": (
-        outcome("status", "status <> 'success'", "that did not succeed", "unsuccessful"),
+        outcome("status", "NOT is_success", "that did not succeed", "unsuccessful"),
     ),
     r"(?:job |run )?failures?|crashes": (FAILED, RUNS),
     r"succe(?:ed(?:ed|s|ing)?|ssful(?:ly)?)|(?:went|go) well|work(?:ed)?|pass(?:ed)?|ok(?:ay)?"
@@ -195,7 +197,10 @@ PHRASES: Final[dict[str, tuple[Part, ...]]] = {
     r"|successfully (?:complete|finish)(?:e?d)?": (_SUCCEEDED,),
     r"success(?:es)?": (_SUCCEEDED, RUNS),
     r"(?:complete|finish)(?:e?d|e?s)?": (Part(Kind.RAN),),
-    r"skip(?:ped)?|miss(?:ed)?": (_status("skipped"),),
+    r"skip(?:ped)?": (_status("skipped"),),
+    r"miss(?:ed)?": (
+        outcome("status", "missed > 0", "that were missed", "missed", adjective="missed"),
+    ),
     r"skips": (_status("skipped"), RUNS),
     r"cancell?ed|aborted": (_status("cancelled"),),
     r"cancell?ations?": (_status("cancelled"), RUNS),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from datetime import timedelta
 from typing import Final
 
-from app.config.component_settings import retention
 from app.features.audit.wiring import audit_verifier
 from app.features.backups.metrics import backup_error
 from app.features.compliance.checks import check
@@ -36,7 +35,7 @@ def audit_proven(services: Services, findings: Findings) -> None:
 @check("Increase history.retention.keep and its rules, or remove them to keep all runs.")
 def history_kept(services: Services, findings: Findings, days: int) -> None:
     """Check that run history is retained for at least `days` days."""
-    policy = retention(services.config)
+    policy = services.context.history.retention
     shortest = min((limit for limit in _limits(policy) if limit is not None), default=None)
     if shortest is None:
         findings.passed("This node keeps runs indefinitely")
@@ -56,7 +55,7 @@ def history_kept(services: Services, findings: Findings, days: int) -> None:
 @check("Set history.retention.keep and history.retention.incidents, and remove keep: forever.")
 def history_ends(services: Services, findings: Findings) -> None:
     """Check that runs and incidents have a retention period and expired runs are deleted."""
-    policy = retention(services.config)
+    policy = services.context.history.retention
     limits = _limits(policy)
     if None in limits:
         findings.failed("This node keeps some or all runs indefinitely")

@@ -142,6 +142,9 @@ def _build_mail(address: str, note: NotificationContent) -> EmailMessage:
     mail["Auto-Submitted"] = "auto-generated"
     mail["Importance"] = "normal" if note.news is NotificationReason.RESOLVED else "high"
     mail.set_content(note.text)
+    for file in note.attachments:
+        main_type, _, subtype = file.media_type.partition("/")
+        mail.add_attachment(file.data, maintype=main_type, subtype=subtype, filename=file.name)
     return mail
 
 

@@ -13,3 +13,9 @@ CREATE TABLE run_contexts (
     first_run VARCHAR,
     data JSON
 );
+
+-- These aggregates now follow the view of runs, so they are computed again.
+DELETE FROM load_quarters;
+DELETE FROM load_hours;
+DELETE FROM week_profiles;
+DELETE FROM derived WHERE name LIKE 'load%' OR name LIKE 'week_profiles%';

@@ -1,1 +1,0 @@
-"""Built-in report kinds. Each module defines one and registers it by name."""

@@ -1,0 +1,77 @@
+"""REST routes that prune the history, and delete imported runs."""
+
+from __future__ import annotations
+
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.deps import Key, actor_of, services_of
+from app.api.envelope import errors
+from app.api.problems import Reply, answer, not_found
+from app.api.routing import ApiRouter
+from app.features.history.schemas import HistoryPruned, ImportDeleted
+from app.features.history.writes import WAIT_S, carry_out
+from engine.history.storage.run_rows import imported_by
+from engine.history.store import History
+from engine.state.messages.imports import DeleteHistory, PruneHistory
+
+router = ApiRouter(prefix="/api/v1/retention", needs="admin:cluster", tags=["retention"])
+
+
+@router.post("/prune", responses=errors(409, 503))
+async def prune_history(request: Request, key: Key) -> Reply[HistoryPruned]:
+    """Apply the retention policy on all nodes now, and shrink their history files."""
+    services = services_of(request)
+    history = services.context.history
+    removed, size = history.removed, history.size_bytes
+    finished = await carry_out(services, PruneHistory(), actor_of(request), key)
+    return answer(
+        {
+            "finished": finished,
+            "deleted_rows": history.removed - removed,
+            "bytes_before": size,
+            "bytes_after": history.size_bytes,
+        }
+    )
+
+
+@router.delete("/imports/{label}", responses=errors(404, 409, 503))
+async def delete_import(request: Request, label: str, key: Key) -> Reply[ImportDeleted]:
+    """Delete the runs that were imported under a label, on all nodes and in cold storage.
+
+    Runs on legal hold are deleted when their hold is.
+    """
+    services = services_of(request)
+    history = services.context.history
+    await services.gate.proposer.barrier()
+    await run_in_threadpool(history.wait_for, services.view.last_import(label), WAIT_S)
+    labels = await run_in_threadpool(_labels, history)
+    if label not in labels:
+        raise not_found("import", label, "one of " + (", ".join(labels[:50]) or "none"))
+    before = await run_in_threadpool(_count_runs, history, label)
+    finished = await carry_out(services, DeleteHistory(labels=(label,)), actor_of(request), key)
+    remaining = await run_in_threadpool(_count_runs, history, label)
+    return answer(
+        {
+            "label": label,
+            "finished": finished,
+            "deleted": before - remaining,
+            "remaining": remaining,
+        }
+    )
+
+
+def _labels(history: History) -> list[str]:
+    query = """
+        SELECT target FROM audit
+        WHERE action = 'import_executions' AND outcome = 'accepted' AND target <> ''
+        UNION SELECT node_id[8:] FROM executions WHERE starts_with(node_id, 'import:') ORDER BY 1
+    """
+    with history.cursor() as db:
+        return [label for (label,) in db.execute(query).fetchall()]
+
+
+def _count_runs(history: History, label: str) -> int:
+    with history.cursor() as db:
+        query = "SELECT count(*) FROM executions WHERE node_id = ?"
+        return int(db.execute(query, [imported_by(label)]).fetchall()[0][0])

@@ -1,0 +1,112 @@
+"""Looks up the list of saved queries that a report consists of."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import cache
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from analytics.reports.registry import kinds
+from app.features.sql.saved_queries import (
+    Query,
+    built_in_names,
+    built_in_query,
+    find_query,
+    title_of,
+)
+from app.formats.definitions import read_yaml
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.job import Document
+from engine.model.kinds import ValidatedResource
+from engine.model.kinds.report import ReportPart, ReportSpec
+from engine.model.resource import Resource
+from engine.state.view import View
+
+KIND: Final = "report"
+FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
+
+
+class Definition(NamedTuple):
+    """A report's parts with their queries, and the users' resources that it is made of."""
+
+    title: str
+    whole_days: bool
+    parts: list[tuple[ReportPart, Query]]
+    resources: list[Resource]
+
+
+@cache
+def _built_in_reports() -> dict[str, ReportSpec]:
+    return {
+        path.stem: ReportSpec.model_validate(document)
+        for path in sorted(FOLDER.glob("*.yaml"))
+        for document in read_yaml(path.read_text(encoding="utf-8"), path.name)
+    }
+
+
+def list_definitions(view: View) -> list[Document]:
+    """Return the name, title and description of each report, with users' reports last."""
+    specs = _built_in_reports() | {
+        f"{report.namespace}/{report.name}": ReportSpec.model_validate(report.body)
+        for report in view.resources(KIND)
+    }
+    texts = {name: (kinds.get(name).title, kinds.get(name).explanation) for name in kinds.names()}
+    texts |= {name: (_title(name, spec), spec.description) for name, spec in specs.items()}
+    return [
+        {"kind": name, "title": title, "explanation": text} for name, (title, text) in texts.items()
+    ]
+
+
+def find_definition(view: View, ref: str) -> Definition | None:
+    """Return a built-in report, or a user's as `namespace/name`. A saved query is a report too.
+
+    Raises:
+        InvalidDocument: one of the report's queries does not exist.
+    """
+    namespace, _, name = ref.rpartition("/")
+    resource = view.resource(f"{KIND}/{ref}") if namespace else None
+    spec = ReportSpec.model_validate(resource.body) if resource else _built_in_reports().get(ref)
+    if spec is None:
+        if (query := _query_in(view, namespace, name)) is None:
+            return None
+        part = ReportPart.model_construct(query=name)
+        spec = ReportSpec(title=query.title, queries=(part,))
+    parts = []
+    for index, part in enumerate(spec.queries):
+        if (query := _query_in(view, namespace, part.query)) is None:
+            raise InvalidDocument([_missing(f"queries[{index}]", namespace, part.query)])
+        parts.append((part, query))
+    resources = [query.resource for _, query in parts if not query.is_built_in]
+    return Definition(
+        _title(name, spec), spec.whole_days, parts, [*filter(None, [resource]), *resources]
+    )
+
+
+def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> None:
+    """Refuse reports whose queries neither exist nor are saved with them."""
+    saved = {(item.namespace, item.name) for item in documents if item.kind == "query"}
+    problems = [
+        _missing(f"queries[{index}]", item.namespace, part.query)
+        for item in documents
+        if item.kind == KIND
+        for index, part in enumerate(ReportSpec.model_validate(item.body).queries)
+        if (item.namespace, part.query) not in saved
+        and not _query_in(view, item.namespace, part.query)
+    ]
+    if problems:
+        raise InvalidDocument(problems)
+
+
+def _query_in(view: View, namespace: str, name: str) -> Query | None:
+    stored = find_query(view, f"{namespace}/{name}") if namespace else None
+    return stored or (built_in_query(name) if name in built_in_names() else None)
+
+
+def _missing(field: str, namespace: str, name: str) -> Problem:
+    reason = f"there is no saved query {namespace}/{name}, and no built-in one of that name"
+    return Problem(field, reason, "chronosctl query list shows the names")
+
+
+def _title(ref: str, spec: ReportSpec) -> str:
+    return spec.title or title_of(ref.rpartition("/")[2])

@@ -1,0 +1,44 @@
+"""Turns a report's filters into SQL conditions, so that they apply to every query in it."""
+
+from __future__ import annotations
+
+import orjson
+
+from analytics.reports.parameters import ReportParameters
+from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
+from engine.history.storage.schema import EXECUTIONS, JOBS, Table
+from engine.history.storage.sqlfiles import quote_literal
+from engine.history.storage.views import COMPUTED, EXPORTED
+
+
+def row_filters(parameters: ReportParameters) -> dict[str, str]:
+    """Return the condition for each table's rows. A filter needs the table to have its column."""
+    tests = {name: _tests(table, parameters) for name, table in (EXPORTED | COMPUTED).items()}
+    return {name: " AND ".join(parts) for name, parts in tests.items() if parts}
+
+
+def _tests(table: Table, parameters: ReportParameters) -> list[str]:
+    tests = []
+    if parameters.upto is not None and "raft_index" in table.names:
+        tests.append(f"raft_index <= {int(parameters.upto)}")
+    if parameters.namespace and "namespace" in table.names:
+        tests.append(f"namespace = {quote_literal(parameters.namespace)}")
+    if table is JOBS or table.name == EXECUTIONS.name:
+        references = "[id, namespace || '/' || name]" if table is JOBS else JOB_REFERENCES
+        tests += _job_tests(parameters, references)
+    elif "job_id" in table.names and (of_job := _job_tests(parameters, JOB_REFERENCES)):
+        jobs = f"SELECT {OWNER_ID} FROM executions WHERE {' AND '.join(of_job)}"  # noqa: S608  # literals are quoted
+        tests.append(f"{OWNER_ID} IN ({jobs})")
+    return tests
+
+
+def _job_tests(parameters: ReportParameters, references: str) -> list[str]:
+    tests = [
+        f"list_contains(json_keys(tags), {quote_literal(key)})"
+        if value is None
+        else f"json_contains(tags, {quote_literal(orjson.dumps({key: value}).decode())})"
+        for key, value in parameters.tags
+    ]
+    if parameters.job:
+        tests.append(f"list_contains({references}, {quote_literal(parameters.job)})")
+    return tests

@@ -1,0 +1,186 @@
+"""Generates the report of a job's run, and sends it to the job's channel."""
+
+from __future__ import annotations
+
+from typing import Final
+
+import msgspec
+
+from analytics.reports.document import Report
+from analytics.reports.parameters import ReportParameters, whole_days_before
+from analytics.reports.wording import file_name, plain_text
+from app.auth.scoped.services import ServiceScopes
+from app.features.notifications.sending import (
+    Attachment,
+    NotificationContent,
+    Undelivered,
+    console_page_url,
+)
+from app.features.notifications.wiring import sender
+from app.features.reports.definitions import Definition, find_definition
+from app.features.reports.generation import ReportGenerator
+from app.features.reports.wiring import reporter
+from app.node.api_services import create_services
+from app.node.context import NodeContext
+from engine.core.clock import DAY_US, rfc3339
+from engine.core.errors import ChronosError
+from engine.core.ids import Instant
+from engine.dispatch.dispatcher import Request
+from engine.guard.access import Access, Grant
+from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.guard.need import Need
+from engine.history.storage.schema import AUDIT, RESOURCE_VERSIONS
+from engine.model.incident import NotificationReason
+from engine.model.jobs.job import Job, ReportOrder
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
+from engine.model.resource import key_of
+
+PERMISSIONS: Final = ("execution:read", "job:read")
+SUMMARY_MAX: Final = 500
+"""Maximum summary length, which keeps a record within the response size that is stored."""
+ROWS_IN_MESSAGE: Final = 10
+WEEK_US: Final = 7 * DAY_US
+
+
+class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
+    """The stored response of a run that generated a report."""
+
+    kind: str
+    asked: ReportParameters
+    title: str
+    summary: str
+    sent_to: str = ""
+
+
+def record_of(response: str) -> ReportRecord | None:
+    """Parse a run's response as a report record, or return None if it is not one."""
+    try:
+        return msgspec.json.decode(response, type=ReportRecord)
+    except (msgspec.DecodeError, UnicodeError):
+        return None
+
+
+def parameters_of(
+    order: ReportOrder, zone: str, fire_us: Instant, *, whole_days: bool
+) -> ReportParameters:
+    """Return the period and the filters of a job's report for a fire time."""
+    since_us, until_us = fire_us - order.span_us, fire_us
+    if whole_days and order.span_us % WEEK_US == 0:
+        since_us, until_us = whole_days_before(fire_us, order.span_us // DAY_US, zone)
+    return ReportParameters(
+        since_us=since_us,
+        until_us=until_us,
+        zone=zone,
+        namespace=order.namespace or None,
+        job=order.job or None,
+        tags=tuple((key, value or None) for key, value in order.tags.items()),
+        slo=order.slo,
+    )
+
+
+def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> str:
+    """Generate and send a run's report, and return the response to store.
+
+    Raises:
+        ChronosError: the report cannot be generated, or was not delivered.
+    """
+    job, order = request.job, request.job.spec.report
+    assert order is not None
+
+    def seconds_left() -> float:
+        return max(0.0, (started_us + job.spec.timeout_us - node.clock.now_us()) / 1e6)
+
+    definition = find_definition(node.view, order.kind)
+    if definition:
+        _check_editors(node, definition, order.scope)
+    channel = _find_channel(node, job, order) if order.channel else ""
+    whole_days = bool(definition and definition.whole_days)
+    parameters = parameters_of(
+        order, job.spec.timezone, request.execution.scheduled_us, whole_days=whole_days
+    )
+    namespaces = NamespaceSet(frozenset({order.scope})) if order.scope else EVERYWHERE
+    services = ServiceScopes(node.get(create_services)).scoped_to(
+        Access([Grant(PERMISSIONS, namespaces)])
+    )
+    generator = ReportGenerator(
+        services, parameters, seconds_left(), (AUDIT.name, RESOURCE_VERSIONS.name)
+    )
+    report = generator.generate(order.kind, definition, shows_us=started_us)
+    is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
+    if is_sent:
+        rendered = node.get(reporter).draw(report, order.format, seconds_max=seconds_left())
+        file = Attachment(
+            file_name(order.kind, parameters.until_us, rendered.suffix),
+            rendered.media,
+            rendered.data,
+        )
+        node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+    record = ReportRecord(
+        kind=order.kind,
+        asked=msgspec.structs.replace(parameters, upto=report.upto),
+        title=report.title[:100],
+        summary=report.summary[:SUMMARY_MAX],
+        sent_to=channel.partition("/")[2] if is_sent else "",
+    )
+    return msgspec.json.encode(record).decode()
+
+
+def _check_editors(node: NodeContext, definition: Definition, scope: str) -> None:
+    """Refuse to run SQL over runs that its author may not read."""
+    for resource in definition.resources:
+        needs = (Need(permission, scope) for permission in PERMISSIONS)
+        if resource.namespace != scope and not node.owners.permits(resource.updated_by, needs):
+            raise ChronosError(
+                f"{resource.key} was last edited by {resource.updated_by}, who may not read "
+                f"{scope or 'all namespaces'}: limit the report to {resource.namespace}, or let a "
+                "user who may read them edit it"
+            )
+
+
+def _find_channel(node: NodeContext, job: Job, order: ReportOrder) -> str:
+    """Return the key of a job's channel. A team's channel only receives that team's runs."""
+    namespaces = [job.namespace] * (job.namespace == order.scope) + [GLOBAL_CHANNEL_NAMESPACE]
+    for key in (key_of("channel", namespace, order.channel) for namespace in namespaces):
+        if node.view.resource(key):
+            return key
+    raise Undelivered(
+        f"there is no channel {order.channel} in {' or '.join(dict.fromkeys(namespaces))}; "
+        "a team's channel only receives reports that are limited to that namespace",
+        is_final=True,
+    )
+
+
+def _message(
+    node: NodeContext, request: Request, report: Report, file: Attachment
+) -> NotificationContent:
+    run, job = request.execution, request.job
+    link = console_page_url(
+        node.config.notifications.console_url,
+        "reports",
+        reports_tab="Scheduled",
+        report_written=run.id,
+    )
+    excerpt = report.excerpt(ROWS_IN_MESSAGE)
+    document = {
+        "event": "report",
+        "message_id": run.id,
+        "title": report.title,
+        "job": f"{job.namespace}/{job.name}",
+        "execution_id": run.id,
+        "scheduled_time": rfc3339(run.scheduled_us),
+        "link": link,
+        "report": msgspec.to_builtins(excerpt),
+    }
+    is_alert = bool(job.spec.report and job.spec.report.only_if_rows)
+    # A message of type RESOLVED does not page anyone.
+    return NotificationContent(
+        id=run.id,
+        thread=run.id,
+        news=NotificationReason.OPENED if is_alert else NotificationReason.RESOLVED,
+        title=report.title,
+        text=f"{plain_text(excerpt)}\n\n{link}".rstrip(),
+        link=link,
+        document=document,
+        links=(link,),
+        attachments=(file,),
+    )

@@ -1,0 +1,45 @@
+title: "Jobs that need action"
+description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies."
+sql: |
+  WITH losses AS (
+    SELECT job_id, job, completed_at, is_failure, missed, coalesce(nullif(error, ''), reason) AS why
+    FROM runs WHERE (is_failure OR missed > 0) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
+  ),
+  successes AS (
+    SELECT job_id, max(completed_at) AS latest FROM runs
+    WHERE is_success AND job_id IN (SELECT job_id FROM losses) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
+    GROUP BY job_id
+  ),
+  streaks AS (
+    SELECT job_id, arg_max(job, completed_at) AS job, min(completed_at) AS since, arg_max(why, completed_at) AS detail,
+      count(*) FILTER (is_failure) AS failures, sum(missed)::BIGINT AS misses, bool_and(latest IS NULL) AS is_longer
+    FROM losses LEFT JOIN successes USING (job_id)
+    WHERE latest IS NULL OR completed_at > latest
+    GROUP BY job_id
+  ),
+  problems AS (
+    SELECT 1 AS rank, job_id, job, failures + misses AS size, since, detail, concat_ws(', ',
+      CASE failures WHEN 0 THEN NULL WHEN 1 THEN 'Its last run failed'
+        ELSE format('Failed {}{:,} times in a row', if(is_longer, 'at least ', ''), failures) END,
+      if(misses > 0, format('{} {:,} {}', if(failures > 0, 'missed', 'Missed'), misses, if(misses = 1, 'run', 'runs')), NULL)
+    ) AS problem
+    FROM streaks
+    UNION ALL BY NAME
+    SELECT 2 AS rank, job_id, job, score AS size, first_at AS since, evidence AS detail,
+      if(type = 'slowdown', 'Slower than it used to be', 'Unusual runs') AS problem
+    FROM anomalies
+    WHERE state = 'open' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
+      AND job_id NOT IN (SELECT job_id FROM streaks)
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY type = 'slowdown' DESC, score DESC, id) = 1
+  )
+  SELECT job, problem, since, left(detail, 200) AS detail,
+    format('{:,} {} action, starting with {}.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need'), job) AS summary
+  FROM problems
+  WHERE job_id NOT IN (SELECT job_id FROM job_versions WHERE change = 'deleted')
+  ORDER BY rank, size DESC, job
+columns:
+  - {name: job, title: Job, unit: text}
+  - {name: problem, title: Problem}
+  - {name: since, title: Since}
+  - {name: detail, title: Detail}
+  - {name: summary, unit: summary}

@@ -1,0 +1,52 @@
+"""Users' requests to delete or prune history, which every node reads from its audit log."""
+
+from __future__ import annotations
+
+from typing import Final, NamedTuple
+
+import duckdb
+
+from engine.core.ids import Instant
+
+_DELETIONS: Final = """
+WITH deletions AS (
+    SELECT raft_index AS idx, recorded_at AS until,
+        (detail -> '$.value.labels')::VARCHAR[] AS labels,
+        (detail -> '$.value.jobs')::VARCHAR[] AS jobs
+    FROM audit WHERE action = 'delete_history' AND outcome = 'accepted' AND labels IS NOT NULL
+)
+SELECT idx, labels, jobs, epoch_us(coalesce(least(
+    (SELECT min(recorded_at) FROM audit
+        WHERE action = 'import_executions' AND list_contains(labels, target)),
+    (SELECT min(recorded_at) FROM job_versions WHERE list_contains(jobs, job_id))
+), make_timestamp(0))), epoch_us(until)
+FROM deletions ORDER BY idx
+"""
+_LATEST: Final = """
+SELECT action, max(raft_index) FROM audit
+WHERE raft_index > ? AND action IN ('delete_history', 'prune_history') AND outcome = 'accepted'
+GROUP BY action
+"""
+
+
+class Deletion(NamedTuple):
+    """A request to delete the runs that were imported under some labels, or belong to some jobs.
+
+    It covers the rows before the log entry `log_index`, which were recorded between two times.
+    """
+
+    log_index: int
+    labels: list[str]
+    jobs: list[str]
+    since_us: Instant
+    until_us: Instant
+
+
+def read_deletions(db: duckdb.DuckDBPyConnection) -> tuple[Deletion, ...]:
+    return tuple(Deletion(*row) for row in db.execute(_DELETIONS).fetchall())
+
+
+def latest_requests(db: duckdb.DuckDBPyConnection, after: int) -> tuple[int, int]:
+    """Return the latest log entries after `after` that ask to delete and to prune, or 0."""
+    latest = dict(db.execute(_LATEST, [after]).fetchall())
+    return latest.get("delete_history", 0), latest.get("prune_history", 0)

@@ -1,0 +1,180 @@
+"""The published views over the history's tables, and the tables that a node computes on demand."""
+
+from __future__ import annotations
+
+from dataclasses import asdict
+from typing import Final, NamedTuple
+
+from engine.history.storage.schema import (
+    ATTEMPTS,
+    DAY,
+    EXECUTIONS,
+    FINDINGS,
+    JOBS,
+    STEPS,
+    STORED,
+    TIMESTAMPTZ,
+    Column,
+    Table,
+)
+from engine.history.storage.sqlfiles import expand, sql
+from engine.model.jobs.job import Document
+
+
+class View(NamedTuple):
+    """A published view, the table that it reads, and its query."""
+
+    table: Table
+    source: Table
+    definition: str
+
+
+def _columns_of(table: Table, *names: str) -> tuple[Column, ...]:
+    """Return some columns of a stored table, with zone-aware times."""
+    by_name = {column.name: column for column in table.columns}
+    return tuple(
+        Column(column.name, TIMESTAMPTZ, column.description.replace(", UTC", ""))
+        if column.type == "TIMESTAMP"
+        else column
+        for column in map(by_name.__getitem__, names)
+    )
+
+
+def _view(table: Table, source: Table, rows: str) -> View:
+    # A cast to TIMESTAMPTZ would depend on the session's time zone, and is five times slower.
+    columns = ", ".join(
+        f'make_timestamptz(epoch_us("{column.name}")) AS "{column.name}"'
+        if column.type == TIMESTAMPTZ
+        else f'"{column.name}"'
+        for column in table.columns
+    )
+    return View(table, source, f"SELECT {columns} FROM {rows}")  # noqa: S608  # trusted SQL
+
+
+_JOB: Final = (
+    *_columns_of(FINDINGS, "job_id", "namespace", "job_name"),
+    Column("job", "VARCHAR", "The job as namespace/name"),
+)
+RUNS: Final = Table(
+    "runs",
+    "One row per finished run of a job or workflow, and one per range of skipped fire times",
+    (
+        *_columns_of(EXECUTIONS, "id"),
+        *_JOB,
+        *_columns_of(EXECUTIONS, "job_version", "trigger", "status"),
+        Column("outcome", "VARCHAR", "succeeded, failed, missed, or skipped by a user's decision"),
+        Column("is_run", "BOOLEAN", "Whether the row is a run, and not a range of skipped ones"),
+        Column("is_success", "BOOLEAN", "Whether the run succeeded"),
+        Column(
+            "is_failure",
+            "BOOLEAN",
+            "Whether it failed or its result is unknown, unless a user stopped it",
+        ),
+        Column("skipped", "INTEGER", "Number of fire times that were skipped, for any reason"),
+        Column(
+            "missed", "INTEGER", "Number of fire times that were lost without a user's decision"
+        ),
+        Column("evaluated", "INTEGER", "Number of successes, failures and missed fire times"),
+        *_columns_of(EXECUTIONS, "fires", "scheduled_time", "scheduled_until", "started_at"),
+        Column(
+            "completed_at",
+            TIMESTAMPTZ,
+            "When the run ended; a period has the runs that ended in it",
+        ),
+        Column(
+            "duration_ms",
+            "DOUBLE",
+            "Time from start to end in ms, with retries, whatever the status",
+        ),
+        Column(
+            "lateness_ms", "DOUBLE", "Start delay in ms of a scheduled run; null for other runs"
+        ),
+        *_columns_of(EXECUTIONS, "attempts", "status_code", "reason", "error", "node_id"),
+        *_columns_of(EXECUTIONS, "url", "method", "tags"),
+        DAY,
+    ),
+)
+STEP_RUNS: Final = Table(
+    "step_runs", "The runs of the inline steps of workflows, with the columns of runs", RUNS.columns
+)
+ANOMALIES: Final = Table(
+    "anomalies",
+    "One row per anomaly, in its current state",
+    (
+        *_columns_of(FINDINGS, "id"),
+        *_JOB,
+        Column(
+            "type", "VARCHAR", "What is unusual: slowdown, speedup, failures, irregular or outlier"
+        ),
+        *_columns_of(FINDINGS, "state", "first_at", "last_at", "runs", "score", "value", "low"),
+        *_columns_of(FINDINGS, "high", "unit", "execution_id", "evidence", "changed_by", "note"),
+    ),
+)
+VIEWS: Final = {
+    view.table.name: view
+    for view in (
+        _view(RUNS, EXECUTIONS, expand("{runs}")),
+        _view(STEP_RUNS, EXECUTIONS, expand("{all_runs} WHERE contains(job_id, '.')")),
+        _view(ANOMALIES, FINDINGS, f"({sql('anomalies')})"),
+        View(STEPS, ATTEMPTS, sql(STEPS.name)),
+    )
+}
+RUNS_AND_STEPS: Final = _view(RUNS, EXECUTIONS, expand("{all_runs}"))
+
+COSTS: Final = Table(
+    "costs",
+    "One row per priced job and day of the last 366 days, and one per day for idle machines",
+    (
+        Column("day", "DATE", "Day on which the runs ended, UTC; in a report, in its time zone"),
+        *_JOB,
+        Column("runs", "BIGINT", "Number of runs"),
+        Column("busy_ms", "BIGINT", "Billed time in ms, including retries"),
+        Column("cost", "DOUBLE", "Cost in US dollars"),
+        Column("retries_cost", "DOUBLE", "The part of the cost that was spent on retries"),
+    ),
+)
+RECOMMENDATIONS: Final = Table(
+    "recommendations",
+    "One row per recommended change, for the 25 most promising jobs",
+    (
+        *_JOB,
+        Column("part", "VARCHAR", "What to change: schedule or retry"),
+        Column("reason", "VARCHAR", "The recommendation and its evidence, in words"),
+        Column("failures_saved", "BIGINT", "Estimated number of failed runs avoided in 30 days"),
+        Column("time_saved_ms", "BIGINT", "Estimated time saved in 30 days, in ms"),
+        Column("retries_saved", "BIGINT", "Estimated number of retries avoided in 30 days"),
+    ),
+)
+FORECASTS: Final = Table(
+    "forecasts",
+    "One row per forecast value in the next 48 hours; the cluster's load has no job",
+    (
+        *_JOB,
+        Column("measure", "VARCHAR", "duration_ms of a run, or runs or busy_seconds of an hour"),
+        Column("forecast_for", TIMESTAMPTZ, "Fire time of the run, or start of the hour"),
+        Column("mean", "DOUBLE", "Expected value"),
+        Column("low", "DOUBLE", "Lower end of the prediction interval"),
+        Column("high", "DOUBLE", "Upper end of the prediction interval"),
+    ),
+)
+COMPUTED: Final = {table.name: table for table in (COSTS, RECOMMENDATIONS, FORECASTS)}
+"""Tables whose rows the node computes for the caller, when a query reads them."""
+EXPORTED: Final = {
+    **{table.name: Table(table.name, table.description, (*table.columns, DAY)) for table in STORED},
+    JOBS.name: JOBS,
+}
+"""Tables that are read from the export's files."""
+PUBLISHED: Final = EXPORTED | {name: view.table for name, view in VIEWS.items()} | COMPUTED
+
+
+def published_schema() -> list[Document]:
+    """Return each published table's name, description and columns, and a view's SQL."""
+    return [
+        {
+            "name": name,
+            "description": table.description,
+            "columns": [*map(asdict, table.columns)],
+            **({"definition": VIEWS[name].definition} if name in VIEWS else {}),
+        }
+        for name, table in PUBLISHED.items()
+    ]

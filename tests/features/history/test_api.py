@@ -1,0 +1,132 @@
+"""The retention policy, pruning, deleting imports, and the repair of exported files."""
+
+import asyncio
+import os
+import shutil
+from types import SimpleNamespace
+
+import duckdb
+import pytest
+
+from app.node import health
+from engine.core.clock import DAY_US, rfc3339
+from engine.history.export import exporter
+from engine.history.export.manifest import FOLDER, live_paths
+from tests.kit.door import open_door
+
+pytestmark = pytest.mark.slow
+
+
+async def call(client, path, document=None, method="POST"):
+    response = await client.request(method, f"/api/v1/{path}", json=document)
+    assert response.is_success, response.text
+    return response.json()["data"]
+
+
+async def import_runs(door, client, label, count, namespace="shop", error_bytes=0):
+    ends = (rfc3339(door.clock.now_us() // DAY_US * DAY_US - 1_000_000 * n) for n in range(count))
+    runs = [
+        {"namespace": namespace, "job_name": "a", "status": "failed", "completed_at": end}
+        | {"error": os.urandom(error_bytes).hex()}
+        for end in ends
+    ]
+    return await call(client, "history/import", {"label": label, "executions": runs})
+
+
+async def count(client, table="executions"):
+    """Return a table's number of rows, or None while it is being rebuilt."""
+    response = await client.post("/api/v1/sql", json={"sql": f"SELECT count(*) FROM {table}"})
+    assert response.status_code in (200, 503), response.text
+    return response.json()["data"]["rows"][0][0] if response.is_success else None
+
+
+async def test_an_import_is_deleted_except_for_held_runs_and_can_be_repeated(door, client):
+    await import_runs(door, client, "wrong", 5)
+    await import_runs(door, client, "wrong", 2, "billing")
+    await import_runs(door, client, "right", 3)
+    await call(client, "holds", {"name": "case", "namespaces": ["billing"], "reason": "a case"})
+    deleted = await call(client, "retention/imports/wrong", method="DELETE")
+    assert deleted == {"label": "wrong", "finished": True, "deleted": 5, "remaining": 2}
+    assert await count(client) == 5
+    assert (await import_runs(door, client, "wrong", 5))["imported"] == 5
+    await call(client, "holds/case", method="DELETE")
+    await call(client, "retention/prune")
+    assert await count(client) == 8
+    assert (await client.delete("/api/v1/retention/imports/wrnog")).status_code == 404
+
+
+async def test_prune_applies_a_new_policy_and_shrinks_the_file(door, client):
+    for batch in range(6):
+        await import_runs(door, client, f"old-{batch}", 2_500, error_bytes=500)
+    await import_runs(door, client, "kept", 10, "billing")
+    assert await count(client) == 15_010
+    with door.history.exclusive_transaction() as db:
+        db.execute("UPDATE executions SET recorded_at = recorded_at - INTERVAL 5 DAY")
+        exporter.request_reexport(db, 1)
+    rules = [{"namespace": "billing", "keep": "forever"}]
+    other = await client.post("/api/v1/retention_policies", json={"name": "second", "keep": "2d"})
+    assert "one retention policy" in other.text
+    await call(client, "retention_policies", {"name": "default", "keep": "2d", "rules": rules})
+    pruned = await call(client, "retention/prune")
+    assert (pruned["finished"], pruned["deleted_rows"]) == (True, 15_000)
+    assert pruned["bytes_after"] < pruned["bytes_before"] / 2
+    await import_runs(door, client, "later", 1)
+    assert await count(client) == 11
+
+
+def delete_day(path):
+    shutil.rmtree(path.parent)
+
+
+def delete_export(path):
+    shutil.rmtree(path.parents[2])
+
+
+def drop_rows(path):
+    duckdb.execute(f"COPY (FROM '{path}' LIMIT 1) TO '{path}.new' (FORMAT parquet)")
+    os.replace(f"{path}.new", path)
+
+
+@pytest.mark.parametrize("damage", [delete_day, delete_export, drop_rows])
+async def test_a_damaged_export_fails_queries_until_it_is_rebuilt(
+    door, client, monkeypatch, damage
+):
+    monkeypatch.setattr(exporter, "CHECK_EVERY_US", 0)
+    await import_runs(door, client, "old", 20)
+    assert await count(client) == 20
+    door.export()
+    damage(live_paths(door.history.export_dir, "executions")[0])
+    with pytest.raises(Exception, match="missing or altered"):
+        await asyncio.to_thread(door.sandbox.query, "SELECT count(*) FROM runs", 1)
+    door.history._exporter.run_once()
+    assert await count(client) == 20
+
+
+@pytest.mark.parametrize("has_manifest", [True, False])
+async def test_audit_files_that_were_altered_while_the_node_was_stopped_are_rebuilt(
+    tmp_path, has_manifest
+):
+    async with open_door(tmp_path) as (door, client):
+        await import_runs(door, client, "old", 2)
+        assert await count(client, "audit") == 1
+    (path,) = live_paths(tmp_path / "export", "audit")
+    forged = (
+        f"SELECT * REPLACE ('bob' AS actor) FROM read_parquet('{path}', hive_partitioning=false)"
+    )
+    duckdb.execute(f"COPY ({forged}) TO '{path}.new' (FORMAT parquet)")
+    os.replace(f"{path}.new", path)
+    if not has_manifest:
+        shutil.rmtree(tmp_path / FOLDER)
+    async with open_door(tmp_path) as (door, client):
+        door.export()
+        assert await count(client, "audit WHERE actor = 'bob'") == 0
+        assert await count(client, "audit") == 1
+
+
+@pytest.mark.parametrize(
+    ("total", "free", "is_low"), [(20, 1, True), (20, 3, False), (900, 11, False)]
+)
+def test_low_disk_space_is_noticed(monkeypatch, tmp_path, total, free, is_low):
+    usage = SimpleNamespace(total=total << 30, free=free << 30)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
+    assert health.is_low_on_space(tmp_path) is is_low
