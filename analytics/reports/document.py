@@ -31,13 +31,14 @@ class Column(msgspec.Struct, frozen=True):
     is_time: bool = False
 
 
-class Table(msgspec.Struct, frozen=True, kw_only=True):
-    """A table in a report. Every row has one cell per column."""
+class Table(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """A table in a report, with one cell per column in each row. It lacks `omitted` more rows."""
 
     name: str
     title: str
     columns: tuple[Column, ...]
     rows: tuple[tuple[Cell, ...], ...]
+    omitted: int = 0
 
 
 class Chart(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
@@ -139,11 +140,11 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
         first = next((table for table in self.tables() if table.rows), None)
         if first is None:
             return replace(self, sections=())
-        omitted = len(first.rows) - rows_max
+        omitted = first.omitted + max(len(first.rows) - rows_max, 0)
         section = Section(
             title=first.title,
-            prose=(f"The report has {omitted:,} more rows.",) if omitted > 0 else (),
-            tables=(replace(first, rows=first.rows[:rows_max]),),
+            prose=(f"There are {omitted:,} more rows.",) if omitted else (),
+            tables=(replace(first, rows=first.rows[:rows_max], omitted=omitted),),
         )
         return replace(self, sections=(section,))
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime
 from typing import Any, Final, NamedTuple, get_args
@@ -20,6 +21,8 @@ from engine.model.kinds.query import QueryColumn
 EXACT_INTEGER_MAX: Final = 2**53
 """Larger integers are written as text, because a spreadsheet would round them."""
 _UNITS: Final[dict[str, Unit]] = {unit: unit for unit in get_args(Unit)}
+
+_ZONE_CONVERSION: Final = re.compile(r"\bAT\s+TIME\s+ZONE\b|\btimezone\s*\(", re.IGNORECASE)
 
 
 class QueryResult(NamedTuple):
@@ -69,17 +72,26 @@ def query_report(
     )
 
 
-def in_zone(result: QueryResult, zone: str) -> QueryResult:
-    """Return a result whose instants are local times in a zone."""
-    times = {i for i, column in enumerate(result.columns) if is_time(column["type"])}
-    tz = ZoneInfo(zone)
+def in_zone(result: QueryResult, zone: str, sql: str) -> QueryResult:
+    """Return a result whose instants are local times in a zone.
 
-    def local(text: str | None) -> str | None:
+    If the SQL converts between time zones itself, its times without a zone are local already.
+    """
+    times = {
+        i: column["type"] for i, column in enumerate(result.columns) if is_time(column["type"])
+    }
+    tz, converts_zones = ZoneInfo(zone), bool(_ZONE_CONVERSION.search(sql))
+
+    def local(text: str | None, type_: str) -> str | None:
         if text is None or not text.endswith("Z") or text.startswith(("0001", "9999")):
             return text
+        if converts_zones and "TIME ZONE" not in type_:
+            return text.removesuffix("Z")
         return datetime.fromisoformat(text).astimezone(tz).replace(tzinfo=None).isoformat()
 
-    rows = [[local(v) if i in times else v for i, v in enumerate(row)] for row in result.rows]
+    rows = [
+        [local(v, times[i]) if i in times else v for i, v in enumerate(row)] for row in result.rows
+    ]
     return result._replace(rows=rows)
 
 

@@ -33,7 +33,7 @@ sql: |
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY type = 'slowdown' DESC, score DESC, id) = 1
   )
   SELECT job, problem, since, left(detail, 200) AS detail,
-    format('{:,} {} action, starting with {}.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need'), job) AS summary
+    format('{:,} {} action.', count(*) OVER (), if(count(*) OVER () = 1, 'job needs', 'jobs need')) AS summary
   FROM problems
   WHERE job_id NOT IN (SELECT job_id FROM job_versions WHERE change = 'deleted')
   ORDER BY rank, size DESC, job

@@ -81,14 +81,14 @@ def _requested_report() -> dict[str, Any]:
         return {}
     report: dict[str, Any] = {"kind": params["writes"]}
     report |= {
-        name: params[f"report_{name}"]
+        name: params[f"writes_{name}"]
         for name in ("span", "namespace", "job")
-        if params.get(f"report_{name}")
+        if params.get(f"writes_{name}")
     }
-    if key := params.get("report_tag", "").partition(":")[0]:
-        report["tags"] = {key: params["report_tag"].partition(":")[2]}
+    if key := params.get("writes_tag", "").partition(":")[0]:
+        report["tags"] = {key: params["writes_tag"].partition(":")[2]}
     with suppress(KeyError, ValueError):
-        report["slo"] = min(max(float(params["report_slo"]), 0.5), 0.99999)
+        report["slo"] = min(max(float(params["writes_slo"]), 0.5), 0.99999)
     return report
 
 

@@ -114,11 +114,11 @@ def _on_demand_report(console: Console) -> None:
     params, days = _parameters(console, kind)
     if top.button("Schedule report", icon=":material/schedule:"):
         chosen = {
-            f"report_{name}": str(params.get(name) or "")
+            f"writes_{name}": str(params.get(name) or "")
             for name in ("namespace", "job", "tag", "slo")
         }
         console.go(
-            "editor", writes=kind, report_span=f"{days}d", **{k: v for k, v in chosen.items() if v}
+            "editor", writes=kind, writes_span=f"{days}d", **{k: v for k, v in chosen.items() if v}
         )
     if "/" in kind:
         edit_link(console, "report", kind)

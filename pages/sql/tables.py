@@ -24,7 +24,8 @@ def describe_tables(console: Console, *, statistics: bool = False) -> list[dict[
 def table_browser(console: Console) -> None:
     """List the tables. An expanded table shows its size, its columns and sample values."""
     with card("Tables", key="schema"):
-        for index, table in enumerate(describe_tables(console)):
+        tables = enumerate(describe_tables(console))
+        for index, table in sorted(tables, key=lambda entry: entry[1]["name"] != "runs"):
             expander = st.expander(table["name"], key=f"table_{table['name']}", on_change="rerun")
             if expander.open:
                 with expander:

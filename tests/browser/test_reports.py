@@ -11,7 +11,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Browser, Page, expect
 
-from engine.core.clock import SECOND_US, SystemClock, rfc3339, to_datetime
+from engine.core.clock import DAY_US, SECOND_US, SystemClock, rfc3339, to_datetime
 from tests.browser.test_console import accessibility_violations, idle
 from tests.kit.cluster import Node, job, wait_for
 from tests.kit.fixtures.browser import opened
@@ -22,12 +22,12 @@ pytestmark = pytest.mark.browser
 def test_a_report_is_downloaded_and_then_scheduled(
     node: Node, console: str, chromium: Browser, page: Page, tmp_path: Path
 ) -> None:
-    hour_ago = SystemClock().now_us() - 3600 * SECOND_US
+    earlier = SystemClock().now_us() - 2 * DAY_US
     failed = {
         "job_name": "nightly-load",
-        "scheduled_time": rfc3339(hour_ago),
-        "started_at": rfc3339(hour_ago),
-        "completed_at": rfc3339(hour_ago + 5 * SECOND_US),
+        "scheduled_time": rfc3339(earlier),
+        "started_at": rfc3339(earlier),
+        "completed_at": rfc3339(earlier + 5 * SECOND_US),
         "status": "failed",
         "error": "disk full",
     }
@@ -50,8 +50,8 @@ def test_a_report_is_downloaded_and_then_scheduled(
         reader.goto(report.as_uri())
         expect(reader.get_by_text("nightly-load").first).to_be_visible()
         expect(reader.get_by_role("table").first).to_be_visible()
-        drawn = reader.get_by_role("figure", name="Runs by day")
-        expect(drawn.get_by_text("succeeded")).to_be_visible()
+        drawn = reader.get_by_role("figure", name="Succeeded and Failed by day")
+        expect(drawn.get_by_text("Succeeded", exact=True)).to_be_visible()
         buttons = drawn.locator(".modebar-btn")
         assert "Share" not in " ".join(
             button.get_attribute("aria-label") for button in buttons.all()

@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import io
 import textwrap
+from collections.abc import Iterable
 from typing import Any, Final
 
 from reportlab.lib.pagesizes import A4
 from reportlab.lib.styles import ParagraphStyle
 from reportlab.lib.units import mm
+from reportlab.pdfbase.pdfmetrics import stringWidth
 from reportlab.pdfgen.canvas import Canvas
 from reportlab.platypus import (
     CondPageBreak,
@@ -37,6 +39,8 @@ from analytics.reports.wording import empty_table_text, format_cell, scope_text
 CONTENT_WIDTH: Final = A4[0] - 36 * mm
 COLUMNS_MAX: Final = 10
 """The columns that fit on a page. A wider table is printed in several parts."""
+CELL_PADDING: Final = 10
+UNWRAPPED_CHARS_MAX: Final = 19  # a date with its time
 CODE_LINE_MAX: Final = 100
 TABLE_START_HEIGHT: Final = 70.0
 """The room that a table's title, header and first rows need, in points."""
@@ -141,16 +145,28 @@ def _page_wide_parts(table: Table) -> list[Table]:
     ]
 
 
-def _width(table: Table, index: int) -> int:
-    """Return the relative width of a column: its longest text or title word, within limits."""
-    column = table.columns[index]
-    texts = (*column.title.split(), *(format_cell(row[index], column.unit) for row in table.rows))
-    return min(max([6, *map(len, texts)]) + 4, 48)
+def _column_widths(table: Table) -> list[float]:
+    """Give each column room for its longest word, and divide the rest by its longest text."""
+
+    def width(texts: Iterable[str], limit: float) -> float:
+        longest = max(stringWidth(text, REGULAR, CELL.fontSize) for text in ("", *texts))
+        return float(min(longest + CELL_PADDING, limit))
+
+    needed, wanted = [], []
+    for index, column in enumerate(table.columns):
+        texts = {format_cell(row[index], column.unit) for row in table.rows}
+        words = [word for text in (column.title, *texts) for word in text.split()]
+        short = (text for text in texts if len(text) <= UNWRAPPED_CHARS_MAX)
+        needed.append(width((*words, *short), CONTENT_WIDTH / 3))
+        wanted.append(width((column.title, *texts), CONTENT_WIDTH / 2))
+    spare, lacking = CONTENT_WIDTH - sum(needed), sum(wanted) - sum(needed)
+    share = min(max(spare, 0) / lacking, 1) if lacking else 0
+    widths = [least + share * (most - least) for least, most in zip(needed, wanted, strict=True)]
+    return [CONTENT_WIDTH * part / sum(widths) for part in widths]
 
 
 def _grid(table: Table) -> Flowable:
     looks = [CELL if column.unit == "text" else NUMBER for column in table.columns]
-    shares = [_width(table, index) for index in range(len(table.columns))]
     lines = [
         [
             _paragraph(column.title, cell_style)
@@ -171,5 +187,5 @@ def _grid(table: Table) -> Flowable:
         ("TOPPADDING", (0, 0), (-1, -1), 1),
         ("BOTTOMPADDING", (0, 0), (-1, -1), 3),
     ]
-    widths = [CONTENT_WIDTH * share / sum(shares) for share in shares]
+    widths = _column_widths(table)
     return Grid(lines, colWidths=widths, repeatRows=1, splitInRow=1, style=TableStyle(style))

@@ -216,7 +216,7 @@ async def _render_report(
     services = services_of(request)
     await wait_for_export(request)
     report = await run_in_threadpool(
-        ReportGenerator(services, parameters).generate, kind, definition
+        ReportGenerator(services, parameters, form).generate, kind, definition
     )
     if form == "json":
         return answer(msgspec.to_builtins(report))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Final
-from urllib.parse import quote
 
 from app.client.api import ApiClient
 
@@ -14,7 +13,7 @@ TIMEOUT_S: Final = 70.0
 
 def generate_report(client: ApiClient, kind: str, params: Mapping[str, object], form: str) -> bytes:
     """Generate a report from the API's query parameters. JSON includes the response envelope."""
-    return _download(client, f"/api/v1/reports/{quote(kind, safe='')}", params, form)
+    return _download(client, f"/api/v1/reports/{kind}", params, form)
 
 
 def written_report(

@@ -6,6 +6,7 @@ import time
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
+from datetime import timedelta
 from functools import partial
 from typing import Any, Final
 from zoneinfo import ZoneInfo
@@ -23,7 +24,7 @@ from app.api.problems import not_found
 from app.features.reports.definitions import Definition, list_definitions
 from app.features.reports.filters import row_filters
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
-from app.features.sql.computed import CostPeriod, query_context
+from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
 from app.node.services import Services
 from engine.core.clock import rfc3339, to_datetime
@@ -40,6 +41,7 @@ from engine.model.workflows.workflow import is_step
 CATCH_UP_TIMEOUT_S: Final = 30.0
 """Seconds to wait for the export, which lags the node, as a follower lags its leader."""
 POLL_INTERVAL_S: Final = 0.2
+DATA_FORMATS: Final = ("csv", "parquet", "xlsx")
 _JOB_IN_HISTORY: Final = (
     "SELECT job_id FROM executions WHERE ? IN (job_id, namespace || '/' || job_name) LIMIT 1"
 )
@@ -51,6 +53,7 @@ class ReportGenerator:
     Args:
         services: limited to what the report may show.
         parameters: its period and filters.
+        form: its format. One of `DATA_FORMATS` has all rows of each table.
         seconds_max: no further query starts after this time.
         unreadable: tables that are an error to read, because they would appear empty.
 
@@ -62,11 +65,13 @@ class ReportGenerator:
         self,
         services: Services,
         parameters: ReportParameters,
+        form: str,
         seconds_max: float = SECONDS_MAX,
         unreadable: Collection[str] = (),
     ):
         self._services = services
         self._parameters = parameters
+        self._has_all_rows = form in DATA_FORMATS
         self._seconds_max = seconds_max
         self._deadline = time.monotonic() + seconds_max
         self._unreadable = unreadable
@@ -99,9 +104,9 @@ class ReportGenerator:
         if time.monotonic() > self._deadline:
             raise timeout_error(self._seconds_max)
         parameters, spec = self._parameters, query.spec
-        period = CostPeriod(parameters.previous_us, parameters.until_us, parameters.zone)
+        period = (parameters.previous_us, parameters.until_us) if query.is_built_in else None
         context = replace(
-            query_context(self._services, period),
+            query_context(self._services, {"zone": parameters.zone}, period),
             filters=row_filters(parameters),
             has_steps=self._has_steps,
             is_report=True,
@@ -118,7 +123,7 @@ class ReportGenerator:
             raise InvalidDocument([Problem("sql", reason, "generate the report on demand")])
         columns = distinct_columns(result.columns)
         return in_zone(
-            QueryResult(columns, result.rows or [], result.truncated, ""), parameters.zone
+            QueryResult(columns, result.rows or [], result.truncated, ""), parameters.zone, spec.sql
         )
 
     def _period_values(self, query: Query) -> dict[str, Any]:
@@ -132,7 +137,9 @@ class ReportGenerator:
         }
         values: dict[str, Any] = {"zone": parameters.zone, "slo": parameters.slo}
         for name, instant in instants.items():
-            day = to_datetime(instant).astimezone(ZoneInfo(parameters.zone)).date()
+            is_end = name == "until"  # as dates, the period includes the days that it touches
+            day = to_datetime(instant - is_end).astimezone(ZoneInfo(parameters.zone)).date()
+            day += timedelta(days=is_end)
             values[name] = day.isoformat() if name in dates else rfc3339(instant)
         return {name: values[name] for name in names_in(spec.sql) if name in values}
 
@@ -149,7 +156,7 @@ class ReportGenerator:
                     figures += result_figures(result, query.spec.columns)
                     continue
                 self.has_rows |= bool(result.rows)
-                section = _section(part, query, table_name, result)
+                section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
             if sections and sections[-1].title == section.title:
                 section = sections.pop().joined(section)
             sections.append(section)
@@ -189,13 +196,17 @@ class ReportGenerator:
             time.sleep(POLL_INTERVAL_S)
 
 
-def _section(part: ReportPart, query: Query, table_name: str, result: QueryResult) -> Section:
-    spec = query.spec
-    shown = result._replace(rows=result.rows[: part.limit])
+def _section(
+    part: ReportPart, query: Query, table_name: str, result: QueryResult, *, has_all_rows: bool
+) -> Section:
+    if result.truncated:
+        reason = f"returns more than the {len(result.rows):,} rows that fit in a report"
+        raise InvalidDocument([Problem("sql", reason, "add a LIMIT, or download the query's rows")])
+    spec, first = query.spec, result._replace(rows=result.rows[: part.limit])
+    shown = result if has_all_rows else first
     prose = [part.text or ("" if query.is_built_in else spec.description)]
-    if len(result.rows) > part.limit or result.truncated:
-        total = f"{'more than ' * result.truncated}{len(result.rows):,}"
-        prose.append(f"The first {len(shown.rows):,} of {total} rows are shown.")
+    if omitted := len(result.rows) - len(shown.rows):
+        prose.append(f"The first {len(shown.rows):,} of {len(result.rows):,} rows are shown.")
     chart = spec.chart if part.show != "table" else None
     fallback = ChartOptions() if part.show == "chart" else ChartOptions(kind=NO_CHART)
     options = ChartOptions(**chart.model_dump()) if chart and chart.kind else fallback
@@ -203,13 +214,14 @@ def _section(part: ReportPart, query: Query, table_name: str, result: QueryResul
     return Section(
         title=part.title or query.title,
         prose=tuple(filter(None, prose)),
-        charts=query_charts(shown.columns, shown.rows, options, table.columns),
-        tables=() if part.show == "chart" else (table,),
+        charts=query_charts(first.columns, first.rows, options, table.columns),
+        tables=() if part.show == "chart" else (structs.replace(table, omitted=omitted),),
     )
 
 
 def _count_rows(tables: list[Table]) -> str:
-    return " ".join(f"{table.title}: {counted(len(table.rows), 'row')}." for table in tables)
+    counts = ((table.title, len(table.rows) + table.omitted) for table in tables)
+    return " ".join(f"{title}: {counted(count, 'row')}." for title, count in counts)
 
 
 @contextmanager

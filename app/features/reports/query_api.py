@@ -66,7 +66,7 @@ async def export_sql_report(request: Request) -> Response:
         limit,
         parameters=query.parameters,
         query_id=query.id,
-        context=query_context(services),
+        context=query_context(services, query.parameters),
     )
     if result.truncated and body.limit is None:
         reason = (

@@ -103,7 +103,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
         Access([Grant(PERMISSIONS, namespaces)])
     )
     generator = ReportGenerator(
-        services, parameters, seconds_left(), (AUDIT.name, RESOURCE_VERSIONS.name)
+        services, parameters, order.format, seconds_left(), (AUDIT.name, RESOURCE_VERSIONS.name)
     )
     report = generator.generate(order.kind, definition, shows_us=started_us)
     is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
@@ -115,11 +115,13 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             rendered.data,
         )
         node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+    # All viewers of the job's namespace read the record, and a user's query may return anything.
+    is_shareable = order.scope == job.namespace or not (definition and definition.resources)
     record = ReportRecord(
         kind=order.kind,
         asked=msgspec.structs.replace(parameters, upto=report.upto),
         title=report.title[:100],
-        summary=report.summary[:SUMMARY_MAX],
+        summary=report.summary[:SUMMARY_MAX] if is_shareable else "",
         sent_to=channel.partition("/")[2] if is_sent else "",
     )
     return msgspec.json.encode(record).decode()

@@ -371,9 +371,7 @@ def _warn_truncated(count: int) -> None:
 
 def _save(client: ApiClient, document: Document) -> types.Query:
     query = cast("types.QueryRequest", document)  # the node validates it
-    ref = str(document.get("name", "")) or "?"
-    if document.get("namespace"):
-        ref = f"{document['namespace']}/{ref}"
+    ref = f"{document.get('namespace') or 'default'}/{document.get('name') or '?'}"
     if not document.get("version"):
         try:
             client.queries.read(ref)

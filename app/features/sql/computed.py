@@ -7,14 +7,16 @@ from __future__ import annotations
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator
-from typing import Final, NamedTuple
+from typing import Final
 
+from analytics.reports.parameters import whole_days_before
 from app.node.services import Services
-from engine.core.clock import DAY_US, HOUR_US, rfc3339
+from engine.core.clock import HOUR_US, rfc3339
 from engine.core.ids import Instant
 from engine.history.sandbox.pool import QueryContext
 from engine.history.storage.views import COSTS, FORECASTS
 from engine.model.jobs.job import Document
+from engine.timing.zones import find_zone
 
 COST_DAYS: Final = 366
 FORECAST_US: Final = 48 * HOUR_US
@@ -22,22 +24,25 @@ FORECAST_RUNS_MAX: Final = 3_000
 """More runs than a job with a duration forecast has in `FORECAST_US`."""
 
 
-class CostPeriod(NamedTuple):
-    """The time that `costs` covers, and the zone of its days."""
+def query_context(
+    services: Services, parameters: Document, cost_period: tuple[Instant, Instant] | None = None
+) -> QueryContext:
+    """Return the context in which a caller's query can read the computed tables.
 
-    since_us: Instant
-    until_us: Instant
-    zone: str = "UTC"
-
-
-def query_context(services: Services, period: CostPeriod | None = None) -> QueryContext:
-    """Return the context in which a caller's queries can read the computed tables."""
+    Args:
+        services: limited to what the caller may see.
+        parameters: the query's. Its `zone` is the time zone of the days in `costs`.
+        cost_period: the time that `costs` covers, instead of the last `COST_DAYS` days.
+    """
 
     def compute(table: str) -> Iterator[Document]:
         now_us = services.clock.now_us()
         if table == COSTS.name:
-            first_day_us = (now_us // DAY_US - COST_DAYS + 1) * DAY_US
-            return _costs(services, period or CostPeriod(first_day_us, now_us))
+            given = {name.lower(): value for name, value in parameters.items()}.get("zone", "UTC")
+            zone = str(given.get("value") if isinstance(given, dict) else given)
+            find_zone(zone)
+            since_us, _ = whole_days_before(now_us, COST_DAYS - 1, zone)
+            return _costs(services, *(cost_period or (since_us, now_us)), zone)
         return (
             _forecasts(services, now_us) if table == FORECASTS.name else _recommendations(services)
         )
@@ -55,7 +60,9 @@ def _job(job_id: str = "", namespace: str = "", name: str = "") -> Document:
     return columns if job_id else dict.fromkeys(columns)
 
 
-def _costs(services: Services, period: CostPeriod) -> Iterator[Document]:
+def _costs(
+    services: Services, since_us: Instant, until_us: Instant, zone: str
+) -> Iterator[Document]:
     if not services.context.view.resources("rate"):
         return
     from analytics.cost.money import DOLLAR
@@ -63,10 +70,8 @@ def _costs(services: Services, period: CostPeriod) -> Iterator[Document]:
     from app.features.costs.breakdown import costs_between
     from app.features.costs.inputs import cost_source
 
-    until_us = min(period.until_us, services.clock.now_us())
-    ledger = costs_between(
-        cost_source(services), period.since_us, until_us, period.zone, by_job_and_day=True
-    )
+    until_us = min(until_us, services.clock.now_us())
+    ledger = costs_between(cost_source(services), since_us, until_us, zone, by_job_and_day=True)
     idle = Counter(ledger.days)
     totals: dict[tuple[int, str, str, str], Counter[str]] = defaultdict(Counter)
     for version, day, sums in ledger.job_days:

@@ -52,8 +52,8 @@ async def download_query(
     ] = None,
 ) -> Response:
     """Return all rows of a saved query. JSON is an array of objects."""
-    query = find_or_refuse(services_of(request), name).spec
-    return await _stream(request, query.sql, query.values(_arguments(param or [])), extension)
+    query = find_or_refuse(services_of(request), name)
+    return await _stream(request, query.spec.sql, query.values(_arguments(param or [])), extension)
 
 
 def _arguments(pairs: list[str]) -> Document:
@@ -68,6 +68,6 @@ async def _stream(request: Request, sql: str, values: Document, extension: Exten
     query_id = new_query_id()
     services, form = services_of(request), "objects" if extension == "json" else extension
     stream = services.sandbox.stream(
-        sql, form, parameters=values, query_id=query_id, context=query_context(services)
+        sql, form, parameters=values, query_id=query_id, context=query_context(services, values)
     )
     return StreamedResult(stream, MEDIA_TYPES[extension], query_id, window_notice(services.history))

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import asdict
 from functools import cache
 from pathlib import Path
-from typing import Final, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from app.formats.definitions import read_yaml
 from engine.core.clock import DAY_US, SystemClock, rfc3339
@@ -15,6 +16,7 @@ from engine.model.parameter import names_in
 from engine.model.resource import Resource
 from engine.model.saved_query import SavedQuery
 from engine.state.view import View
+from engine.timing.moments import parse_moment
 
 KIND: Final = "query"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "queries"
@@ -43,6 +45,17 @@ class Query(NamedTuple):
     def title(self) -> str:
         return self.resource.body.get("title") or title_of(self.resource.name)
 
+    def values(self, arguments: Mapping[str, Any]) -> Document:
+        """Return the values to bind. A built-in query's `previous` follows the given period."""
+        values = self.spec.values(arguments)
+        if self.is_built_in and "previous" in values.keys() - map(str.lower, arguments):
+            since_us, until_us = (
+                parse_moment(str(values[name]["value"]), "UTC", SystemClock().now_us(), name)
+                for name in ("since", "until")
+            )
+            values["previous"] = rfc3339(2 * since_us - until_us)
+        return values
+
 
 def title_of(name: str) -> str:
     """Return the title of a query, report or column that has none."""
@@ -68,9 +81,14 @@ def all_queries(view: View) -> list[Query]:
 
 
 def find_query(view: View, ref: str) -> Query | None:
-    """Look up `namespace/name`, or else the oldest query with a name, or else a built-in one."""
+    """Look up `namespace/name`, or else a built-in query, or else the oldest one with a name.
+
+    An earlier release's query keeps its name, even if a built-in one has it now.
+    """
+    if ref in built_in_names() and not view.saved_query(ref):
+        return built_in_query(ref)
     stored = (query for query in stored_queries(view) if ref in (query.ref, query.resource.name))
-    return next(stored, None) or (built_in_query(ref) if ref in built_in_names() else None)
+    return next(stored, None)
 
 
 def built_in_query(name: str) -> Query:

@@ -90,7 +90,10 @@ async def create_query(request: Request, key: Key, comment: Comment = "") -> Rep
 
 @router.get("/{name:jobref}", responses=errors(404))
 async def read_query(request: Request, name: str) -> Reply[QueryShape]:
-    """Show a saved query, given as `namespace/name`. A name alone means the oldest such query."""
+    """Show a saved query, given as `namespace/name`.
+
+    A name alone means the built-in query, or else the oldest one of that name.
+    """
     query = find_or_refuse(services_of(request), name)
     return fetched(request, _document(query), version=query.resource.version)
 
@@ -191,7 +194,7 @@ async def run_query(request: Request, name: str) -> Reply[SqlRows]:
 
     The `Accept` header selects the format of the rows, as it does for ad hoc SQL.
     """
-    query = find_or_refuse(services_of(request), name).spec
+    query = find_or_refuse(services_of(request), name)
     body = await read_object(request)
     for field in body:
         if field not in QUERY_OPTIONS:
@@ -199,7 +202,7 @@ async def run_query(request: Request, name: str) -> Reply[SqlRows]:
     parameters = body.get("parameters", {})
     if isinstance(parameters, dict):
         body["parameters"] = query.values(parameters)
-    return await run_sql_query(request, parse_sql_query({**body, "sql": query.sql}))
+    return await run_sql_query(request, parse_sql_query({**body, "sql": query.spec.sql}))
 
 
 async def _save(

@@ -95,7 +95,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
     """
     await wait_for_export(request)
     services = services_of(request)
-    sandbox, context = services.sandbox, query_context(services)
+    sandbox, context = services.sandbox, query_context(services, question.parameters)
     accepted = _media_types(request.headers.get("accept", ""))
     supported = (*FORMATS, "application/json", "*/*")
     media = next((media for media in accepted if media in supported), "application/json")

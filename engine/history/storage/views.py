@@ -125,7 +125,11 @@ COSTS: Final = Table(
     "costs",
     "One row per priced job and day of the last 366 days, and one per day for idle machines",
     (
-        Column("day", "DATE", "Day on which the runs ended, UTC; in a report, in its time zone"),
+        Column(
+            "day",
+            "DATE",
+            "Day on which the runs ended, in UTC or the zone of the report or of `$zone`",
+        ),
         *_JOB,
         Column("runs", "BIGINT", "Number of runs"),
         Column("busy_ms", "BIGINT", "Billed time in ms, including retries"),

@@ -41,7 +41,12 @@ class ReportPart(Checked):
         ),
     ] = ""
     limit: Annotated[
-        int, Field(ge=1, le=ROWS_MAX, description="The number of rows that the table shows.")
+        int,
+        Field(
+            ge=1,
+            le=ROWS_MAX,
+            description="The number of rows shown. Workbooks, CSV and Parquet have all.",
+        ),
     ] = 1_000
 
     @model_validator(mode="before")

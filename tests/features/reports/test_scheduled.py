@@ -101,7 +101,7 @@ async def test_the_weekly_report_arrives_as_a_pdf_that_starts_with_what_needs_ac
     result = await node.run({"kind": "weekly", "namespace": "shop", "channel": "boss"})
     assert result.outcome is AttemptOutcome.SUCCESS, result.error
     text, file = parts_of(mail)
-    assert "1 job needs action, starting with shop/backup." in text
+    assert "1 job needs action." in text
     assert "Failed at least 2 times in a row" in text
     assert file.get_content_type() == "application/pdf"
     pages = pypdf.PdfReader(io.BytesIO(file.get_payload(decode=True))).pages
@@ -139,6 +139,13 @@ async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, 
 
     await node.post("queries", {"name": "log", "namespace": "shop", "sql": "FROM audit"})
     assert "reads audit" in (await node.run({"kind": "shop/log", "namespace": "shop"})).error
+
+    summary = {
+        "sql": "SELECT max(job) AS s, 1 FROM runs",
+        "columns": [{"name": "s", "unit": "summary"}],
+    }
+    await node.post("queries", {"name": "last", "namespace": "shop"} | summary)
+    assert record_of((await node.run({"kind": "shop/last"})).response).summary == ""
     assert mail == []
 
 

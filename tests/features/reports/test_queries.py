@@ -1,0 +1,75 @@
+"""A saved query gives the same result on its own and in a report."""
+
+import io
+
+import openpyxl
+import pytest
+
+from engine.core.clock import DAY_US, rfc3339
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+async def api(door, client):
+    """Calls the API of a node that has one priced run on each of the last 30 days."""
+
+    async def call(path, document=None, **params):
+        method = "GET" if document is None else "POST"
+        response = await client.request(method, f"/api/v1/{path}", json=document, params=params)
+        assert response.is_success, response.text
+        return response.content if "format" in params else response.json()["data"]
+
+    call.noon = lambda days: rfc3339((door.clock.now_us() // DAY_US - days) * DAY_US + DAY_US // 2)
+    ends = map(call.noon, range(1, 31))
+    runs = [
+        {"job_name": "a", "status": "success", "started_at": at, "completed_at": at} for at in ends
+    ]
+    await call("rates", {"name": "calls", "call": 1})
+    await call("history/import", {"label": "old", "executions": runs})
+    return call
+
+
+async def rows_in_report(api, sql, parameters=(), **params):
+    await api("queries", {"name": "q", "sql": sql, "parameters": parameters})
+    return (await api("reports/default/q", **params))["sections"][0]["tables"][0]["rows"]
+
+
+async def test_costs_do_not_end_with_the_period_of_the_report(api):
+    assert await rows_in_report(api, "SELECT sum(runs) FROM costs") == [[30]]
+
+
+async def test_a_local_time_is_not_converted_again(api):
+    sql = """SELECT max(r.completed_at AT TIME ZONE $zone), max(r.completed_at)
+        FROM runs r JOIN executions USING (id)"""
+    (times,) = await rows_in_report(api, sql, zone="Asia/Tokyo")
+    assert [time[11:16] for time in times] == ["21:00", "21:00"]
+
+
+async def test_a_period_as_dates_includes_its_last_day(api):
+    sql = "SELECT count(*) FROM runs WHERE completed_at >= $since AND completed_at < $until"
+    dates = [{"name": name, "type": "date"} for name in ("since", "until")]
+    period = {"from": api.noon(2).replace("T12", "T08"), "to": api.noon(2).replace("T12", "T20")}
+    assert await rows_in_report(api, sql, dates, **period) == [[1]]
+
+
+async def test_a_workbook_has_all_rows_and_a_page_counts_them(api, client):
+    assert len(await rows_in_report(api, "FROM range(1500)")) == 1_000
+    assert (await api("reports/default/q"))["summary"] == "Q: 1,500 rows."
+    book = openpyxl.load_workbook(io.BytesIO(await api("reports/default/q", format="xlsx")))
+    assert book["q"].max_row == 1_501
+    await api("queries", {"name": "huge", "sql": "FROM range(100001)"})
+    assert "add a LIMIT" in (await client.get("/api/v1/reports/default/huge?format=csv")).text
+
+
+async def test_built_in_totals_follow_the_given_period(api):
+    period = {"since": api.noon(20), "until": api.noon(10)}
+    result = await api("queries/weekly-totals/run", {"parameters": period})
+    assert [row[0] for row in result["rows"]] == [10, 10]
+
+
+async def test_a_team_cannot_replace_a_built_in_query_for_others(api):
+    mine = {"kind": "query", "name": "slowest-jobs", "namespace": "web", "sql": "SELECT 1"}
+    await api("apply", {"documents": [mine]})
+    assert (await api("queries/slowest-jobs"))["built_in"]
+    assert (await api("queries/web/slowest-jobs"))["sql"] == "SELECT 1"
