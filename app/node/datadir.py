@@ -55,6 +55,7 @@ NODE_FILE_PATTERNS: Final = (
     "history.duckdb*",
     "export",
     "export-manifest",
+    "has-manifests",
     "tmp",
     "repositories",
     "plugins",

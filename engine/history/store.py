@@ -273,6 +273,18 @@ class History:
             replace(shared, archive=self.node_retention.archive) if shared else self.node_retention
         )
 
+    def confirmed_retention(self) -> Retention:
+        """Return the retention to delete by, with the changes that this node may have missed.
+
+        Raises:
+            NotReady: the leader cannot confirm that this node is up to date.
+        """
+        self.held()  # it waits for the leader, and for the history to catch up
+        retention = self.retention
+        query = "SELECT epoch_us(max(recorded_at)) FROM resource_versions WHERE kind = 'retention'"
+        with self.cursor() as db:
+            return replace(retention, changed_us=db.execute(query).fetchall()[0][0] or 0)
+
     def written_upto(self, index: int) -> int:
         """Wait briefly for a log entry's rows to be durable, and return the last durable index.
 

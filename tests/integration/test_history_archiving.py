@@ -126,14 +126,14 @@ def test_expired_attempts_are_deleted_unless_under_legal_hold(nodes: Make, tmp_p
     going = node.export_dir / "going"
     assert retention_digest(node.retention, NOTHING_HELD, NOON, day) == ""
     held = LegalHoldScope(namespaces=frozenset({JOBS[1].namespace}))
-    thinner = apply_retention_to_day(node, day, held, now, going)
+    thinner = apply_retention_to_day(node, node.retention, day, held, now, going)
     assert [piece.rows for piece in thinner.pieces] == [1, 1]
     assert (thinner.edition, thinner.judged) == (
         2,
         retention_digest(node.retention, held, now, day),
     )
     assert not {piece.name for piece in thinner.pieces} & {piece.name for piece in day.pieces}
-    assert apply_retention_to_day(node, day, NOTHING_HELD, now, going).pieces == ()
+    assert apply_retention_to_day(node, node.retention, day, NOTHING_HELD, now, going).pieces == ()
 
 
 def test_the_local_cache_stays_within_its_size_limit(nodes: Make, tmp_path: Path) -> None:

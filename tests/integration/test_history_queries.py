@@ -80,6 +80,7 @@ def test_an_empty_history_returns_complete_empty_results(history: History) -> No
         "timeline": [],
     }
     assert queries.job_stats("job_x", HOUR, NOON) == {
+        "notice": "",
         "runs": 0,
         "success": 0,
         "failed": 0,

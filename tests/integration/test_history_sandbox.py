@@ -15,8 +15,8 @@ import pytest
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument
 from engine.history.export.exporter import Exporter
-from engine.history.sandbox.pool import SqlSandbox
-from engine.history.storage.views import published_schema
+from engine.history.sandbox.pool import QueryContext, SqlSandbox
+from engine.history.storage.views import COMPUTED, published_schema
 from engine.history.store import History
 from tests.engine.history.events import CurrentJobs, committed, ended, story
 
@@ -54,12 +54,15 @@ def hasty(exported: tuple[History, Exporter]) -> Iterator[SqlSandbox]:
     sandbox.stop()
 
 
+NO_COMPUTED_ROWS = QueryContext(compute=lambda _: ())
+
+
 def test_every_published_table_returns_the_columns_of_its_schema(sandbox: SqlSandbox) -> None:
     for table in published_schema():
-        result = sandbox.query(f"SELECT * FROM {table['name']}", 1000)
+        result = sandbox.query(f"SELECT * FROM {table['name']}", 1000, context=NO_COMPUTED_ROWS)
         expected = [{"name": c["name"], "type": c["type"]} for c in table["columns"]]
         assert result.columns == expected
-        assert result.row_count > 0
+        assert result.row_count > 0 or table["name"] in {"step_runs", *COMPUTED}
         assert all(column["description"] for column in table["columns"])
 
 
@@ -67,7 +70,7 @@ def test_tables_without_any_segment_are_empty_tables(tmp_path: Path) -> None:
     sandbox = SqlSandbox(tmp_path, seconds_max=60.0)
     try:
         for table in published_schema():
-            result = sandbox.query(f"SELECT * FROM {table['name']}", 10)
+            result = sandbox.query(f"SELECT * FROM {table['name']}", 10, context=NO_COMPUTED_ROWS)
             assert [c["name"] for c in result.columns] == [c["name"] for c in table["columns"]]
             assert result.rows == []
             assert result.as_of_us == 0
@@ -160,7 +163,10 @@ def test_results_over_the_row_limit_are_truncated_and_flagged(sandbox: SqlSandbo
         ("DELETE FROM executions", "not a SELECT"),
         ("SELECT * FROM read_csv('/etc/passwd')", "read_csv"),
         ("SELECT 1,\n  lenght(id) FROM jobs", r'(?s)Did you mean "length".*LINE 2:   lenght'),
-        ("SELECT * FROM run", "(?s)Table with name run does not exist.*in the statement: attempts"),
+        (
+            "SELECT * FROM run",
+            "(?s)Table with name run does not exist.*in the statement: anomalies",
+        ),
     ],
 )
 def test_a_failing_query_raises_with_a_reason(sandbox: SqlSandbox, sql: str, reason: str) -> None:

@@ -15,8 +15,7 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.guard.visibility import FULL_VISIBILITY, Visibility
 from engine.history.export.exporter import Exporter
 from engine.history.sandbox.pool import SqlSandbox
-from engine.history.storage.sqlfiles import sql
-from engine.history.storage.views import published_schema
+from engine.history.storage.views import COMPUTED, EXPORTED, VIEWS, published_schema
 from engine.history.store import History
 from tests.engine.history.events import CurrentJobs, story
 
@@ -58,13 +57,17 @@ def plain(export_dir, sandbox):
     """An unrestricted DuckDB with views over the exported files."""
     with closing(duckdb.connect(config={"threads": "1"})) as db:
         db.execute("SET TimeZone='UTC'")
-        for table in (table for table in published_schema() if "definition" not in table):
+        for table in (table for table in published_schema() if table["name"] in EXPORTED):
             columns = ", ".join(
                 f'"{c["name"]}"::{c["type"]} "{c["name"]}"' for c in table["columns"]
             )
             files = f"{export_dir}/{table['name']}/**/*.parquet"
             db.execute(f"CREATE VIEW {table['name']} AS SELECT {columns} FROM '{files}'")
-        db.execute(f"CREATE VIEW steps AS {sql('steps')}")
+        for name, view in VIEWS.items():
+            db.execute(f"CREATE VIEW {name} AS {view.definition}")
+        for name, table in COMPUTED.items():
+            columns = ", ".join(f'"{column.name}" {column.type}' for column in table.columns)
+            db.execute(f"CREATE TABLE {name} ({columns})")
         yield db
 
 

@@ -15,6 +15,7 @@ import httpx
 from app.auth.callers import Callers
 from app.auth.keys import digest
 from app.auth.scoped.services import ServiceScopes
+from app.config.component_settings import retention
 from app.config.load import load_config
 from engine.core.clock import to_datetime
 from engine.model.backup_progress import BackupProgress
@@ -137,6 +138,7 @@ def node(folder: Path) -> Iterator[Door]:
 async def empty_cluster(door: Door, **settings: Any) -> AsyncIterator[Cluster]:
     """Reset a node to one administrator and `settings`, which is faster than a new node."""
     config = load_config(None, {"auth": AUTH, "history": {"retention": RETENTION}} | settings)
+    door.history.node_retention = retention(config)
     callers = Callers(config.auth, door.store, door.clock, door.services.callers.sessions)
     door.app.state.visible = ServiceScopes(replace(door.services, config=config, callers=callers))
     view = door.store.view

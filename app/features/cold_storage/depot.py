@@ -139,11 +139,10 @@ class Depot:
         history, now = self._history, self._clock.now_us()
         if not self._leads():
             return
-        policy = history.retention
-        applies = policy.is_on and self._settled.check_stable(now) and policy.applies_at(now)
+        policy = self._policy_in_force()
         with history.cursor() as db:
-            retention = replace(policy if applies else Retention(), deletions=read_deletions(db))
-        if not (applies or retention.deletions):
+            retention = replace(policy, deletions=read_deletions(db))
+        if not (policy.is_on or retention.deletions):
             return
         holds = history.held()
         for day in [*history.cold_storage.days().values()]:
@@ -163,7 +162,7 @@ class Depot:
     def shrink_local_window(self) -> None:
         """Delete this node's runs that are in cold storage, and older than `keep_on_nodes`."""
         history = self._history
-        if (days := history.retention.local_days) is None:
+        if (days := self._policy_in_force().local_days) is None:
             return
         until_us = (self._clock.now_us() // DAY_US - days) * DAY_US
         for day in [*history.cold_storage.days().values()]:
@@ -223,6 +222,15 @@ class Depot:
             raise NotReady(
                 f"cannot read {name} from the cold storage {self._name}: {error}"
             ) from error
+
+    def _policy_in_force(self) -> Retention:
+        """Return the retention policy, or none until it and the clock were unchanged for a day."""
+        policy, now = self._history.retention, self._clock.now_us()
+        if (policy.is_on or policy.local_days) and self._settled.check_stable(now):
+            policy = self._history.confirmed_retention()
+            if policy.applies_at(now):
+                return policy
+        return Retention()
 
     def _probe_storage(self) -> None:
         """Write and delete a test file, to detect misconfigured cold storage before it is used."""

@@ -18,7 +18,7 @@ UNFINISHED: Final = "the node is still working, and finishes in the background"
 def prune(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
     """Delete what the retention policy has expired on all nodes now, and shrink their files."""
     with connected(context) as client:
-        data = client.retention.prune()
+        data = client.retention.prune_history()
     sizes = f"{data['bytes_before'] / 1e6:,.1f} MB to {data['bytes_after'] / 1e6:,.1f} MB"
     line = f"{counted(data['deleted_rows'], 'row')} deleted; this node's database went from {sizes}"
     show(data, output, [line if data["finished"] else UNFINISHED])

@@ -2523,8 +2523,9 @@ class AsyncQueries(AsyncAsking):
         return result
 
     async def read(self, name: str) -> types.Query:
-        """Show a saved query, given as `namespace/name`. A name alone means the oldest such
-        query.
+        """Show a saved query, given as `namespace/name`.
+
+        A name alone means the built-in query, or else the oldest one of that name.
         """
         result: types.Query = await self._asks("GET", f"/api/v1/queries/{name}")
         return result

@@ -7396,7 +7396,7 @@ class ReportPart(TypedDict):
     table: NotRequired[str]
     """The table's name in exports. Defaults to the query's name."""
     limit: NotRequired[int]
-    """The number of rows that the table shows."""
+    """The number of rows shown. Workbooks, CSV and Parquet have all."""
 
 
 class ReportRequest(TypedDict):

@@ -30,7 +30,7 @@ from engine.history.export.files import (
     write_parquet,
 )
 from engine.history.export.jobs import NO_JOBS, JobsFile
-from engine.history.export.manifest import ExportedFile
+from engine.history.export.manifest import MARKER, ExportedFile
 from engine.history.export.snapshots import SNAPSHOTS
 from engine.history.retention.pruner import Pruner
 from engine.history.storage.progress import WriteProgress
@@ -310,6 +310,7 @@ class Exporter:
                 table.adopt(cursor, index)
                 table.discard_after(index)
             rewrite_marked(cursor, self._tables, index)  # before any query needs new columns
+        root.with_name(MARKER).touch()
         return index
 
 

@@ -16,7 +16,6 @@ from engine.core.files import atomic_path
 from engine.history.export.manifest import (
     ExportedFile,
     current_files,
-    manifest_path,
     read_manifest,
     write_manifest,
 )
@@ -90,8 +89,7 @@ class ExportedTable:
         self._is_listed = True
         if self.table is AUDIT and upto:  # its files are evidence, so they are not taken on trust
             self.rebuild_incomplete(db, upto, also_equal=True)
-        if self.days:
-            self._save()
+        self._save()
 
     def append(self, db: duckdb.DuckDBPyConnection, day: str, after: int, upto: int) -> None:
         """Export a day's rows of the log entries after `after`."""
@@ -150,7 +148,7 @@ class ExportedTable:
 
     def damaged_days(self, to_hash: Callable[[ExportedFile], bool]) -> set[str]:
         """Return the days of which a file is missing or altered. Also restore a lost manifest."""
-        if self.days and not manifest_path(self._root, self.table.name).exists():
+        if read_manifest(self._root, self.table.name) is None:
             self._save()
         damaged = [
             file for file in self.files() if not file.is_intact(self._root, thorough=to_hash(file))

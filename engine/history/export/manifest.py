@@ -20,6 +20,8 @@ from engine.core.value import Record
 from engine.history.export.segments import Segment, paths_on_disk, segment_of, split_superseded
 
 FOLDER: Final = "export-manifest"
+MARKER: Final = "has-manifests"
+"""A file beside the export which shows that a missing manifest was lost."""
 READ_TRIES: Final = 5
 READ_PAUSE_S: Final = 0.04
 
@@ -110,9 +112,9 @@ def live_paths(export_dir: Path, table: str) -> list[Path]:
     """
     for _ in range(READ_TRIES):
         files = read_manifest(export_dir, table)
-        if files is None:  # nothing is exported yet, or only by an earlier release
+        if files is None and not export_dir.with_name(MARKER).exists():  # an earlier release's
             return paths_on_disk(export_dir, table)
-        if all(file.is_intact(export_dir) for file in files):
+        if files is not None and all(file.is_intact(export_dir) for file in files):
             return [export_dir / file.name for file in files]
         time.sleep(READ_PAUSE_S)  # the exporter may be replacing the file just now
     raise NotReady(

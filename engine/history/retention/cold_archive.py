@@ -21,6 +21,7 @@ from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.expiry import bind_condition, held_runs
 from engine.history.retention.policy import archive_expired_rows
 from engine.history.storage.memory_limits import parquet_options, rows_that_fit
+from engine.history.storage.run_rows import imported_by
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
 from engine.history.storage.sqlfiles import quote_literal
 
@@ -99,25 +100,31 @@ def delete_archived_day(history: History, day: Day) -> bool:
 
 
 def archive_moved_day(history: History, day: Day, archive: Path) -> None:
-    """Write the attempts of a day to the archive that moved before this node had an archive."""
-    at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, patience_s=None)
-    with at_hand as paths, history.cursor() as db:
-        if paths:
-            db.execute(
-                "CREATE TEMP TABLE cold AS SELECT * REPLACE (trace::JSON AS trace) "
-                "FROM read_parquet(?)",
-                [[*map(str, paths)]],
-            )
-            archive_expired_rows(
-                db, history.export_dir, ATTEMPTS, day.day, "true", {}, archive, "temp.cold"
-            )
+    """Write the rows of a day to the archive that left this node before it had an archive."""
+    for table, has_left in (
+        (EXECUTIONS, "id NOT IN (SELECT id FROM executions)"),
+        (ATTEMPTS, "true"),
+    ):
+        at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, table, patience_s=None)
+        with at_hand as paths, history.cursor() as db:
+            if paths:
+                db.execute(f"CREATE TEMP TABLE cold AS FROM {table.name} LIMIT 0")
+                db.execute(
+                    "INSERT INTO cold BY NAME FROM read_parquet(?, hive_partitioning = false)",
+                    [[*map(str, paths)]],
+                )
+                archive_expired_rows(
+                    db, history.export_dir, table, day.day, has_left, {}, archive, "temp.cold"
+                )
+    with history.cursor() as db:
         db.execute("INSERT INTO derived VALUES (?, 0)", [ARCHIVED_DAY_PREFIX + day.day])
 
 
 def delete_local_runs(history: History, day: Day) -> None:
     """Delete this node's runs of a day that are verified to be in cold storage.
 
-    Runs on legal hold stay, and so do workflow runs, through which a hold finds their steps.
+    Runs on legal hold stay. So do workflow runs, through which a hold finds their steps, and
+    imported runs, which are the only record of their jobs' names.
 
     Raises:
         NotReady: the cold storage cannot be read, or legal holds cannot be evaluated.
@@ -126,6 +133,7 @@ def delete_local_runs(history: History, day: Day) -> None:
     may_go = f"""
         {OF_DAY} AND id NOT IN (SELECT run_id FROM workflow_steps)
         AND id NOT IN ({held_runs(held.condition)})
+        AND NOT starts_with(node_id, '{imported_by("")}')
     """  # noqa: S608  # trusted SQL
     any_run = f"SELECT 1 FROM executions WHERE {may_go} LIMIT 1"  # noqa: S608  # trusted SQL
     in_files = "(raft_index, id) IN (SELECT (raft_index, id) FROM read_parquet($paths))"

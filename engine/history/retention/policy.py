@@ -81,7 +81,7 @@ class Retention:
 
     `days` applies to all other runs; None keeps them forever. `incident_days` counts from the last
     change of a resolved incident or anomaly. After `local_days`, runs are only in cold storage.
-    `changed_us` is when the cluster's policy was last edited.
+    `changed_us` is when the cluster's policy was last edited or deleted.
     """
 
     days: int | None = None
@@ -401,7 +401,6 @@ def retention_of(resource: Resource | None) -> Retention | None:
             for rule in spec.rules
         ),
         local_days=days_of(spec.keep_on_nodes),
-        changed_us=resource.updated_us,
     )
 
 

@@ -9,7 +9,7 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure, report_item_success
 from engine.core.errors import NotReady
 from engine.history.retention.policy import ClockStability, Retention, prune
-from engine.history.retention.requests import Deletion, latest_requests, read_deletions
+from engine.history.retention.requests import NO_REQUEST, Deletion, latest_requests, read_deletions
 from engine.history.storage.compaction import compact
 from engine.history.storage.schema import AUDIT
 from engine.history.storage.sizes import NamespaceSize, sizes_of
@@ -42,7 +42,7 @@ class Pruner:
         self._failures = 0
         self._stability = ClockStability(history.data_dir / "retention.json")
         self._deletions: tuple[Deletion, ...] = ()
-        self._seen = self._prune_request = 0
+        self._seen, self._prune_request = 0, NO_REQUEST
         self._started_at = history.watermark
         self.handled = 0
 
@@ -63,8 +63,8 @@ class Pruner:
 
     def run_if_due(self, upto: int) -> None:
         """Carry out new requests, and prune hourly. Retry if legal holds cannot be evaluated."""
-        history, now = self._history, self._clock.monotonic_us()
         self._read_requests(upto)
+        history, now = self._history, self._clock.monotonic_us()
         if now >= self._due_us and not history.is_standby():
             self._due_us = now + PRUNE_EVERY_US
             try:
@@ -86,11 +86,12 @@ class Pruner:
         history, now = self._history, self._clock.now_us()
         if self._deletions:
             self.prune(upto, Retention(deletions=self._deletions))
-        is_requested = self._prune_request > max(self.handled, self._started_at)
+        is_requested = self._prune_request.log_index > max(self.handled, self._started_at)
         is_on = history.retention.is_on or history.bytes_max()
         if is_requested or (is_on and self._stability.check_stable(now)):
-            retention = history.retention
-            if is_requested or retention.applies_at(now):
+            retention = history.confirmed_retention()
+            is_meant = is_requested and retention.changed_us <= self._prune_request.at_us
+            if is_meant or (retention.applies_at(now) and self._stability.check_stable(now)):
                 self.prune(upto)
         if is_requested:
             compact(history)
@@ -100,10 +101,10 @@ class Pruner:
             return
         with self._history.cursor() as db:
             deletion, pruning = latest_requests(db, self._seen)
-            if deletion:
+            if deletion.log_index:
                 self._deletions = read_deletions(db)
-        self._seen, self._prune_request = upto, pruning or self._prune_request
-        if deletion or pruning:
+        self._seen, self._prune_request = upto, max(pruning, self._prune_request)
+        if deletion.log_index or pruning.log_index:
             self._due_us = self._clock.monotonic_us()
 
     def _measure(self) -> dict[str, NamespaceSize]:

@@ -23,10 +23,20 @@ SELECT idx, labels, jobs, epoch_us(coalesce(least(
 FROM deletions ORDER BY idx
 """
 _LATEST: Final = """
-SELECT action, max(raft_index) FROM audit
+SELECT action, max(raft_index), epoch_us(max(recorded_at)) FROM audit
 WHERE raft_index > ? AND action IN ('delete_history', 'prune_history') AND outcome = 'accepted'
 GROUP BY action
 """
+
+
+class Request(NamedTuple):
+    """The log entry and the time of a user's request."""
+
+    log_index: int
+    at_us: Instant
+
+
+NO_REQUEST: Final = Request(0, 0)
 
 
 class Deletion(NamedTuple):
@@ -46,7 +56,7 @@ def read_deletions(db: duckdb.DuckDBPyConnection) -> tuple[Deletion, ...]:
     return tuple(Deletion(*row) for row in db.execute(_DELETIONS).fetchall())
 
 
-def latest_requests(db: duckdb.DuckDBPyConnection, after: int) -> tuple[int, int]:
-    """Return the latest log entries after `after` that ask to delete and to prune, or 0."""
-    latest = dict(db.execute(_LATEST, [after]).fetchall())
-    return latest.get("delete_history", 0), latest.get("prune_history", 0)
+def latest_requests(db: duckdb.DuckDBPyConnection, after: int) -> tuple[Request, Request]:
+    """Return the latest requests after a log entry to delete and to prune, or `NO_REQUEST`."""
+    latest = {action: Request(*row) for action, *row in db.execute(_LATEST, [after]).fetchall()}
+    return latest.get("delete_history", NO_REQUEST), latest.get("prune_history", NO_REQUEST)

@@ -59,6 +59,8 @@ class RetentionRule(Checked):
     @model_validator(mode="after")
     def _check_scope(self) -> RetentionRule:
         check_rule_scope(self.namespace, self.job)
+        if set(self.namespace + self.job) & set("*?["):
+            raise ValueError("a retention rule takes no pattern; write one rule for each name")
         return self
 
 

@@ -268,7 +268,7 @@ def test_linked_stored_report_is_shown_in_its_own_time_zone(node: PageNode) -> N
     write_report(node, "newer-report", "UTC")
     app = node.pages.open("reports.reports", reports_view="Written by jobs", report_written=older)
     assert_rendered(app)
-    assert f"with days and hours in {ZONE}" in unescaped_texts(app)
+    assert f", {ZONE}" in unescaped_texts(app)
 
 
 def run_query(app: AppTest, sql: str | None = None) -> AppTest:

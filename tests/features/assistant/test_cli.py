@@ -52,7 +52,7 @@ def test_a_question_is_answered_and_its_sql_shown(run: Run) -> None:
     result = run("ask", "how many runs failed today?")
     assert "WHERE is_failure" in result.stderr
     assert result.stdout.split() == ["runs", "0"]
-    assert "Read as: Number of failed runs scheduled on" in result.stderr
+    assert "Read as: Number of failed runs finished on" in result.stderr
     assert run("ask", "failures per day in the last 7 days").exit_code == 0
 
 

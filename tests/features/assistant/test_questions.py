@@ -40,7 +40,10 @@ CATALOG = Catalog(
 ERRORS = ("Disk full on /srv", "connection refused", "timed out after 30s", "can't lock 100%")
 SHORT_NAMES = """WITH r AS (SELECT *, job_name AS job, namespace AS ns, scheduled_time AS t,
     scheduled_time::DATE AS day, duration_ms AS ms, status = 'failed' AS failed,
-    status = 'success' AS ok FROM executions) """
+    status = 'success' AS ok FROM (SELECT * REPLACE (
+        if(status = 'skipped', NULL, duration_ms) AS duration_ms,
+        if(status <> 'skipped' AND trigger = 'schedule', lateness_ms, NULL) AS lateness_ms
+    ) FROM executions)) """
 
 
 def questions(name: str = "questions.tsv") -> list[list[str]]:

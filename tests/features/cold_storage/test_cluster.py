@@ -14,16 +14,16 @@ from tests.cluster.job_load import start_jobs, stop_jobs
 from tests.kit.certificates import Authority
 from tests.kit.cluster import ROOT, Cluster, Node, cluster, target, wait_for
 from tests.kit.servers import engines
-from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
+from tests.kit.servers.ministack import KEY, SECRET, Ministack
 
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
+REGION = "us-east-1"  # for any other, the server redirects ClickHouse to the real S3
 TIMES = ("recorded_at", "scheduled_time", "started_at", "completed_at")
 
 
 def test_every_node_still_shows_attempts_moved_to_cold_storage(tmp_path: Path) -> None:
     stack = Ministack(tmp_path, Authority(tmp_path / "tls").issue("aws")).start()
-    bucket_config = {"LocationConstraint": REGION}
-    stack.client("s3").create_bucket(Bucket="old", CreateBucketConfiguration=bucket_config)
+    stack.client("s3", REGION).create_bucket(Bucket="old")
     s3 = {"name": "s3", "url": f"http://127.0.0.1:{stack.port}", "scope": f"{REGION}/s3"}
     login = {"auth": "aws", "username": KEY, "password": SECRET}
     depot = {"name": "old", "connection": "s3", "place": "old/runs"}
@@ -76,11 +76,10 @@ def read_with_other_engines(stack: Ministack, folder: Path) -> Any:
         "https://s3.example.com/company-history/chronos", f"{url}/old/runs"
     )
     clickhouse = clickhouse.replace("'KEY', 'SECRET'", f"'{KEY}', '{SECRET}'")
-    objects = stack.client("s3").list_objects_v2(Bucket="old", Prefix="runs/executions/")
+    objects = stack.client("s3", REGION).list_objects_v2(Bucket="old", Prefix="runs/executions/")
     access = {"endpoint": url, "access-key-id": KEY, "secret-access-key": SECRET, "region": REGION}
     program = f"""
-import json, os
-os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+import json
 import chdb, pyarrow.fs
 from pyiceberg.catalog.sql import SqlCatalog
 options = {{f"s3.{{name}}": value for name, value in {access!r}.items()}}

@@ -291,13 +291,19 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
             ("retention_policies", {"name": "default", "keep_on_nodes": "35d"}),
         ):
             assert (await node.client.post(f"/api/v1/{path}", json=document)).is_success
+        old = {"job_name": "wire", "status": "success", "completed_at": "2026-01-01T00:00:00Z"}
+        await node.client.post("/api/v1/history/import", json={"label": "a", "executions": [old]})
+        assert node.door.history.wait_for(node.door.store.index, 60)
+        await node.depots.move_due_history()
+        assert len((await node.read("/api/v1/executions"))["executions"]) == 3, "not for a day"
+        node.clock.ahead_us += DAY_US
         await node.depots.move_due_history()
         assert (await node.read("/api/v1/depots/old/-/status"))["state"] == "kept"
-        assert [run["id"] for run in (await node.read("/api/v1/executions"))["executions"]] == [
-            held
-        ]
+        assert [
+            run["job_name"] for run in (await node.read("/api/v1/executions"))["executions"]
+        ] == ["disputed", "wire"]
         files = tmp_path / "depot/executions/*/*.parquet"
-        assert {*duckdb.execute(f"SELECT id FROM '{files}'").fetchall()} == {(moved,), (held,)}
+        assert {*duckdb.execute(f"SELECT id FROM '{files}'").fetchall()} > {(moved,), (held,)}
         result = await node.client.post("/api/v1/sql", json={"sql": "FROM runs"})
         notices = [
             result.json()["data"]["notice"],
@@ -307,6 +313,11 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
             (await node.read("/api/v1/cost/summary"))["notice"],
         ]
         assert all("earlier ones are in cold storage" in notice for notice in notices)
+
+        node.door.history.node_retention = Retention(archive=tmp_path / "archive")
+        await node.depots.move_due_history()
+        archived = tmp_path / "archive/executions/*/*.parquet"
+        assert duckdb.execute(f"SELECT id FROM '{archived}'").fetchall() == [(moved,)]
 
 
 async def test_a_deleted_import_also_leaves_cold_storage(tmp_path: Path) -> None:

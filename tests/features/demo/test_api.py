@@ -49,13 +49,13 @@ async def test_demo_jobs_are_disabled_and_labelled_as_synthetic(
 
 
 @pytest.mark.slow
-async def test_cleared_demo_keeps_its_history_and_a_new_demo_gets_its_own(
+async def test_a_cleared_demo_leaves_no_runs_and_a_new_demo_gets_its_own(
     door: Door, client: httpx.AsyncClient
 ) -> None:
     old = (await client.post(f"{DEMO}?history=1d")).json()["data"]["history"]
     cleared = (await client.delete(DEMO)).json()["data"]
-    assert cleared["history"] == "stays"
-    assert await count(door, old["label"]) == 516
+    assert cleared["history"] == "deleted"
+    assert await count(door, old["label"]) == 0
     new = (await client.post(f"{DEMO}?history=1d")).json()["data"]["history"]
     assert new["label"] != old["label"]
     assert new["imported"] == 516

@@ -31,8 +31,8 @@ def contents(door: Door) -> list[Any]:
             ("calendars", {"name": "demo-bank-holidays"}, "calendar demo-bank-holidays"),
             (
                 "queries",
-                {"name": "demo-index-rebuild", "sql": "SELECT 1"},
-                "query demo-index-rebuild",
+                {"name": "mine", "namespace": "demo-shop", "sql": "SELECT 1"},
+                "namespace demo-shop",
             ),
         ],
         quick=2,

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from datetime import datetime, timedelta
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from app.config.load import load_config
 from app.console.navigation import find_pages
-from engine.model.demo import COMPANY_NAMESPACES
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
@@ -137,18 +134,12 @@ def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) 
     assert ERROR_LINE in unescaped_texts(run)
 
 
-def test_removal_leaves_only_what_the_user_made_or_uses(
-    node: Node, console: Pages, tmp_path: Path
-) -> None:
+def test_removal_leaves_only_what_the_user_made_or_uses(node: Node, console: Pages) -> None:
     """Runs last, because it removes the shared demo."""
     mine = {"name": "mine", "schedule": "@yearly", "webhook": {"url": f"{node.url}/echo"}}
     node.request("POST", "/api/v1/jobs", json=mine | {"calendar": "demo-bank-holidays"})
     node.request("POST", "/api/v1/bins", json={"name": "mine", "namespace": "demo-shop"})
     dialog = console.open_part("overview.demo_banner", "confirm_removal")
-    assert "runs are not deleted" in dialog.warning[0].value
-    (tmp_path / "config.yaml").write_text(dialog.code[0].value)
-    rules = load_config(tmp_path / "config.yaml").history.retention.rules
-    assert {rule.namespace for rule in rules} == {*COMPANY_NAMESPACES}
     press(dialog, "Remove")
     assert [job["name"] for job in get(node, "jobs")["jobs"]] == ["mine"]
     kinds = {kind["name"]: kind["total"] for kind in get(node, "kinds")["kinds"] if kind["total"]}
@@ -159,6 +150,7 @@ def test_removal_leaves_only_what_the_user_made_or_uses(
     assert not any(query["name"].startswith("demo-") for query in get(node, "queries")["queries"])
     assert get(node, "templates?q=demo-service-check")["templates"] == []
     assert get(node, "pauses")["pauses"] == []
+    assert get(node, "executions")["executions"] == []
     assert get(node, "incidents?state=open")["total"] == get(node, "findings")["total"] == 0
     assert node.request("DELETE", "/api/v1/demo")["in_use"] == ["calendar demo-bank-holidays"]
     assert "Remove the demo" not in [b.label for b in console.open("overview.overview").button]

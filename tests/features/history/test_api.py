@@ -12,6 +12,9 @@ from app.node import health
 from engine.core.clock import DAY_US, rfc3339
 from engine.history.export import exporter
 from engine.history.export.manifest import FOLDER, live_paths
+from engine.history.retention.policy import Retention
+from engine.history.retention.pruner import Pruner
+from engine.state.messages.imports import PruneHistory
 from tests.kit.door import open_door
 
 pytestmark = pytest.mark.slow
@@ -74,6 +77,39 @@ async def test_prune_applies_a_new_policy_and_shrinks_the_file(door, client):
     assert await count(client) == 11
 
 
+@pytest.mark.parametrize("change", ["creation", "deletion"])
+async def test_an_earlier_request_to_prune_does_not_apply_a_later_change(door, client, change):
+    await import_runs(door, client, "old", 3)
+    assert await count(client) == 3
+    with door.history.exclusive_transaction() as db:
+        db.execute("UPDATE executions SET recorded_at = recorded_at - INTERVAL 5 DAY")
+    pruner = Pruner(door.history, door.clock, lambda: None)  # of a node that is down meanwhile
+    door.history._exporter.stop()
+    if change == "deletion":
+        door.history.node_retention = Retention(days=2)
+        await call(client, "retention_policies", {"name": "default", "keep": "90d"})
+    door.store.apply(PruneHistory())
+    if change == "deletion":
+        await call(client, "retention_policies/default", method="DELETE")
+    else:
+        await call(client, "retention_policies", {"name": "default", "keep": "2d"})
+    assert door.history.wait_for(door.store.index, 60)
+    await asyncio.to_thread(pruner.run_if_due, door.store.index)
+    assert (pruner.handled > 0, door.history.removed) == (True, 0)
+
+
+async def test_a_rule_with_a_pattern_is_refused(client):
+    policy = {"name": "default", "rules": [{"namespace": "pay-*", "keep": "forever"}]}
+    assert "no pattern" in (await client.post("/api/v1/retention_policies", json=policy)).text
+
+
+def test_the_commands_report_their_result(run, tmp_path):
+    (tmp_path / "old.csv").write_text("job,status,completed_at\na,success,2026-01-01T00:00:00Z\n")
+    assert run("import", "history", str(tmp_path / "old.csv"), "--label", "old").exit_code == 0
+    assert "1 run deleted" in run("cluster", "history", "delete-import", "old").output
+    assert "0 rows deleted" in run("cluster", "history", "prune").output
+
+
 def delete_day(path):
     shutil.rmtree(path.parent)
 
@@ -82,12 +118,23 @@ def delete_export(path):
     shutil.rmtree(path.parents[2])
 
 
+def delete_export_and_manifests(path):
+    delete_export(path)
+    shutil.rmtree(path.parents[3] / FOLDER)
+
+
+def damage_manifest(path):
+    (path.parents[3] / FOLDER / "executions.json").write_text("[{")
+
+
 def drop_rows(path):
     duckdb.execute(f"COPY (FROM '{path}' LIMIT 1) TO '{path}.new' (FORMAT parquet)")
     os.replace(f"{path}.new", path)
 
 
-@pytest.mark.parametrize("damage", [delete_day, delete_export, drop_rows])
+@pytest.mark.parametrize(
+    "damage", [delete_day, delete_export, delete_export_and_manifests, damage_manifest, drop_rows]
+)
 async def test_a_damaged_export_fails_queries_until_it_is_rebuilt(
     door, client, monkeypatch, damage
 ):

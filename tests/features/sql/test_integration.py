@@ -77,7 +77,8 @@ def test_a_built_in_query_returns_rows_for_the_demo_history(client: ApiClient, n
     )
     columns = [column["name"] for column in result["columns"]]
     chart = client.queries.read(name)["chart"] or {}
-    assert {chart[key] for key in ("x", "y", "color") if chart.get(key)} <= set(columns)
+    charted = ",".join(chart[key] for key in ("x", "y", "color") if chart.get(key))
+    assert set(charted.split(",")) <= {"", *columns}
 
 
 def test_the_demo_history_is_spread_over_its_days(client: ApiClient) -> None:

@@ -6,12 +6,20 @@ large, so they are not in the development environment.
 
 import fcntl
 import json
+import os
 import subprocess
 import sys
 
 from tests.kit.programs import CACHE, require
 
 PACKAGES = ("chdb==4.6.0", "pyiceberg[sql-sqlite,pyarrow]==0.12.0")
+LOOPBACK_ONLY = {
+    "AWS_EC2_METADATA_DISABLED": "true",
+    "http_proxy": "http://127.0.0.1:9",
+    "https_proxy": "http://127.0.0.1:9",
+    "no_proxy": "127.0.0.1",
+}
+"""Sends a request for any other host to a closed port."""
 
 
 def python():
@@ -31,7 +39,9 @@ def python():
 
 def run(program, folder):
     """Run a Python program there, and return the JSON on its last line of output."""
-    output = subprocess.check_output([python(), "-c", program], cwd=folder, text=True)
+    output = subprocess.check_output(
+        [python(), "-c", program], cwd=folder, env=os.environ | LOOPBACK_ONLY, text=True
+    )
     return json.loads(output.splitlines()[-1])
 
 

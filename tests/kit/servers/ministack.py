@@ -77,12 +77,12 @@ class Ministack(Server):
         self.client("iam").create_role(RoleName=ROLE, AssumeRolePolicyDocument=trust)
         return self
 
-    def client(self, service: str) -> Any:
+    def client(self, service: str, region: str = REGION) -> Any:
         """Return a boto3 client for a service."""
         return boto3.client(
             service,
             endpoint_url=f"http://127.0.0.1:{self.port}",
-            region_name=REGION,
+            region_name=region,
             aws_access_key_id=KEY,
             aws_secret_access_key=SECRET,
         )

@@ -147,8 +147,12 @@ def _range(match: re.Match[str], now: datetime) -> list[Part]:
 
 
 def _hours(start: time, end: time) -> list[Part]:
-    tests = [f"{{local}}::TIME >= '{start:%H:%M}'"] if start != time() or start == end else []
-    tests += [f"{{local}}::TIME < '{end:%H:%M}'"] if end != time() else []
+    tests = (
+        [f"{{local}}::TIMESTAMP::TIME >= '{start:%H:%M}'"]
+        if start != time() or start == end
+        else []
+    )
+    tests += [f"{{local}}::TIMESTAMP::TIME < '{end:%H:%M}'"] if end != time() else []
     sql = " AND ".join(tests) if start < end else f"({' OR '.join(tests)})"
     words = f"{{verb}} between {start:%H:%M} and {end:%H:%M}"
     return [Part(Kind.CLOCK, "hours", Condition("hours", sql, words), hours=(start, end))]
