@@ -94,7 +94,7 @@ class ReportGenerator:
         self._check_job()
         if definition is not None:
             return self._assemble(name, definition)
-        from app.compat.report_queries import run_named_query  # only extensions need it
+        from app.features.reports.named_queries import run_named_query  # only extensions need it
 
         self.has_rows = True
         return kinds.get(name).write(partial(run_named_query, self), self._parameters)

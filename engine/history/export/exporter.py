@@ -38,7 +38,7 @@ from engine.history.storage.rounds import pause_s
 from engine.history.storage.schema import INJECTIONS, STORED, Table
 
 if TYPE_CHECKING:
-    from engine.history.store import History
+    from engine.history.export.exportable import Exportable
 
 INTERVAL_S: Final = 2.0
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
@@ -67,7 +67,9 @@ class Exporter:
         interval_s: seconds between checks for new rows.
     """
 
-    def __init__(self, history: History, *, clock: Clock, interval_s: float = INTERVAL_S) -> None:
+    def __init__(
+        self, history: Exportable, *, clock: Clock, interval_s: float = INTERVAL_S
+    ) -> None:
         self._history = history
         self._clock = clock
         self._interval_s = interval_s

@@ -26,7 +26,7 @@ from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile
 from engine.history.storage.run_index import run_positions
 from engine.history.storage.run_rows import imported_by
-from engine.history.storage.sqlfiles import sql
+from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
 from engine.model.runs.outcome import outcome_of, reason_of
@@ -488,7 +488,9 @@ def _totals(
     db: duckdb.DuckDBPyConnection, window: dict[str, Instant], job_id: JobId | None
 ) -> Document:
     """Return the figures of the runs that ended in a window, for one job or for all."""
-    result = db.execute(sql("run_totals"), {**window, "job_id": job_id})
+    source = "(FROM {all_runs} WHERE job_id = $job_id)" if job_id else "{runs}"
+    query = expand(sql("run_totals").replace("{source}", source))
+    result = db.execute(query, {**window, "job_id": job_id})
     names = (column[0] for column in result.description)
     totals = dict(zip(names, result.fetchall()[0], strict=True))
     return totals | {name: _percentiles(totals[name]) for name in ("duration_ms", "lateness_ms")}

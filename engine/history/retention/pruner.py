@@ -15,7 +15,7 @@ from engine.history.storage.schema import AUDIT
 from engine.history.storage.sizes import NamespaceSize, sizes_of
 
 if TYPE_CHECKING:
-    from engine.history.store import History
+    from engine.history.export.exportable import Exportable
 
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
 PRUNE_RETRY_US: Final = 20 * SECOND_US
@@ -34,7 +34,7 @@ class Pruner:
         handled: the log entry up to which all requests have been carried out.
     """
 
-    def __init__(self, history: History, clock: Clock, rewrite: Callable[[], None]):
+    def __init__(self, history: Exportable, clock: Clock, rewrite: Callable[[], None]):
         self._history = history
         self._clock = clock
         self._rewrite = rewrite

@@ -1,4 +1,4 @@
--- The figures of the runs that ended in a window: of one job or step, or of all jobs.
+-- The figures of the runs that ended in a window. The source has those of one job or step, or of all jobs.
 SELECT
     count(*) FILTER (is_run) AS runs,
     count(*) FILTER (is_success) AS success,
@@ -15,9 +15,5 @@ SELECT
         'cancelled': count(*) FILTER (status = 'cancelled'),
         'unknown': count(*) FILTER (status = 'unknown')
     } AS counts
-FROM (
-    FROM {runs} WHERE $job_id IS NULL
-    UNION ALL
-    FROM {all_runs} WHERE job_id = $job_id
-)
+FROM {source}
 WHERE completed_at >= make_timestamp($since) AND completed_at <= make_timestamp($until)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Final
 
 if TYPE_CHECKING:
-    from engine.history.store import History
+    from engine.history.export.exportable import Exportable
 
 PASSES_MAX: Final = 3
 _TABLES: Final = """
@@ -17,7 +17,7 @@ SELECT free_blocks / greatest(total_blocks, 1) FROM pragma_database_size() WHERE
 """
 
 
-def compact(history: History) -> None:
+def compact(history: Exportable) -> None:
     """Copy each table into the file's first free blocks, so that DuckDB can cut off the rest.
 
     Readers are not disturbed, but new rows wait while a table is copied.

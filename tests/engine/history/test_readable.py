@@ -11,7 +11,7 @@ from engine.guard.namespace_set import NamespaceSet
 from engine.guard.visibility import Visibility
 from engine.history.readable import VisibleHistory
 from engine.history.storage.profile import week_profile
-from engine.history.storage.sqlfiles import sql
+from engine.history.storage.sqlfiles import expand, sql
 from engine.history.store import History
 from tests.engine.history.events import story
 
@@ -58,7 +58,7 @@ def histories(tmp_path_factory):
 
 def run(cursor, name):
     text = PREFIXES.get(name, "") + "\n" + re.sub("{only_some}|{job_days}", "", sql(name))
-    text = re.sub(r"--.*", "", text)
+    text = re.sub(r"--.*", "", expand(text.replace("{source}", "{runs}")))
     values = {key: VALUES.get(key, 1) for key in re.findall(r"\$([a-z_]+)", text)}
     values |= {key: [] for key in re.findall(r"\$([a-z_]+)::[A-Z]+\[\]", text)}
     cursor.execute(text, values).fetchall()
