@@ -90,7 +90,13 @@ def connected(
             closing(ApiClient(url, api_key, timeout_s=timeout_s, confirmed=confirmed)) as client,
             collect_warnings() as violations,
         ):
+            notices: set[str] = set()
+            client.http.event_hooks["response"].append(
+                lambda response: notices.update(response.headers.get_list("X-Chronos-Notice"))
+            )
             yield client
+        for notice in notices:
+            print_notice(notice)
         for violation in violations:
             print_warning(format_warning(violation))
     except ApiError as error:

@@ -26,9 +26,9 @@ from engine.history.export.exporter import INTERVAL_S, Exporter
 from engine.history.export.files import mark_for_rewrite
 from engine.history.export.jobs import JobsSource
 from engine.history.queries.load import LOAD_HOURS, LOAD_QUARTERS
-from engine.history.retention.cold_archive import LOCAL_SINCE_MARKER
 from engine.history.retention.cold_cache import ColdStorageCache
 from engine.history.retention.policy import NOTHING_HELD, LegalHoldScope, Retention
+from engine.history.retention.window import LOCAL_SINCE_MARKER
 from engine.history.storage import rows as rowing
 from engine.history.storage import transfer
 from engine.history.storage.amend import amend_after_time_reset

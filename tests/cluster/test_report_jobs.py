@@ -65,7 +65,7 @@ def test_a_report_survives_the_node_that_generated_it(tmp_path: Path) -> None:
         assert list_reports_by_page(leader) == list_reports(leader)
         report = list_reports(leader)[0]
         assert report["kind"] == "weekly"
-        assert "runs of" in report["summary"]
+        assert "of the runs succeeded" in report["summary"]
         written = {
             form: body(leader, report["execution_id"], form) for form in ("html", "pdf", "csv")
         }

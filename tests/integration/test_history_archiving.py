@@ -132,6 +132,7 @@ def test_expired_attempts_are_deleted_unless_under_legal_hold(nodes: Make, tmp_p
         2,
         retention_digest(node.retention, held, now, day),
     )
+    assert retention_digest(Retention(days=1), held, now, day) != thinner.judged
     assert not {piece.name for piece in thinner.pieces} & {piece.name for piece in day.pieces}
     assert apply_retention_to_day(node, node.retention, day, NOTHING_HELD, now, going).pieces == ()
 

@@ -123,7 +123,8 @@ async def cost_chargeback(
     """Show a period's cost by group. The groups add up to the total."""
     now = services_of(request).clock.now_us()
     period_costs = await run_in_threadpool(so_far, seen_by(request, namespace), period, zone, now)
-    return fetched(request, chargeback(services_of(request).view, *period_costs, group_by))
+    notice = window_notice(services_of(request).history, period_costs[0].since)
+    return fetched(request, chargeback(services_of(request).view, *period_costs, group_by, notice))
 
 
 @router.get("/prices")

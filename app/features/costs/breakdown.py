@@ -264,7 +264,9 @@ def _reason(reason: JobCostChange, difference: float, unit: int) -> CostReason:
     }
 
 
-def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> ChargebackReport:
+def chargeback(
+    view: View, period: Period, now: Ledger, group_by: str, notice: str
+) -> ChargebackReport:
     """Return the cost of each group. The rounded amounts add up exactly to the total.
 
     Raises:
@@ -299,6 +301,7 @@ def chargeback(view: View, period: Period, now: Ledger, group_by: str) -> Charge
     entries.sort(key=lambda entry: -entry["cost"])
     return {
         **_period_fields(period, now),
+        "notice": notice,
         "group_by": group_by,
         "total_cost": in_dollars([now.total], unit)[0],
         "entries": entries,

@@ -68,9 +68,9 @@ class CostSummary(CostSpan):
     unpriced_jobs: int
     """Number of jobs that ran but have no price (`rate`) defined."""
     unpriced_executions: int
+    """Number of runs of jobs that have no price (`rate`) defined."""
     notice: NotRequired[Annotated[str, Field(default="")]]
     """A warning if runs of this period or the previous one are only in cold storage."""
-    """Number of runs of jobs that have no price (`rate`) defined."""
 
 
 class ExecutionCost(ResponseModel):
@@ -164,6 +164,8 @@ class ChargebackReport(CostSpan):
     group_by: str
     total_cost: float
     entries: list[ChargebackEntry]
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs that the result should cover are only in cold storage."""
 
 
 class PublishedPrice(ResponseModel):

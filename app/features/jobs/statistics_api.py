@@ -19,6 +19,7 @@ from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour
 from engine.core.clock import rfc3339
 from engine.history.queries.history import Queries
+from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, SampleMoments
 from engine.model.jobs.job import Job
 
@@ -34,6 +35,7 @@ async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
     """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
     services = services_of(request)
     document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
+    document["notice"] = window_notice(services.history)
     return fetched(request, document)
 
 

@@ -2,6 +2,10 @@
 
 from __future__ import annotations
 
+from typing import Annotated, NotRequired
+
+from pydantic import Field
+
 from app.api.envelope import ResponseModel
 
 
@@ -63,6 +67,8 @@ class JobStatistics(ResponseModel):
     """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
 
     job_id: str
+    notice: NotRequired[Annotated[str, Field(default="")]]
+    """A warning if runs that the result should cover are only in cold storage."""
     timezone: str
     runs: int
     failed: int

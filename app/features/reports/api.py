@@ -31,12 +31,14 @@ from app.features.reports.scheduled import record_of
 from app.features.reports.schemas import ReportDocument, ReportKinds, WrittenReports
 from app.features.reports.wiring import reporter
 from app.features.sql.freshness import wait_for_export
+from app.features.sql.streaming import NOTICE_HEADER
 from app.node.worker_tasks import RenderedReport
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written
+from engine.history.retention.window import window_notice
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
 
@@ -221,7 +223,10 @@ async def _render_report(
     if form == "json":
         return answer(msgspec.to_builtins(report))
     rendered = await run_in_threadpool(services.context.get(reporter).draw, report, form, table)
-    return report_file(rendered, kind, parameters.until_us)
+    response = report_file(rendered, kind, parameters.until_us)
+    if notice := window_notice(services.history, parameters.previous_us):
+        response.headers[NOTICE_HEADER] = notice
+    return response
 
 
 def report_file(written: RenderedReport, kind: str, until_us: Instant) -> Reply[Any]:

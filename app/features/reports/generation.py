@@ -58,7 +58,7 @@ class ReportGenerator:
         unreadable: tables that are an error to read, because they would appear empty.
 
     Attributes:
-        has_rows: whether any query returned a row, apart from headline figures.
+        has_rows: whether any query returned a row, apart from figures and built-in charts.
     """
 
     def __init__(
@@ -75,7 +75,7 @@ class ReportGenerator:
         self._seconds_max = seconds_max
         self._deadline = time.monotonic() + seconds_max
         self._unreadable = unreadable
-        self._has_steps = False
+        self._job_id, self._has_steps = "", False
         self.has_rows = False
 
     def generate(self, name: str, definition: Definition | None, shows_us: Instant = 0) -> Report:
@@ -107,7 +107,7 @@ class ReportGenerator:
         period = (parameters.previous_us, parameters.until_us) if query.is_built_in else None
         context = replace(
             query_context(self._services, {"zone": parameters.zone}, period),
-            filters=row_filters(parameters),
+            filters=row_filters(structs.replace(parameters, job=self._job_id or parameters.job)),
             has_steps=self._has_steps,
             is_report=True,
             is_trusted=query.is_built_in,
@@ -155,7 +155,8 @@ class ReportGenerator:
                 if part.show == "figures":
                     figures += result_figures(result, query.spec.columns)
                     continue
-                self.has_rows |= bool(result.rows)
+                is_backdrop = query.is_built_in and part.show == "chart"  # it has a row per day
+                self.has_rows |= bool(result.rows) and not is_backdrop
                 section = _section(part, query, table_name, result, has_all_rows=self._has_all_rows)
             if sections and sections[-1].title == section.title:
                 section = sections.pop().joined(section)
@@ -173,12 +174,13 @@ class ReportGenerator:
         )
 
     def _check_job(self) -> None:
-        """Refuse a filter on a job that neither exists nor has ever run."""
+        """Look up the job to filter by, so that its former names count too, or refuse it."""
         if not (ref := self._parameters.job):
             return
         with self._services.history.cursor() as db:
             job = self._services.view.job(ref)
             row = (job.id,) if job else db.execute(_JOB_IN_HISTORY, [ref]).fetchone()
+        self._job_id = job.id if job else ""
         self._has_steps = is_step(row[0] if row else find_job(self._services, ref).id)
 
     def _wait_for_export(self, shows_us: Instant) -> int:

@@ -1585,6 +1585,8 @@ class ChargebackReport(TypedDict):
     group_by: str
     total_cost: float
     entries: list[ChargebackEntry]
+    notice: NotRequired[str]
+    """A warning if runs that the result should cover are only in cold storage."""
 
 
 class Chat(TypedDict):
@@ -2354,6 +2356,7 @@ class CostSummary(TypedDict):
     unpriced_jobs: int
     """Number of jobs that ran but have no price (`rate`) defined."""
     unpriced_executions: int
+    """Number of runs of jobs that have no price (`rate`) defined."""
     notice: NotRequired[str]
     """A warning if runs of this period or the previous one are only in cold storage."""
 
@@ -4577,6 +4580,8 @@ class JobStatistics(TypedDict):
     """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
 
     job_id: str
+    notice: NotRequired[str]
+    """A warning if runs that the result should cover are only in cold storage."""
     timezone: str
     runs: int
     failed: int

@@ -20,6 +20,7 @@ from engine.history.export.segments import segment_path
 from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.expiry import bind_condition, held_runs
 from engine.history.retention.policy import archive_expired_rows
+from engine.history.retention.window import LOCAL_SINCE_MARKER
 from engine.history.storage.memory_limits import parquet_options, rows_that_fit
 from engine.history.storage.run_rows import imported_by
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
@@ -32,7 +33,6 @@ MOVED_DAY_PREFIX: Final = "moved "
 """Prefix of the marker in the `derived` table for a day whose attempts are in cold storage."""
 ARCHIVED_DAY_PREFIX: Final = "archived "
 """Prefix of the marker for a day whose attempts this node has written to its `archive`."""
-LOCAL_SINCE_MARKER: Final = "local since"
 TABLES: Final = (EXECUTIONS, ATTEMPTS)
 """The tables written to cold storage. Runs also stay on the nodes, unless a window is set."""
 ROWS_MAX: Final = 200_000

@@ -22,7 +22,7 @@ FOREVER_US: Final = 1 << 60
 
 
 def retention_digest(retention: Retention, held: LegalHoldScope, now_us: Instant, day: Day) -> str:
-    """Return a hash of the legal holds and of the retention rules that expire a day.
+    """Return a hash of the legal holds, the retention rules, and which of them expire a day.
 
     Return "" if no rule expires it. While the hash stays the same, nothing more of that day can be
     deleted.
@@ -38,7 +38,9 @@ def retention_digest(retention: Retention, held: LegalHoldScope, now_us: Instant
         for deletion in retention.deletions
         if deletion.since_us < day.end_us <= deletion.until_us + DAY_US
     ]
-    return sha256(repr((rules, sorted(held.entries))).encode()).hexdigest()[:16] if rules else ""
+    exceptions = [rule.job or rule.namespace for rule in retention.rules]
+    state = (rules, exceptions, sorted(held.entries))
+    return sha256(repr(state).encode()).hexdigest()[:16] if rules else ""
 
 
 def apply_retention_to_day(

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 
 if TYPE_CHECKING:
     from engine.history.readable import Readable
+
+LOCAL_SINCE_MARKER: Final = "local since"
+"""Marker in the `derived` table for the time from which this node has all runs."""
 
 
 def window_notice(history: Readable, since_us: Instant = 0) -> str:

@@ -86,6 +86,9 @@ def _paths(route: Route, team: Team) -> Iterator[str]:
         values["ref"] = [team.name]
     elif collection in ("users", "keys"):
         values["ref"] = values["name"] = [f"{team.name}-operator"]
+    elif collection == "queries":
+        values["ref"] = [f"{team.name}/{team.name}-known"]
+        values["name"] += values["ref"]
     elif kind := _KINDS.get(collection):
         values["ref"] = values["name"] if kind.is_global else [by_name]
     names = _PARAMETER.findall(path)

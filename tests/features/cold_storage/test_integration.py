@@ -309,6 +309,11 @@ async def test_nodes_keep_a_window_and_results_say_so(tmp_path: Path) -> None:
             result.json()["data"]["notice"],
             (await node.client.get("/api/v1/sql/tables/runs.csv")).headers["X-Chronos-Notice"],
             (await node.read("/api/v1/reports/failures"))["summary"],
+            (await node.client.get("/api/v1/reports/failures?format=csv")).headers[
+                "X-Chronos-Notice"
+            ],
+            (await node.read("/api/v1/jobs/default/nightly/statistics"))["notice"],
+            (await node.read("/api/v1/cost/chargeback"))["notice"],
             (await node.read("/api/v1/overview"))["notice"],
             (await node.read("/api/v1/cost/summary"))["notice"],
         ]

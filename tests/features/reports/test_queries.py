@@ -73,3 +73,12 @@ async def test_a_team_cannot_replace_a_built_in_query_for_others(api):
     await api("apply", {"documents": [mine]})
     assert (await api("queries/slowest-jobs"))["built_in"]
     assert (await api("queries/web/slowest-jobs"))["sql"] == "SELECT 1"
+
+
+async def test_a_report_on_a_job_includes_the_runs_under_its_former_name(api, client):
+    job = {"name": "old", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
+    identity = (await api("jobs", job))["id"]
+    run = {"job_id": identity, "status": "failed", "completed_at": api.noon(1)}
+    await api("history/import", {"label": "renamed", "executions": [run]})
+    assert (await client.patch(f"/api/v1/jobs/{identity}", json={"name": "new"})).is_success
+    assert (await api("reports/failures", job="default/new"))["figures"][0]["value"] == 1

@@ -121,6 +121,7 @@ async def test_a_query_alerts_only_if_it_has_rows(node, mail):
     await node.post("queries", {"name": "failed", "namespace": "shop", "sql": FAILED})
     alert = {"kind": "shop/failed", "namespace": "shop", "channel": "boss", "format": "xlsx"}
     quiet = await node.run(alert | {"only_if_rows": True, "span": "1h"})
+    await node.run(alert | {"kind": "failures", "only_if_rows": True, "span": "1h"})
     assert (quiet.outcome, mail) == (AttemptOutcome.SUCCESS, [])
     await node.run(alert | {"only_if_rows": True, "span": "48h"})
     book = openpyxl.load_workbook(io.BytesIO(parts_of(mail)[1].get_payload(decode=True)))
