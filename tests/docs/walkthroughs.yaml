@@ -92,6 +92,7 @@ monitoring/replay:
   replace: {exe_...: $(last 'exe_\w+'), exe_1f3a: $(last 'exe_\w+')}
   stdin: {run replay step: c}
 monitoring/reports:
+  files: {"kind: query": report.yaml}
   before: {report written: run default/weekly-payments}
   replace: {EXECUTION: $(last 'exe_\w+')}
 monitoring/run-history:
@@ -100,7 +101,7 @@ monitoring/search:
   settings: {search: {model: ""}}
 monitoring/sql:
   setup: job default/nightly && run default/nightly
-  files: {"name: slow-nights": slow-nights.yaml}
+  files: {"kind: query": slow-nights.yaml}
 
 operations/backup-and-restore:
   setup: curl -fsS -X PUT "$S3/company-backups"
@@ -133,7 +134,7 @@ operations/retention:
   setup: |
     curl -fsS -X PUT "$S3/company-history"
     chronosctl config connection set s3 --url "$S3" --auth aws --username key --scope eu-central-1/s3 --password <<< "$PASSWORD"
-  files: {"kind: depot": depot.yaml}
+  files: {"kind: depot": depot.yaml, "kind: retention": retention.yaml}
 operations/troubleshooting:
   setup: job default/nightly-backup
 

@@ -30,7 +30,6 @@ from app.node.services import Services
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.ids import Instant
 from engine.history.export.exporter import export_progress
 from engine.history.retention.window import window_notice
 from engine.model.kinds.report import ROWS_MAX, ReportPart
@@ -78,8 +77,8 @@ class ReportGenerator:
         self._job_id, self._has_steps = "", False
         self.has_rows = False
 
-    def generate(self, name: str, definition: Definition | None, shows_us: Instant = 0) -> Report:
-        """Return a report, once the export has the runs that ended before `shows_us`.
+    def generate(self, name: str, definition: Definition | None) -> Report:
+        """Return a report, once the export has the log entry `upto` of its parameters.
 
         Without a definition, the name is that of an extension's report.
 
@@ -90,7 +89,7 @@ class ReportGenerator:
         if definition is None and name not in kinds.names():
             names = ", ".join(report["kind"] for report in list_definitions(self._services.view))
             raise not_found("report", name, f"one of {names}, or a saved query as namespace/name")
-        self._parameters = structs.replace(self._parameters, upto=self._wait_for_export(shows_us))
+        self._parameters = structs.replace(self._parameters, upto=self._wait_for_export())
         self._check_job()
         if definition is not None:
             return self._assemble(name, definition)
@@ -183,12 +182,12 @@ class ReportGenerator:
         self._job_id = job.id if job else ""
         self._has_steps = is_step(row[0] if row else find_job(self._services, ref).id)
 
-    def _wait_for_export(self, shows_us: Instant) -> int:
+    def _wait_for_export(self) -> int:
         """Wait until the export covers the report, and return the last log entry to include."""
         end, upto = time.monotonic() + CATCH_UP_TIMEOUT_S, self._parameters.upto
         while True:
-            index, as_of_us = export_progress(self._services.context.export_dir)
-            if index >= (upto or 0) and as_of_us >= shows_us:
+            index, _ = export_progress(self._services.context.export_dir)
+            if index >= (upto or 0):
                 return upto or index
             if time.monotonic() > min(end, self._deadline):
                 reason = f"the history of this node has only reached entry {index}"

@@ -23,7 +23,7 @@ from app.features.reports.wiring import reporter
 from app.node.api_services import create_services
 from app.node.context import NodeContext
 from engine.core.clock import DAY_US, rfc3339
-from engine.core.errors import ChronosError
+from engine.core.errors import ChronosError, InvalidDocument
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request
 from engine.guard.access import Access, Grant
@@ -98,6 +98,9 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     parameters = parameters_of(
         order, job.spec.timezone, request.execution.scheduled_us, whole_days=whole_days
     )
+    parameters = msgspec.structs.replace(parameters, upto=node.view.applied_index)
+    # All viewers of the job's namespace read the run's summary and error, which may quote any row.
+    is_shareable = order.scope == job.namespace or node.config.auth.trusts_everyone
     namespaces = NamespaceSet(frozenset({order.scope})) if order.scope else EVERYWHERE
     services = ServiceScopes(node.get(create_services)).scoped_to(
         Access([Grant(PERMISSIONS, namespaces)])
@@ -105,7 +108,12 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     generator = ReportGenerator(
         services, parameters, order.format, seconds_left(), (AUDIT.name, RESOURCE_VERSIONS.name)
     )
-    report = generator.generate(order.kind, definition, shows_us=started_us)
+    try:
+        report = generator.generate(order.kind, definition)
+    except InvalidDocument as error:
+        if is_shareable or all(problem.field != "sql" for problem in error.problems):
+            raise
+        raise ChronosError(f"a query failed; generate {order.kind} on demand to see why") from None
     is_sent = bool(channel) and (generator.has_rows or not order.only_if_rows)
     if is_sent:
         rendered = node.get(reporter).draw(report, order.format, seconds_max=seconds_left())
@@ -115,11 +123,9 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             rendered.data,
         )
         node.get(sender).send_to_channel(channel, _message(node, request, report, file))
-    # All viewers of the job's namespace read the record, and a user's query may return anything.
-    is_shareable = order.scope == job.namespace or not (definition and definition.resources)
     record = ReportRecord(
         kind=order.kind,
-        asked=msgspec.structs.replace(parameters, upto=report.upto),
+        asked=parameters,
         title=report.title[:100],
         summary=report.summary[:SUMMARY_MAX] if is_shareable else "",
         sent_to=channel.partition("/")[2] if is_sent else "",

@@ -140,10 +140,8 @@ def delete_local_runs(history: History, day: Day) -> None:
     values = held.values | {"day": day.day}
     with history.cursor() as db:
         has_any = db.execute(*bind_condition(any_run, values)).fetchone()
-        if day.end_us > history.cold_storage.local_since_us:
-            db.execute("INSERT INTO derived VALUES (?, ?)", [LOCAL_SINCE_MARKER, day.end_us])
-            history.cold_storage.local_since_us = day.end_us
     if not has_any:
+        _advance_window(history, day)
         return
     with history.cold_storage.local_copies([day], 0, 1 << 60, EXECUTIONS, patience_s=None) as paths:
         condition = bind_condition(
@@ -155,7 +153,16 @@ def delete_local_runs(history: History, day: Day) -> None:
                     db, history.export_dir, EXECUTIONS, day.day, *condition, archive
                 )
         statement = f"DELETE FROM executions WHERE {condition.sql}"  # noqa: S608  # trusted SQL
+        _advance_window(history, day)
         history.remove([(statement, condition.values)], [(EXECUTIONS.name, day.day)])
+
+
+def _advance_window(history: History, day: Day) -> None:
+    """Record that this node may lack runs up to the end of a day."""
+    if day.end_us > history.cold_storage.local_since_us:
+        with history.cursor() as db:
+            db.execute("INSERT INTO derived VALUES (?, ?)", [LOCAL_SINCE_MARKER, day.end_us])
+        history.cold_storage.local_since_us = day.end_us
 
 
 def _day_summary(db: duckdb.DuckDBPyConnection, day: str) -> tuple[int, str, int]:

@@ -141,12 +141,10 @@ async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, 
     await node.post("queries", {"name": "log", "namespace": "shop", "sql": "FROM audit"})
     assert "reads audit" in (await node.run({"kind": "shop/log", "namespace": "shop"})).error
 
-    summary = {
-        "sql": "SELECT max(job) AS s, 1 FROM runs",
-        "columns": [{"name": "s", "unit": "summary"}],
-    }
-    await node.post("queries", {"name": "last", "namespace": "shop"} | summary)
-    assert record_of((await node.run({"kind": "shop/last"})).response).summary == ""
+    assert record_of((await node.run({"kind": "failures"})).response).summary == ""
+    cast = "SELECT job::INT FROM runs WHERE namespace = 'secret'"
+    await node.post("queries", {"name": "cast", "namespace": "shop", "sql": cast})
+    assert (await node.run({"kind": "shop/cast"})).error.endswith("on demand to see why")
     assert mail == []
 
 
@@ -161,6 +159,17 @@ async def test_a_missing_report_and_a_late_one_fail_their_attempt(node):
     late = await node.run({"kind": "weekly"}, timeout="2s")
     assert (late.outcome, late.execution_id != cancelled) == (AttemptOutcome.TIMEOUT, True)
     assert node.results == []
+
+
+@pytest.mark.slow
+async def test_a_report_has_the_runs_that_were_recorded_just_before_it(node):
+    await node.post("queries", {"name": "failed", "namespace": "shop", "sql": FAILED})
+    ended = rfc3339(node.door.clock.now_us() - 1)
+    run = {"namespace": "shop", "job_name": "a", "status": "failed", "completed_at": ended}
+    for count in (3, 4, 5):
+        await node.post("history/import", {"label": f"new-{count}", "executions": [run]})
+        result = await node.run({"kind": "shop/failed", "namespace": "shop"})
+        assert record_of(result.response).summary == f"Failed: {count} rows."
 
 
 def test_a_week_has_whole_days_across_a_clock_change():
