@@ -183,7 +183,7 @@ def test_failure_links_to_a_fix_and_a_question_becomes_sql(
     page.goto(f"{console}/sql")
     idle(page)
     fill(page, "Ask in your own words", "which jobs failed today?")
-    expect(page.get_by_label("Query", exact=True)).to_contain_text("status = 'failed'")
+    expect(page.get_by_label("Query", exact=True)).to_contain_text("is_failure")
     page.get_by_role("button", name=re.compile(r"\bRun\b")).click()
     expect(page.get_by_text("Result", exact=True)).to_be_visible()
 
