@@ -100,7 +100,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     )
     parameters = msgspec.structs.replace(parameters, upto=node.view.applied_index)
     # All viewers of the job's namespace read the run's summary and error, which may quote any row.
-    is_shareable = order.scope == job.namespace or node.config.auth.trusts_everyone
+    is_shareable = order.scope == job.namespace or node.config.auth.type == "none"
     namespaces = NamespaceSet(frozenset({order.scope})) if order.scope else EVERYWHERE
     services = ServiceScopes(node.get(create_services)).scoped_to(
         Access([Grant(PERMISSIONS, namespaces)])
