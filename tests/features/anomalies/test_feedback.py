@@ -94,7 +94,7 @@ async def test_sensitivity_and_feedback_apply_to_imported_runs(
     door: Door, client: httpx.AsyncClient, tmp_path: Path
 ) -> None:
     job_id = (await client.post("/api/v1/jobs", json=JOB)).json()["data"]["id"]
-    leader = Leader(tmp_path / "leader")
+    leader = Leader(tmp_path / "leader" / "export")
 
     def import_runs(numbers: range, slow: dict[int, float]) -> list[Finding]:
         rows = imported(job_id, numbers)

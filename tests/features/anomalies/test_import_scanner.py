@@ -45,7 +45,7 @@ class Leader:
     """Runs rounds of detection and records their anomalies, as the leader does."""
 
     def __init__(self, folder: Path):
-        folder.mkdir(exist_ok=True)
+        folder.mkdir(parents=True, exist_ok=True)
         self.history = ExportedHistory(folder)
         self.now_us = NOW_US
         self.directory = DIRECTORY
@@ -147,7 +147,7 @@ def test_the_past_of_a_cluster_job_raises_no_alerts(tmp_path: Path) -> None:
 async def test_only_anomalies_that_were_open_publish_an_event_when_they_end(
     door: Door, tmp_path: Path
 ) -> None:
-    leader = Leader(tmp_path / "leader")
+    leader = Leader(tmp_path / "leader" / "export")
     for numbers in (range(500), range(500, 1000)):
         leader.history.export("executions", imported(OLD, numbers, slow=(50, 499, 500)))
         door.store.apply(RecordFindings(findings=tuple(leader.finish())))
