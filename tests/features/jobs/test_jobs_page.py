@@ -167,7 +167,7 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
         assert_rendered(node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", **params))
     fires = node.client.jobs.next_fires(job) | {"past": [AT]}  # a new job has none
     with node.overriding("GET", f"jobs/{job}/next", answer(fires)):
-        app = node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", why_at="at noon")
+        app = node.pages.open("jobs.job", id=job, job_tab="Troubleshoot", why_at="after lunch")
     assert "is not a time" in texts(app)
     assert app.selectbox(key="why_at").options[-1] == "2026-11-25 14:30:00"
     times = [sent.query_params.get("at") for sent in node.requests("GET", f"jobs/{job}/why")]
