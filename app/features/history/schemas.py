@@ -6,7 +6,7 @@ from app.api.envelope import ResponseModel
 
 
 class HistoryPruned(ResponseModel):
-    """What pruning did on the responding node. The other nodes prune at the same time."""
+    """The result of pruning on this node. The other nodes prune at the same time."""
 
     finished: bool
     """False if the node is still working. It finishes in the background."""

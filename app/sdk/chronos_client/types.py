@@ -3888,7 +3888,7 @@ class HistoryImported(TypedDict):
 
 
 class HistoryPruned(TypedDict):
-    """What pruning did on the responding node. The other nodes prune at the same time."""
+    """The result of pruning on this node. The other nodes prune at the same time."""
 
     finished: bool
     """False if the node is still working. It finishes in the background."""
@@ -7393,7 +7393,7 @@ class ReportPart(TypedDict):
     parameters: NotRequired[dict[str, str | int | float | bool | None]]
     """Values for the query's parameters."""
     show: NotRequired[Literal["all", "table", "chart", "figures"]]
-    """What to show. `figures` turns the first row into headline figures."""
+    """The display. `figures` turns the first row into headline figures."""
     title: NotRequired[str]
     """The heading that readers see."""
     text: NotRequired[str]

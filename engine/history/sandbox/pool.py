@@ -78,7 +78,7 @@ def _no_rows_available(table: str) -> Iterable[Document]:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class QueryContext:
-    """What a query's tables contain, besides what its caller may see.
+    """The computed rows, filters and limits with which a query runs.
 
     Attributes:
         compute: returns the rows of a computed table.

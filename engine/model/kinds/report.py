@@ -29,7 +29,7 @@ class ReportPart(Checked):
     ] = Field({})
     show: Annotated[
         Literal["all", "table", "chart", "figures"],
-        Field(description="What to show. `figures` turns the first row into headline figures."),
+        Field(description="The display. `figures` turns the first row into headline figures."),
     ] = "all"
     title: Title = ""
     text: Annotated[Description, Field(description="A paragraph below the title.")] = ""
