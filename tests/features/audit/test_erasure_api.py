@@ -25,7 +25,7 @@ from engine.state.snapshot import encode_state
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import scratch_door
 
-NAME = "zoe"
+NAME = "zoenna"  # too long to occur in a random salt by chance
 JOB = {"name": "backup", "schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/x"}}
 
 
