@@ -1,6 +1,13 @@
-"""Pure functions that format durations and dollar amounts for text and chart axes."""
+"""Pure functions that format durations, amounts and periods for text, reports and chart axes."""
 
 from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime, time, timedelta
+from typing import Final
+from zoneinfo import ZoneInfo
+
+_STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
 
 
 def unit_of(longest_ms: float) -> tuple[int, str]:
@@ -44,3 +51,52 @@ def dollars(amount: float, *, signed: bool = False) -> str:
     return (
         f"{sign}${integer_part}.{fraction[:2]}{fraction[2:].rstrip('0') if abs(amount) < 1 else ''}"
     )
+
+
+def format_cell(value: str | float | None, unit: str) -> str:
+    """Format a report value for display, according to its unit.
+
+    >>> format_cell(0.9912, "share")
+    '99.12 %'
+    >>> format_cell(90_000, "ms")
+    '1.5 min'
+    >>> format_cell(12345, "count")
+    '12,345'
+    >>> format_cell(None, "ms")
+    '-'
+    """
+    if value is None:
+        return "-"
+    if isinstance(value, str):
+        return value
+    if unit == "exact":
+        rounded = f"{round(value, 3):.15g}" if abs(value) >= 1 else f"{value:.4g}"
+        return str(value) if isinstance(value, int) else rounded
+    if unit == "money":
+        return f"${value:,.2f}" if abs(value) >= 0.01 or not value else f"${value:.4f}"
+    if unit == "share":
+        return f"{value * 100:.2f} %"
+    if unit == "count":
+        return f"{value:,.0f}"
+    if unit == "ms":
+        for size, name in _STEPS:
+            if abs(value) >= size:
+                return f"{value / size:.1f} {name}"
+        return f"{value:.0f} ms"
+    return f"{value:,.2f}"
+
+
+def report_scope(since: str, until: str, zone: str, filters: Mapping[str, str]) -> str:
+    """Describe the period and the filters of a report. Its times are in RFC 3339, or empty."""
+    suffix = "".join(f" · {name} {value}" for name, value in filters.items())
+    if since:
+        start, end = (datetime.fromisoformat(t).astimezone(ZoneInfo(zone)) for t in (since, until))
+        is_whole = start.time() == end.time() == time()
+        texts = (
+            f"{at:%a} {at.day} {at:%b %Y}" + ("" if is_whole else f" {at:%H:%M}")
+            for at in (start, end - timedelta(days=is_whole))
+        )
+        return f"{' to '.join(texts)}, {zone}{suffix}"
+    if until:
+        return f"The run history as of {until[:19].replace('T', ' ')} UTC{suffix}"
+    return f"The node has not exported any history yet{suffix}"

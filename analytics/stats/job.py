@@ -9,8 +9,8 @@ from typing import Final
 
 import numpy as np
 
+from analytics.charts.units import format_cell
 from analytics.models.runs import Runs
-from analytics.reports.wording import format_cell
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend, trend
 from analytics.stats.windows import rolling_rate

@@ -8,14 +8,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 from zoneinfo import ZoneInfo
 
-import msgspec
 import orjson
 import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
-from analytics.reports.document import Report
-from analytics.reports.wording import format_cell, scope_text
+from analytics.charts.units import format_cell, report_scope
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
@@ -272,7 +270,8 @@ def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
 
 def _preview(document: types.ReportDocument) -> None:
     with card(document["title"], "", key="report"):
-        st.caption(plain(scope_text(msgspec.convert(document, Report))))
+        period = document["since"], document["until"], document["zone"]
+        st.caption(plain(report_scope(*period, document["filters"])))
         st.markdown(plain(document["summary"]))
         columns = st.columns(len(document["figures"])) if document["figures"] else []
         for column, figure in zip(columns, document["figures"], strict=True):
@@ -281,7 +280,8 @@ def _preview(document: types.ReportDocument) -> None:
                     plain(figure["title"]), plain(format_cell(figure["value"], figure["unit"]))
                 )
                 st.caption(plain(figure["note"]))
-    for number, section in enumerate(document["sections"]):
+    sections = sorted(document["sections"], key=lambda section: not section.get("leading"))
+    for number, section in enumerate(sections):
         with card(section["title"], "", key=f"report_section_{number}"):
             for text in section["prose"]:
                 st.markdown(plain(text))

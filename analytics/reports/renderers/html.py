@@ -5,9 +5,10 @@ from __future__ import annotations
 from html import escape
 from typing import Final
 
+from analytics.charts.units import format_cell
 from analytics.reports.document import Figure, Report, Section, Table
 from analytics.reports.renderers.drawing import ChartAssets, chart_assets, chart_html
-from analytics.reports.wording import empty_table_text, format_cell, scope_text
+from analytics.reports.wording import empty_table_text, scope_text
 
 POLICY: Final = "default-src 'none'; style-src 'unsafe-inline'; img-src data: blob:"
 """Content-Security-Policy that blocks all loading, because reports contain untrusted text.

@@ -23,6 +23,7 @@ from reportlab.platypus import (
 )
 from reportlab.platypus import Table as Grid
 
+from analytics.charts.units import format_cell
 from analytics.reports.document import Report, Section, Table
 from analytics.reports.renderers.pdf_chart import GREY, RULE, chart_drawing
 from analytics.reports.renderers.pdf_text import (
@@ -34,7 +35,7 @@ from analytics.reports.renderers.pdf_text import (
     markup,
     register_fonts,
 )
-from analytics.reports.wording import empty_table_text, format_cell, scope_text
+from analytics.reports.wording import empty_table_text, scope_text
 
 CONTENT_WIDTH: Final = A4[0] - 36 * mm
 COLUMNS_MAX: Final = 10

@@ -11,9 +11,9 @@ from reportlab.graphics.shapes import Circle, Drawing, Group, Line, Polygon, Pol
 from reportlab.lib import colors
 from reportlab.pdfbase.pdfmetrics import stringWidth
 
+from analytics.charts.units import format_cell
 from analytics.reports.document import Chart
 from analytics.reports.renderers.pdf_text import REGULAR, font_runs
-from analytics.reports.wording import format_cell
 
 GREY: Final = colors.HexColor("#5b6678")
 RULE: Final = colors.HexColor("#e2e6ee")

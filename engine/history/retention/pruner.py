@@ -10,12 +10,11 @@ from engine.core.containment import report_item_failure, report_item_success
 from engine.core.errors import NotReady
 from engine.history.retention.policy import ClockStability, Retention, prune
 from engine.history.retention.requests import NO_REQUEST, Deletion, latest_requests, read_deletions
-from engine.history.storage.compaction import compact
 from engine.history.storage.schema import AUDIT
-from engine.history.storage.sizes import NamespaceSize, sizes_of
 
 if TYPE_CHECKING:
     from engine.history.export.exportable import Exportable
+    from engine.history.storage.sizes import NamespaceSize
 
 PRUNE_EVERY_US: Final = 3600 * SECOND_US
 PRUNE_RETRY_US: Final = 20 * SECOND_US
@@ -94,6 +93,8 @@ class Pruner:
             if is_meant or (retention.applies_at(now) and self._stability.check_stable(now)):
                 self.prune(upto)
         if is_requested:
+            from engine.history.storage.compaction import compact  # not at start-up
+
             compact(history)
 
     def _read_requests(self, upto: int) -> None:
@@ -109,6 +110,8 @@ class Pruner:
 
     def _measure(self) -> dict[str, NamespaceSize]:
         """Measure the size of the stored text of each namespace that has a history quota."""
+        from engine.history.storage.sizes import sizes_of  # not at start-up
+
         with self._history.cursor() as cursor:
             sizes = sizes_of(cursor, self._history.bytes_max())
         self._history.sizes = {name: size.bytes for name, size in sizes.items()}
