@@ -16,7 +16,12 @@ from app.features.assistant.schedule_changes import change_schedule
 from app.features.assistant.schedule_grammar.scanner import scan
 from app.features.assistant.schedule_grammar.tasks import TARGET
 from app.features.assistant.schedule_grammar.terms import And, Comma, EndDate, StartDate, Word
-from app.features.assistant.sentences import Draft, timing_of, with_calendar_rules
+from app.features.assistant.sentences import (
+    Draft,
+    timing_of,
+    with_calendar_rules,
+    with_checked_choices,
+)
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
@@ -58,8 +63,13 @@ class ChangeRequest(NamedTuple):
 
     namespace: str
     name: str
-    options: JobOptions
+    text: str
     can_set_dates: bool
+
+    @property
+    def options(self) -> JobOptions:
+        """The job fields that the text sets, and the rest of the text."""
+        return extract_job_options(self.text)
 
 
 def change_request(sentence: str, namespace: str) -> ChangeRequest | None:
@@ -73,14 +83,19 @@ def change_request(sentence: str, namespace: str) -> ChangeRequest | None:
     if not match:
         return None
     field = "" if match["field"].lower() == "schedule" else match["field"]
-    options = extract_job_options(field + sentence[match.end() :])
+    text = field + sentence[match.end() :]
     written, _, name = match["job"].rpartition("/")
-    namespace = written or options.job.get("namespace", namespace)
-    return ChangeRequest(namespace, name, options, bool(_CHANGE_TO.match(sentence)))
+    namespace = written or extract_job_options(text).job.get("namespace", namespace)
+    return ChangeRequest(namespace, name, text, bool(_CHANGE_TO.match(sentence)))
 
 
 def draft_change(view: View, request: ChangeRequest, now: Instant) -> Draft:
     """Draft the fields that a sentence changes, or ask a question. Nothing is saved."""
+    return with_checked_choices(lambda reply: _draft_change(view, request, reply, now))
+
+
+def _draft_change(view: View, request: ChangeRequest, reply: str, now: Instant) -> Draft:
+    request = request._replace(text=request.text + reply)
     options, names = request.options, {"name": request.name, "namespace": request.namespace}
     draft = Draft(options.job | names, (), named=True, changes=True, alert=options.alert)
     try:

@@ -3,28 +3,39 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Iterator
+from collections.abc import Collection
+from contextlib import suppress
 from datetime import datetime
+from functools import partial
 from typing import Final
 from zoneinfo import ZoneInfo
 
 from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase
 from app.features.assistant.schedule_grammar.builder import build_schedule
+from app.features.assistant.schedule_grammar.clauses import Clause
 from app.features.assistant.schedule_grammar.scanner import scan
 from app.features.assistant.schedule_grammar.tasks import (
     CONFIRMATION,
     TARGET,
-    Separated,
+    is_part_of_name,
+    name_words,
     require_clear_end,
     separate_task,
 )
 from app.features.assistant.schedule_grammar.terms import (
     And,
+    BusinessHours,
     ClockValues,
     DayPart,
+    Frequency,
     Interval,
+    MonthDays,
+    Months,
+    NthWeekdays,
     Term,
     Time,
+    Weekdays,
+    WindowStart,
     Word,
 )
 from app.features.assistant.schedule_grammar.vocabulary import ARTICLES
@@ -39,6 +50,9 @@ _ADJECTIVE: Final = re.compile(
     r"(?:an? |the )?(hourly|daily|nightly|weekly|monthly|quarterly|yearly|annual"
     r"|morning|evening)"
 )
+_NOT_NOUNS: Final = (TARGET, "to", "for", "run", "please")
+_DAY_PARTS: Final = ("nightly", "morning", "evening")
+_DAILY: Final = Interval(1, "day", text="every day")
 _CONFIRMED: Final = re.compile(rf", *([^\s,]+) {CONFIRMATION}\b", re.IGNORECASE)
 
 
@@ -56,56 +70,75 @@ def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSch
     if re.match(r"[@*\d]", written.schedule) and _is_valid(written, timezone):
         return written
     local_now = datetime.fromtimestamp(now / 1e6, ZoneInfo(find_zone(timezone).name))
-    questions = []
     confirmed = {word.lower() for word in _CONFIRMED.findall(phrase)}
-    for reading in _readings(scan(_CONFIRMED.sub("", phrase)), confirmed):
-        try:
-            parsed = build_schedule(reading.terms, local_now)
-        except UnclearPhrase as unclear:
-            questions.append(unclear)
-            continue
-        if not _is_valid(parsed, timezone):
-            raise UnclearPhrase(
-                f"the text describes the schedule {parsed.schedule}, which never fires",
-                example="on the last day of February at 9am",
-            )
-        return parsed._replace(task=" ".join(reading.task))
-    raise questions[0]
+    parsed = _parse_terms(scan(_CONFIRMED.sub("", phrase)), confirmed, local_now)
+    if not _is_valid(parsed, timezone):
+        raise UnclearPhrase(
+            f"the text describes the schedule {parsed.schedule}, which never fires",
+            example="on the last day of February at 9am",
+        )
+    return parsed
 
 
-def _readings(terms: list[Term], confirmed: Collection[str]) -> Iterator[Separated]:
-    """Yield the ways to divide terms into a schedule and a task, the most likely one first.
+def _parse_terms(terms: list[Term], confirmed: Collection[str], now: datetime) -> ParsedSchedule:
+    """Give each word to either the task or the schedule, and build the schedule.
 
-    In "send the weekly report on Monday at 9am", "weekly" is part of the schedule. In "send the
-    monthly report every day at 9am" it cannot be, and only describes the report.
+    An adjective, as in "the weekly report", can belong to either. It is part of the task if the
+    schedule is the same without it, or if it describes a verb's object and other words say how
+    often the job runs. Otherwise it is part of the schedule.
     """
-    found = [index for index, term in enumerate(terms) if not isinstance(term, Word)]
-    first = found[0] if found else 0
-    adjective = _ADJECTIVE.fullmatch(terms[first].text) if found else None
+
+    def build(schedule: list[Term], task: list[str]) -> ParsedSchedule:
+        return build_schedule(schedule, now)._replace(task=" ".join(task))
+
+    first = next((at for at, term in enumerate(terms) if not isinstance(term, Word)), 0)
+    adjective = _ADJECTIVE.fullmatch(terms[first].text) if terms else None
     stop = first + 1 + (adjective is not None and adjective[1] == "nightly")
-    noun = terms[stop] if adjective and stop < len(terms) else None
-    if not (adjective and isinstance(noun, Word) and _is_noun(noun.text)):
-        yield separate_task(terms, confirmed)
-        return
-    article = [Word(text="the")] if adjective[0] != adjective[1] else []
+    noun = terms[stop] if stop < len(terms) else None
+    if not (adjective and isinstance(noun, Word) and noun.text not in _NOT_NOUNS):
+        return build(*separate_task(terms, confirmed))
+    word, article = adjective[1], [Word(text="the")] if adjective[0] != adjective[1] else []
     if first and not article and terms[first - 1].text not in ARTICLES:  # "the bi weekly report"
         require_clear_end(terms[:first], terms[first:], confirmed)
     rest = [*terms[:first], *article, *terms[stop:]]
     end = next((at for at in range(first, len(rest)) if not isinstance(rest[at], Word)), len(rest))
-    repeated = Interval(1, "day", text="every day")
     opening = [term for term in rest[end : end + 1] if not isinstance(term, And)]
-    task = separate_task([*rest[:end], *opening, repeated], confirmed).task
-    timing = separate_task([*terms[first:stop], *rest[end:]], confirmed)
-    words = [*task[:-1], adjective[1], *task[-1:], *timing.task]
-    yield Separated(timing.terms, words)
-    others = timing.terms[stop - first :]
-    has_time = any(isinstance(term, Time | ClockValues | DayPart) for term in others)
-    if any(term.text.startswith("every ") for term in others) and has_time:
-        yield Separated(others, words)
+    task = separate_task([*rest[:end], *opening, _DAILY], confirmed).task
+    timing, more = separate_task([*terms[first:stop], *rest[end:]], confirmed)
+    others, verb = timing[stop - first :], name_words(terms[:first])
+    in_task = partial(build, others, [*verb, word, *task[len(verb) :], *more])
+    in_schedule = partial(build, timing, [*task, *more])
+    if word in confirmed:
+        return in_task()
+    prefers_task = bool(verb) and _says_how_often(others, needs_time=word in _DAY_PARTS)
+    if verb and word == "hourly" and _may_limit_hourly_runs(others):
+        raise is_part_of_name(word)
+    try:
+        parsed = in_task() if prefers_task else in_schedule()
+    except UnclearPhrase:
+        if prefers_task or _says_how_often(others, needs_time=True):
+            with suppress(UnclearPhrase):
+                return in_schedule() if prefers_task else in_task()
+        raise
+    with suppress(UnclearPhrase):
+        if (named := in_task()).schedule == parsed.schedule:
+            return named
+    return parsed
 
 
-def _is_noun(word: str) -> bool:
-    return word not in (TARGET, "to", "for", "run", "please")
+def _says_how_often(terms: list[Term], *, needs_time: bool) -> bool:
+    repeats = any(isinstance(t, Interval | Frequency) or t.text.startswith("every ") for t in terms)
+    return repeats and (not needs_time or Clause(terms).has(Time, ClockValues, DayPart))
+
+
+def _may_limit_hourly_runs(terms: list[Term]) -> bool:
+    """Return whether terms such as "on weekdays" may be the days of an hourly job, or its runs."""
+    clause = Clause(terms)
+    if clause.has(Time, ClockValues, WindowStart, BusinessHours, Interval, Frequency):
+        return False
+    if weekdays := clause.take(Weekdays):
+        return len(weekdays.values) > 1 or not weekdays.text.startswith("every ")
+    return clause.has(MonthDays, NthWeekdays, Months)
 
 
 def _is_valid(parsed: ParsedSchedule, timezone: str) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Final, NamedTuple
 from urllib.parse import urlsplit
 
@@ -21,6 +22,7 @@ from engine.timing.parse import Timing
 SENTENCE_MAX: Final = 2_000
 _NAME: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _TASK_NAME_MAX: Final = 64
+_FOLLOW_UPS_MAX: Final = 3
 _HOLIDAYS_QUESTION: Final = 'which calendar has the holidays? Add "using calendar NAME"'
 
 
@@ -62,6 +64,35 @@ def draft_from_sentence(sentence: str, timezone: str, now: Instant) -> Draft:
     """
     if len(sentence) > SENTENCE_MAX:
         raise UnclearPhrase(f"describe the job in at most {SENTENCE_MAX:,} characters")
+    return with_checked_choices(lambda reply: _draft_job(sentence + reply, timezone, now))
+
+
+def with_checked_choices(draft_with: Callable[[str], Draft]) -> Draft:
+    """Draft a sentence, and offer only the answers with which the same parser accepts it.
+
+    `draft_with` parses the sentence with a text appended. If no answer leads to a schedule, the
+    question also names what is in the way.
+    """
+
+    def obstacle(text: str, question: str, depth: int) -> str:
+        reply = draft_with(text)
+        if reply.question == question or not (reply.choices or "schedule" in reply.job):
+            return reply.question
+        found = ""
+        for choice in reply.choices if depth else ():
+            if not (found := obstacle(f"{text}, {choice}", reply.question, depth - 1)):
+                break
+        return found
+
+    draft = draft_with("")
+    obstacles = {c: obstacle(f", {c}", draft.question, _FOLLOW_UPS_MAX) for c in draft.choices}
+    choices = tuple(choice for choice, found in obstacles.items() if not found)
+    other = next((found for found in obstacles.values() if found != draft.question), "")
+    question = f"{draft.question} (Also: {other})" if other and not choices else draft.question
+    return draft._replace(question=question, choices=choices)
+
+
+def _draft_job(sentence: str, timezone: str, now: Instant) -> Draft:
     options = extract_job_options(sentence)
     job, rest = options.job, options.rest
     draft, parsed = Draft({}, (), alert=options.alert), ParsedSchedule("")

@@ -303,6 +303,20 @@ def test_the_reading_is_plain_english(question: str, reading: str) -> None:
     assert describe(plan_question(question, NOW, CATALOG)) == reading
 
 
+@pytest.mark.parametrize(
+    ("question", "obstacle"),
+    [
+        ("how much did feed-poll cost last month?", "do not cover costs"),
+        ("success rate per team", 'grouped by "team"'),
+        ("what is the flakiest job?", "flakiness"),
+        ("which jobs are flaky?", "flakiness"),
+    ],
+)
+def test_a_refusal_names_the_obstacle(question: str, obstacle: str) -> None:
+    with pytest.raises(UnclearQuestion, match=obstacle):
+        plan_question(question, NOW, CATALOG)
+
+
 def test_no_reading_has_a_column_name() -> None:
     for question, reference in questions():
         if reference != "?":

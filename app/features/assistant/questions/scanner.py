@@ -27,7 +27,7 @@ from app.features.assistant.questions.patterns import (
     read_elapsed_time,
 )
 from app.features.assistant.questions.spelling import correct_spelling
-from app.features.assistant.questions.vocabulary import FUNCTION_WORDS, PHRASES, REFUSALS
+from app.features.assistant.questions.vocabulary import FUNCTION_WORDS, OBSTACLES, PHRASES, REFUSALS
 from engine.timing.time_ranges import spelled_dates
 
 _END: Final = r"(?:(?<![\w])|(?![\w]|[-/.:]\w))"
@@ -281,6 +281,9 @@ class Scanner:
 
     def _correct_word(self) -> None:
         """Correct the unknown word that starts here and go back to the start, or raise an error."""
+        for pattern, message in OBSTACLES.items():
+            if match := self._match(pattern):
+                raise UnsupportedWords(message.format(*match.groups()))
         start = self._position
         word = self._original[start:].split()[0].rstrip("?!.,;").removesuffix("'s")
         error, correction = self._unknown_word(word), correct_spelling(word.lower())

@@ -305,7 +305,7 @@ PHRASES: Final[dict[str, tuple[Part, ...]]] = {
         Part(Kind.MEASURE, "lateness"),
     ),
     r"most (?:reliable|stable)": (_MOST, _SUCCEEDED, _RATE),
-    r"least (?:reliable|stable)|most unreliable|flakiest": (_LEAST, _SUCCEEDED, _RATE),
+    r"least (?:reliable|stable)|most unreliable": (_LEAST, _SUCCEEDED, _RATE),
     r"top": (Part(Kind.TOP, "most"),),
     r"(?:sort|order|rank)(?:ed)? by|rank(?:ing)?|sort": (Part(Kind.TOP, "sorted"),),
     r"bottom": (Part(Kind.TOP, "least"),),
@@ -343,3 +343,10 @@ REFUSALS: Final = {
     ),
 }
 """Patterns that cannot be answered, and the message for each."""
+
+OBSTACLES: Final = {
+    r"flak(?:y|iest)": 'flakiness is not measured; ask for "flapping jobs" or "most retries"',
+    r"(?:how much .*)?costs?": "questions do not cover costs; use: chronosctl insight cost",
+    r"per (\w+)": 'results cannot be grouped by "{}"; write, for example, "per namespace"',
+}
+"""Messages that replace the one about an unknown word. A language model may still answer."""

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from app.features.assistant.schedule_grammar.terms import (
+    DAY_STEP_MAX,
     Comma,
     Interval,
     MonthDays,
@@ -44,7 +45,7 @@ def _clarified(earlier: Term, reply: Term) -> Term | None:
         case Interval(count, unit, False), Interval(is_step=True):
             return reply if reply == Interval(count, unit, is_step=True) else None
         case Interval(count, "day"), MonthDays() if reply.text.startswith(f"every {count} days"):
-            return reply
+            return reply if count <= DAY_STEP_MAX else None
         case Zone(names), Zone((name,)) if name in names:
             return reply
     return None

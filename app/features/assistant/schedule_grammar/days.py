@@ -58,10 +58,11 @@ def take_days(clause: Clause, start: date | None, *, has_time: bool, is_interval
     weekly = clause.take(Interval, lambda term: term.unit == "week")
     for interval in filter(None, (daily, weekly)):
         if interval.count > 1:
+            can_step = interval is daily and days.is_every_day
             raise UnclearPhrase(
                 f"a cron schedule cannot repeat every {interval.count} {interval.unit}s: on which "
                 "days of the week or month should the job run?",
-                (f"every {interval.count} days of the month",) if interval is daily else (),
+                (f"every {interval.count} days of the month",) if can_step else (),
                 example="on the 1st and 3rd Monday of the month at 9am",
             )
     if daily and (is_single or days.nth_weekdays or len(days.month_days) == 1):

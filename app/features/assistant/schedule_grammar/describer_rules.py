@@ -103,7 +103,7 @@ def _whole_hours(match: re.Match[str]) -> Term:
 
 
 @RULES.add(
-    r"every ([1-9]\d?) days (?:in a|of the) month"
+    r"every ([1-9]|[12]\d|3[01]) days (?:in a|of the) month"
     r"(?:, (?:starting on day (\d\d?)|between day (\d\d?) and (\d\d?)) of the month)?"
 )
 def _stepped_days(match: re.Match[str]) -> Term:

@@ -22,6 +22,7 @@ from app.features.assistant.schedule_grammar.expressions import cron_expressions
 from app.features.assistant.schedule_grammar.interval_rules import interval_of
 from app.features.assistant.schedule_grammar.terms import (
     CLOCK_UNITS,
+    DAY_STEP_MAX,
     UNIT_SECONDS,
     BusinessHours,
     Clock,
@@ -57,7 +58,7 @@ def recurring_schedule(phrase: Clause, start: date | None) -> str:
     frequency = phrase.take(Frequency)
     implied = _implied_by(frequency, phrase) if frequency else []
     terms = [term for term in phrase.terms if not isinstance(term, Comma)]
-    if plain := _plain_interval([*terms, *implied]):
+    if plain := _plain_interval([*terms, *implied], start):
         return plain
     if any(isinstance(term, Weekdays) and term.is_recurring for term in terms):
         phrase.terms = [  # "every weekday at 9am and Saturday at 9am"
@@ -85,12 +86,14 @@ def recurring_schedule(phrase: Clause, start: date | None) -> str:
     return f"{SEPARATOR} ".join(expressions)
 
 
-def _plain_interval(terms: list[Term]) -> str:
+def _plain_interval(terms: list[Term], start: date | None) -> str:
     """Return `@every` for a phrase that is only an interval which cron cannot express."""
     match terms:
         case [Interval(count, unit, is_step=False)] if unit in CLOCK_UNITS:
             if (24 if unit == "hour" else 60) % count:
                 return f"@every {count * UNIT_SECONDS[unit]}s"
+        case [Interval(count, "day")] if count > DAY_STEP_MAX and not start:
+            return f"@every {count}d"
     return ""
 
 

@@ -107,10 +107,20 @@ def require_clear_end(
     if is_time_only and not _is_verb(content):  # the word may name the day
         is_clear = False
     if not is_clear:
-        raise UnknownWords(
-            f'does "{last}" change when the job runs? If so, say it in other words',
-            choices=(f"{last} {CONFIRMATION}",),
-        )
+        raise is_part_of_name(last)
+
+
+def is_part_of_name(word: str) -> UnknownWords:
+    """Return the question about a word that may belong to either the task or the schedule."""
+    return UnknownWords(
+        f'is "{word}" part of the name of the job? If it says when the job runs, use other words',
+        choices=(f"{word} {CONFIRMATION}",),
+    )
+
+
+def name_words(terms: Sequence[Term]) -> list[str]:
+    """Return the words that the start of a task adds to the job's name."""
+    return [word for word in _content(_words(terms)) if word not in vocabulary.LEFT_OUT_OF_NAMES]
 
 
 def _is_verb(words: list[str]) -> bool:
@@ -142,8 +152,14 @@ def _content(words: list[str]) -> list[str]:
 
 
 def _unknown(words: list[str]) -> UnknownWords:
-    text = " ".join(word for word in words if word != TARGET)
-    return unknown_words(text)
+    content = _content(words)
+    if content and _has_verb(words) and (word := next(filter(_may_affect_timing, content), "")):
+        return UnknownWords(
+            f'"{word}" in "{" ".join(content)}" may say when the job runs, so it cannot be part '
+            "of the name; leave it out, or use other words",
+            example="load the sales every day at 5am",
+        )
+    return unknown_words(" ".join(word for word in words if word != TARGET))
 
 
 def unknown_words(text: str) -> UnknownWords:

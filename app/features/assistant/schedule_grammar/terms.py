@@ -7,6 +7,8 @@ from typing import Final, NamedTuple
 
 UNIT_SECONDS: Final = {"second": 1, "minute": 60, "hour": 3_600, "day": 86_400, "week": 604_800}
 CLOCK_UNITS: Final = ("second", "minute", "hour")
+DAY_STEP_MAX: Final = 15
+"""The most days in an interval that fits into a month twice, and so may restart in each month."""
 
 
 class Clock(NamedTuple):

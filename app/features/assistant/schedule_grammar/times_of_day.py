@@ -247,7 +247,7 @@ def _uneven(interval: Interval) -> UnclearPhrase:
     return UnclearPhrase(
         f"every {count} {unit}s does not fit into {larger} evenly; use another interval, or "
         "restart the count each time?",
-        (f"every {count}{suffix} {unit}",) if count < _FIELD_SIZES[unit] else (),
+        (f"every {count}{suffix} {unit}",),
         example=f"every {12 if unit == 'hour' else 30} {unit}s",
     )
 
