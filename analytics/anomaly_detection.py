@@ -1,4 +1,4 @@
-"""Finds a job's current anomalies by selecting and running its detectors."""
+"""Finds a job's current anomalies by running the detectors."""
 
 from __future__ import annotations
 
@@ -11,18 +11,21 @@ from zlib import crc32
 import numpy as np
 
 from analytics import gaps, shared_failures
-from analytics.findings import ANALYST, RUNS_TO_RESOLVE, findings, overlaps
-from analytics.models.detector import DEFAULT_LOOKBACK_RUNS, Signal, detectors, judge, lookback_runs
-from analytics.models.frequency import is_infrequent
-from analytics.models.runs import Runs
-from analytics.models.selection import (
-    CANDIDATES,
+from analytics.feedback import is_same_episode
+from analytics.findings import ANALYST, findings, has_ended, overlaps, resolved
+from analytics.models.detector import (
+    DEFAULT_LOOKBACK_RUNS,
     SUSTAINED_DETECTORS,
-    best_detector,
-    common_detectors,
+    Signal,
+    current_name,
+    detectors,
+    judge,
+    lookback_runs,
 )
+from analytics.models.detectors.duration_outlier import MODEST_RATIO
+from analytics.models.runs import Runs
 from analytics.stats.change_points import AFTER_MIN
-from engine.core.clock import DAY_US, HOUR_US
+from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.model.finding import Finding, FindingState
 
@@ -37,14 +40,8 @@ LASTING_CHANGE_DETECTOR: Final = "lasting_change"
 LEVEL_RUNS: Final = 16
 ACCEPTED_US: Final = 14 * 86_400_000_000
 """After a user accepts a new duration level, this much of its history is the new baseline."""
-SAME_LEVEL_FACTOR: Final = 1.5
-LONG_EPISODE_RUNS: Final = 8
-"""Outliers up to `SAME_LEVEL_FACTOR` times a new level, or this many, are part of it."""
-OUTLIER_DETECTORS: Final = (*CANDIDATES, "surprise", "isolation")
 BASELINE_RUNS: Final = 200
-RECURRENCE_DAYS: Final = 7
-RECURRENCE_FACTOR: Final = 1.25
-"""An outlier is normal if two recent days came within this factor of it at the same hour."""
+"""The oldest runs of a detector's window only show what is normal for the later ones."""
 
 
 def runs_needed() -> int:
@@ -67,7 +64,7 @@ def watch(
     is_hourly: bool = True,
     replayed_since_us: Instant | None = None,
 ) -> list[Finding]:
-    """Return a job's anomalies of the last seven days, from all detectors that suit it.
+    """Return a job's anomalies of the last seven days, from all detectors.
 
     Args:
         job_id: the job that the runs belong to.
@@ -82,21 +79,13 @@ def watch(
     """
     hours = _since_accepted(runs if hours is None else hours, known)
     still_open = [finding for finding in known if _is_open(finding)]
-    by_detector = {name: _run_detector(job_id, name, runs) for name in CANDIDATES}
-    # Selecting a duration detector is expensive, and matters only if one of them finds something.
-    selected = [best_detector(runs, seed_of(job_id))] if any(by_detector.values()) else []
-    names = dict.fromkeys([*selected, *common_detectors()])
-    names |= dict.fromkeys(
-        finding.detector for finding in still_open if finding.detector in detectors.names()
-    )
-    if not is_hourly:
-        names = {name: None for name in names if name not in SUSTAINED_DETECTORS}
-    reports: list[Finding] = []
-    for name in names:
-        if name not in by_detector:
-            past = hours if name in SUSTAINED_DETECTORS else runs
-            by_detector[name] = _run_detector(job_id, name, past)
-        reports += by_detector[name]
+    names = [name for name in detectors.names() if name not in SUSTAINED_DETECTORS]
+    names = [*SUSTAINED_DETECTORS, *names] if is_hourly else names
+    reports = [
+        _with_stored_id(finding, known)
+        for name in names
+        for finding in _run_detector(job_id, name, hours if name in SUSTAINED_DETECTORS else runs)
+    ]
     # A change that has ended still explains the outliers of its time.
     changes = [
         finding for finding in [*reports, *known] if finding.detector == LASTING_CHANGE_DETECTOR
@@ -107,16 +96,10 @@ def watch(
         if _is_current(finding, still_open, now_us, replayed_since_us)
         and not any(_is_explained_by(finding, change) for change in changes)
     ]
-    reported = [
-        finding
-        for finding in reported
-        if _is_known(finding, known)
-        or not (_is_duplicate(finding, reported, known) or recurs_daily(finding, runs))
-    ]
     undetected = [
         finding
         for finding in still_open
-        if finding.detector in names and not _is_known(finding, reported)
+        if current_name(finding.detector) in names and not _is_known(finding, reported)
     ]
     return reported + list(_resolve_ended(undetected, changes, runs, hours))
 
@@ -124,7 +107,7 @@ def watch(
 def _run_detector(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
     """Return the anomalies that one detector finds in the latest of a job's runs."""
     detector, lookback = detectors.get(name), lookback_runs(name)
-    is_cut_off = len(runs) > lookback
+    is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
     try:
@@ -136,8 +119,7 @@ def _run_detector(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
             raise
         _LOG.exception("the detector %s cannot judge the runs of %s", name, job_id)
         return []
-    if is_cut_off and name in CANDIDATES:
-        # The oldest runs have lost their baseline. They were examined while they still had it.
+    if is_cut_off and name == "duration_outlier":
         return [finding for finding in found if finding.last_us >= runs.at_us[BASELINE_RUNS]]
     return found
 
@@ -147,8 +129,18 @@ def _is_open(finding: Finding) -> bool:
 
 
 def _is_known(finding: Finding, others: Sequence[Finding]) -> bool:
-    """Return whether any of `others` overlaps an anomaly and has the same detector."""
-    return any(other.detector == finding.detector and overlaps(finding, other) for other in others)
+    """Return whether any of `others` is the same episode as an anomaly."""
+    return any(is_same_episode(other, finding) for other in others)
+
+
+def _with_stored_id(finding: Finding, known: Sequence[Finding]) -> Finding:
+    """Give an anomaly the ID under which a detector of an earlier release reported it, if any."""
+    if _is_known(finding, known):
+        return finding
+    for stored in known:
+        if current_name(stored.detector) == finding.detector and overlaps(stored, finding):
+            return replace(finding, id=stored.id)
+    return finding
 
 
 def _is_current(
@@ -186,49 +178,14 @@ def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
 
 
 def _is_explained_by(finding: Finding, change: Finding) -> bool:
-    """Return whether a duration anomaly only reflects a level change that is already known."""
-    if finding.detector == "surprise":
-        # Its value is not a duration. It reacts to the start of a change, which is dated by hour.
-        return finding.first_us - HOUR_US <= change.first_us <= finding.last_us + HOUR_US
+    """Return whether a duration outlier is only the step to a new level, or back from it."""
+    levels = [change.value] if _is_open(change) else [change.value, change.high]
     return (
-        finding.detector != LASTING_CHANGE_DETECTOR
+        current_name(finding.detector) != LASTING_CHANGE_DETECTOR
         and finding.signal == Signal.DURATION
-        and finding.first_us <= change.last_us
-        and change.first_us <= finding.last_us
-        and (finding.value <= SAME_LEVEL_FACTOR * change.value or finding.runs >= LONG_EPISODE_RUNS)
+        and overlaps(finding, change)
+        and any(level / MODEST_RATIO <= finding.value <= level * MODEST_RATIO for level in levels)
     )
-
-
-def _is_duplicate(finding: Finding, reported: Sequence[Finding], known: Sequence[Finding]) -> bool:
-    """Return whether another built-in detector reports the same outliers.
-
-    Of two new anomalies, the one that is easier to understand is kept.
-    """
-    if finding.detector not in OUTLIER_DETECTORS:
-        return False
-    preferred = OUTLIER_DETECTORS[: OUTLIER_DETECTORS.index(finding.detector)]
-    others = [other for other in reported if other.detector in preferred]
-    others += [other for other in known if other.detector in OUTLIER_DETECTORS]
-    return any(overlaps(finding, other) for other in others)
-
-
-def recurs_daily(finding: Finding, runs: Runs, *, in_hindsight: bool = False) -> bool:
-    """Return whether a duration outlier is part of a frequent job's daily pattern.
-
-    The duration detectors cannot learn such a pattern if their window is shorter than a few days.
-    The outlier is compared with the days before it, or in hindsight with the days after it.
-    """
-    if finding.detector not in CANDIDATES or is_infrequent(runs):
-        return False
-    worst_us = int(runs.at_us[np.argmax(runs.ids == finding.execution_id)])
-    if finding.value > finding.high:
-        is_similar = runs.duration_ms >= finding.value / RECURRENCE_FACTOR
-    else:
-        is_similar = runs.duration_ms <= finding.value * RECURRENCE_FACTOR
-    is_compared = runs.at_us > finding.last_us if in_hindsight else runs.at_us < finding.first_us
-    similar_us = runs.at_us[is_similar & runs.succeeded & is_compared]
-    days, offsets_us = np.divmod(np.abs(worst_us - similar_us) + HOUR_US, DAY_US)
-    return len(set(days[(offsets_us <= 2 * HOUR_US) & (days <= RECURRENCE_DAYS)])) >= 2
 
 
 def _resolve_ended(
@@ -236,15 +193,14 @@ def _resolve_ended(
 ) -> Iterator[Finding]:
     """Resolve the open anomalies that are no longer detected, if they are over or superseded."""
     for finding in undetected:
-        resolved = replace(finding, state=FindingState.RESOLVED, by=ANALYST)
         if finding.detector == LASTING_CHANGE_DETECTOR:
             # The earlier baseline may be older than the history that the detector examines.
             if _is_normal(finding, hours, slice(-LEVEL_RUNS, None)):
-                yield replace(resolved, last_us=_end_of(finding, hours), note="back to normal")
+                yield resolved(replace(finding, last_us=_end_of(finding, hours)))
         elif any(_is_explained_by(finding, change) for change in changes):
-            yield replace(resolved, note="part of a lasting change")
-        elif int((runs.at_us > finding.last_us).sum()) >= RUNS_TO_RESOLVE:
-            yield replace(resolved, note=f"followed by {RUNS_TO_RESOLVE} normal runs")
+            yield resolved(finding, "part of a lasting change")
+        elif has_ended(runs, finding.last_us):
+            yield resolved(finding)
 
 
 def _end_of(change: Finding, hours: Runs) -> Instant:

@@ -99,7 +99,7 @@ def is_same_episode(stored: Finding, detected: Finding) -> bool:
 
 def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
     """Return whether the feedback on one anomaly also applies to another of the same job."""
-    if judged.repeats is not None and judged.unit == "ms":
+    if judged.repeats is not None and judged.signal in ("duration", "mixed"):
         return _is_repetition(detected, judged, zone)
     if _kind(judged) != _kind(detected) or _is_more_extreme(detected, judged):
         return False
@@ -113,10 +113,12 @@ def _covers(judged: Finding, detected: Finding, zone: tzinfo) -> bool:
 def _is_repetition(detected: Finding, expected: Finding, zone: tzinfo) -> bool:
     """Return whether an anomaly repeats an expected event that changed a job's durations.
 
-    The same peak can be an outlier in one month, and a slowdown or a surprise in the next.
+    The same peak can be an outlier in one month, and a slowdown in the next. Some detectors of
+    earlier releases reported scores, which cannot be compared with a duration.
     """
-    is_comparable = detected.unit == "ms" and not _is_more_extreme(detected, expected)
-    if not is_comparable and detected.detector != "surprise":
+    if detected.unit != "ms" and detected.unit != expected.unit:
+        return False
+    if detected.unit == expected.unit and _is_more_extreme(detected, expected):
         return False
     first_us, last_us = detected.first_us, detected.last_us
     if is_sustained(detected):
@@ -140,8 +142,7 @@ def _is_more_extreme(detected: Finding, judged: Finding) -> bool:
     assert judged.feedback is not None
     if _is_above(detected) != _is_above(judged):
         return True
-    # Isolation forest scores lie so close together that a margin would cover all of them.
-    margin = 1.0 if judged.unit == "oddness" else MARGINS[judged.feedback]
+    margin = MARGINS[judged.feedback]
     if _is_above(judged):
         return detected.value > judged.value * margin
     return detected.value < judged.value / margin

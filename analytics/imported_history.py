@@ -8,11 +8,11 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from analytics.anomaly_detection import RECENT_US, RECURRENCE_DAYS, recurs_daily, runs_needed, watch
-from analytics.findings import ANALYST, overlaps
-from analytics.models.detector import Signal, lookback_runs
+from analytics.anomaly_detection import RECENT_US, runs_needed, watch
+from analytics.feedback import is_same_episode
+from analytics.findings import ANALYST, resolved
+from analytics.models.detector import SUSTAINED_DETECTORS, Signal, lookback_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import SUSTAINED_DETECTORS
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant, JobId
 from engine.history.queries.imported import ImportedName
@@ -22,10 +22,6 @@ STEP_RUNS: Final = 200
 """New runs in each step. The rest of a detector's window precedes them, as it does live."""
 LEFT_OPEN_US: Final = 30 * DAY_US
 """Anomalies this close to the end of an imported job's history stay open for users to review."""
-LEARNING_US: Final = 3 * DAY_US
-"""For this long, a history has too few earlier days to show that an outlier recurs daily."""
-NORMAL_SHARE_MIN: Final = 0.25
-"""In a daily pattern, at least this fraction of the runs is in the expected range."""
 PAST_NOTE: Final = "found in imported history"
 """Marks an anomaly that was over when it was found. `happened.sql` publishes no event for it."""
 
@@ -81,11 +77,6 @@ def replay(
             replayed_since_us=since_us,
         )
         by_id = {finding.id: finding for finding in tracked}
-        reports = [
-            report
-            for report in reports
-            if report.id in by_id or not _begins_daily_pattern(report, runs, hours)
-        ]
         changed = [finding for report in reports if (finding := _merge(report, by_id))]
         tracked = [
             finding
@@ -95,21 +86,9 @@ def replay(
         yield ReplayStep(until_us, list(filter(_has_ended, changed)), tracked)
 
 
-def _begins_daily_pattern(finding: Finding, runs: Runs, hours: Runs) -> bool:
-    """Return whether an outlier is only reported because the history starts shortly before it."""
-    if not len(hours) or finding.first_us >= hours.at_us[0] + LEARNING_US:
-        return False
-    week = runs.only(runs.at_us <= finding.last_us + RECURRENCE_DAYS * DAY_US)
-    if not recurs_daily(finding, week, in_hindsight=True):
-        return False
-    # If the job rarely returns to its earlier range, the outlier began a level shift instead.
-    later = week.duration_ms[week.succeeded & (week.at_us > finding.last_us)]
-    return bool(np.mean((finding.low <= later) & (later <= finding.high)) >= NORMAL_SHARE_MIN)
-
-
 def _merge(report: Finding, by_id: dict[str, Finding]) -> Finding | None:
     """Add a report to the tracked anomalies as the cluster would. None if it changes nothing."""
-    earlier = next((other for other in by_id.values() if _is_same_episode(report, other)), None)
+    earlier = next((other for other in by_id.values() if is_same_episode(report, other)), None)
     if earlier is not None:
         if _has_ended(earlier):
             return None
@@ -122,7 +101,7 @@ def _merge(report: Finding, by_id: dict[str, Finding]) -> Finding | None:
 def is_recorded(finding: Finding, recorded: Sequence[Finding]) -> bool:
     """Return whether an anomaly adds nothing to those that were recorded, even long ago."""
     return any(
-        _is_same_episode(finding, other) and (_has_ended(other) or other.last_us >= finding.last_us)
+        is_same_episode(finding, other) and (_has_ended(other) or other.last_us >= finding.last_us)
         for other in recorded
     )
 
@@ -148,21 +127,14 @@ def for_cluster_job(finding: Finding, last_run_us: Instant, now_us: Instant) -> 
         or (finding.signal == Signal.FAILURES and finding.last_us >= last_run_us)
     ):
         return None
-    note = "ended with the imported runs"
-    return replace(finding, state=FindingState.RESOLVED, by=ANALYST, note=note)
+    return resolved(finding, "ended with the imported runs")
 
 
 def mark_if_past(finding: Finding, recorded: Sequence[Finding]) -> Finding:
     """Give an anomaly the `PAST_NOTE` if it has ended without ever having been recorded."""
-    if _has_ended(finding) and not any(_is_same_episode(finding, other) for other in recorded):
+    if _has_ended(finding) and not any(is_same_episode(finding, other) for other in recorded):
         return replace(finding, note=PAST_NOTE)
     return finding
-
-
-def _is_same_episode(finding: Finding, other: Finding) -> bool:
-    return finding.id == other.id or (
-        finding.detector == other.detector and overlaps(finding, other)
-    )
 
 
 def _has_ended(finding: Finding) -> bool:

@@ -24,6 +24,18 @@ DEFAULT_LOOKBACK_RUNS: Final = 500
 """Number of recent runs from which most detectors learn what is normal."""
 RANGE_FACTORS: Final = {Sensitivity.LOW: 1.5, Sensitivity.HIGH: 0.7}
 """The factor on the width of the expected range, for the sensitivities that change it."""
+SUSTAINED_DETECTORS: Final = ("lasting_change", "failing_hour")
+"""The detectors of persistent anomalies, which examine one value for each hour."""
+REPLACED_DETECTORS: Final = {
+    "duration_seasonal": "duration_outlier",
+    "duration_spike": "duration_outlier",
+    "isolation": "duration_outlier",
+    "surprise": "duration_outlier",
+    "drift": "lasting_change",
+    "level_shift": "lasting_change",
+    "pattern_change": "lasting_change",
+}
+"""The detectors of earlier releases, whose names are still accepted, and their replacements."""
 
 
 class Signal(StrEnum):
@@ -44,6 +56,7 @@ class SustainedAnomaly:
         since_us: when it began, in microseconds UTC. This is often before it was detected.
         is_over: whether the job has returned to normal.
         summary: a description of what changed and when.
+        example: the index of the run to show as an example. Defaults to `last`.
     """
 
     first: int
@@ -51,6 +64,7 @@ class SustainedAnomaly:
     since_us: Instant
     is_over: bool
     summary: str
+    example: int | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -100,7 +114,12 @@ class DetectorResult:
             return expanded
 
         lasting = self.lasting and tuple(
-            replace(anomaly, first=int(places[anomaly.first]), last=int(places[anomaly.last]))
+            replace(
+                anomaly,
+                first=int(places[anomaly.first]),
+                last=int(places[anomaly.last]),
+                example=None if anomaly.example is None else int(places[anomaly.example]),
+            )
             for anomaly in self.lasting
         )
         return self._with(among, lasting)
@@ -138,7 +157,17 @@ class Detector(Protocol):
         """Compute an anomaly score for each run against the runs before it."""
 
 
-detectors: Registry[type[Detector]] = Registry(
+def current_name(name: str) -> str:
+    """Return the name of the detector that replaced the named one, or else the name itself."""
+    return REPLACED_DETECTORS.get(name, name)
+
+
+class _DetectorRegistry(Registry[type[Detector]]):
+    def get(self, name: str) -> type[Detector]:
+        return super().get(current_name(name))
+
+
+detectors: Registry[type[Detector]] = _DetectorRegistry(
     "detector",
     package="analytics.models.detectors",
     group="chronos.detectors",
@@ -161,13 +190,14 @@ def judge(name: str, runs: Runs) -> DetectorResult:
 
 
 def _run(detector: type[Detector], runs: Runs) -> DetectorResult:
-    """Run a detector. Duration detectors only see the runs that succeeded."""
-    if detector.signal is not Signal.DURATION:
+    """Run a detector. Durations are those of successful runs, and a cadence needs a schedule."""
+    is_examined = {Signal.DURATION: runs.succeeded, Signal.CADENCE: runs.is_scheduled}.get(
+        detector.signal
+    )
+    if is_examined is None or is_examined.all():
         return detector().judge(runs)
-    successful = np.flatnonzero(runs.succeeded)
-    if len(successful) == len(runs):
-        return detector().judge(runs)
-    return detector().judge(runs.only(successful)).spread(successful, len(runs))
+    indexes = np.flatnonzero(is_examined)
+    return detector().judge(runs.only(indexes)).spread(indexes, len(runs))
 
 
 def lookback_runs(name: str) -> int:
@@ -195,18 +225,6 @@ def result_with_band(
         low=expected - half,
         high=expected + half,
         score=score,
-    )
-
-
-def from_log_scale(judgement: DetectorResult, value: NDArray[np.float64]) -> DetectorResult:
-    """Convert a detector result computed on log(1 + value) back to the value's own unit."""
-    return DetectorResult(
-        unit=judgement.unit,
-        value=value,
-        expected=np.expm1(judgement.expected),
-        low=np.maximum(0.0, np.expm1(judgement.low)),
-        high=np.expm1(judgement.high),
-        score=judgement.score,
     )
 
 

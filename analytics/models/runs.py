@@ -13,7 +13,12 @@ from numpy.typing import NDArray
 from engine.model.jobs.job import Sensitivity
 
 _ARRAYS: Final = (*("ids", "at_us", "duration_ms", "lateness_ms", "failed", "attempts", "version"),)
-_FOLLOWS: Final = "follows_experiment"
+_OPTIONAL_ARRAYS: Final = {
+    "follows_experiment": np.bool_,
+    "is_scheduled": np.bool_,
+    "run_counts": np.int64,
+    "failure_counts": np.int64,
+}
 
 
 @dataclass(frozen=True, slots=True, kw_only=True, eq=False)
@@ -33,6 +38,10 @@ class Runs:
         follows_experiment: whether the runs just before this one were left out because a chaos
             experiment affected them. None if that is unknown.
         sensitivity: the job's anomaly sensitivity, which `judge` applies.
+        is_scheduled: whether the schedule started the run, and not an event or a workflow. None if
+            it started all of them.
+        run_counts, failure_counts: if each element stands for an hour, the number of its runs and
+            of its failed runs.
     """
 
     ids: NDArray[np.str_]
@@ -45,6 +54,9 @@ class Runs:
     timezone: str = "UTC"
     follows_experiment: NDArray[np.bool_] | None = None
     sensitivity: Sensitivity = Sensitivity.NORMAL
+    is_scheduled: NDArray[np.bool_] | None = None
+    run_counts: NDArray[np.int64] | None = None
+    failure_counts: NDArray[np.int64] | None = None
 
     def __len__(self) -> int:
         return len(self.at_us)
@@ -56,7 +68,7 @@ class Runs:
 
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
         """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""
-        names = _ARRAYS if self.follows_experiment is None else (*_ARRAYS, _FOLLOWS)
+        names = [name for name in (*_ARRAYS, *_OPTIONAL_ARRAYS) if getattr(self, name) is not None]
         return replace(self, **{name: getattr(self, name)[chosen] for name in names})
 
     def without_imported_lateness(self) -> Runs:
@@ -71,9 +83,14 @@ class Runs:
         """Build the arrays from the result of the history's `job_runs` query."""
 
         def column(name: str, kind: type) -> NDArray[Any]:
-            parts = [_to_float_array(part) for part in table.column(name).cast(pa.float64()).chunks]
+            parts = [to_float_array(part) for part in table.column(name).cast(pa.float64()).chunks]
             return np.concatenate(parts or [np.empty(0)]).astype(kind)
 
+        optional: dict[str, Any] = {
+            name: column(name, kind)
+            for name, kind in _OPTIONAL_ARRAYS.items()
+            if name in table.column_names
+        }
         return cls(
             ids=np.array(table.column("id").to_pylist(), dtype=str),
             at_us=column("at_us", np.int64),
@@ -83,9 +100,7 @@ class Runs:
             attempts=column("attempts", np.int64),
             version=column("job_version", np.int64),
             timezone=timezone,
-            follows_experiment=column(_FOLLOWS, np.bool_)
-            if _FOLLOWS in table.column_names
-            else None,
+            **optional,
         )
 
     @classmethod
@@ -103,7 +118,7 @@ class Runs:
         )
 
 
-def _to_float_array(values: pa.Array) -> NDArray[np.float64]:
+def to_float_array(values: pa.Array) -> NDArray[np.float64]:
     """Convert an Arrow array to floats, with NaN for null.
 
     This avoids `to_numpy`, which imports pandas and would cost a node half a second.

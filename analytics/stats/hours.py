@@ -7,6 +7,7 @@ from typing import Final
 import numpy as np
 from numpy.typing import NDArray
 
+from engine.core.clock import HOUR_US, SECOND_US
 from engine.timing.zones import find_zone
 
 _EPOCH_HOUR: Final = 72
@@ -24,9 +25,12 @@ def hours_of_week(at_us: NDArray[np.int64], timezone: str = "UTC") -> NDArray[np
     Raises:
         InvalidDocument: the time zone does not exist.
     """
-    seconds = np.asarray(at_us, dtype=np.int64) // 1_000_000
+    return (local_times(at_us, timezone) // HOUR_US + _EPOCH_HOUR) % 168
+
+
+def local_times(at_us: NDArray[np.int64], timezone: str) -> NDArray[np.int64]:
+    """Return each instant's wall-clock time in an IANA time zone, in microseconds since 1970."""
+    seconds = np.asarray(at_us, dtype=np.int64) // SECOND_US
     table = find_zone(timezone).grow(int(seconds.max(initial=0)))
     segments = np.searchsorted(np.array(table.starts), seconds, side="right") - 1
-    local = seconds + np.array(table.offsets)[segments]
-    hours: NDArray[np.int64] = (local // 3600 + _EPOCH_HOUR) % 168
-    return hours
+    return np.asarray((seconds + np.array(table.offsets)[segments]) * SECOND_US, dtype=np.int64)

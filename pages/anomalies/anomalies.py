@@ -10,15 +10,16 @@ import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
+from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
 from app.console.widgets import descriptions
-from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore, explore_runs
-from app.console.widgets.format import clock, percent, plain
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.rows import linked_table
 from engine.core.english import counted
 from pages.anomalies import feedback, hours
 from pages.anomalies.feedback import CHOSEN
@@ -88,17 +89,28 @@ def _overview(console: Console) -> None:
     ).first()
     # A linked anomaly is still shown after a filter has hidden it.
     chosen = st.query_params.get(CHOSEN, "")
+    analysis = _analysis(console)
     if not page["findings"]:
-        _empty_list(console)
+        _empty_list(console, analysis)
         if chosen:
             _show_anomaly(console, chosen)
         return
+    if analysis["state"] != "current":
+        st.caption(f":material/hourglass_top: The list may be incomplete. {analysis['summary']}.")
     chosen = chosen or page["findings"][0]["id"]
     listed, detail = st.columns([1, 2])
     with listed:
         _list(page["findings"], page["total"], chosen)
     with detail:
         _show_anomaly(console, chosen)
+
+
+def _analysis(console: Console) -> types.AnomalyAnalysis:
+    try:
+        return console.client.findings.anomaly_analysis(namespace=console.namespace or None)
+    except ApiError:
+        summary = "This node does not report how far the analysis has come"
+        return {"state": "waiting", "jobs": 0, "examined": 0, "summary": summary}
 
 
 def _filters() -> tuple[AnomalyType | None, list[str]]:
@@ -141,17 +153,19 @@ def _filter_by_type(name: str) -> None:
         st.query_params[TYPE] = name
 
 
-def _empty_list(console: Console) -> None:
+def _empty_list(console: Console, analysis: types.AnomalyAnalysis) -> None:
     """Show the empty state, mentioning any anomalies that the filters hide."""
     hidden = _count_anomalies(console)
     if not hidden:
+        is_complete = analysis["state"] == "current" and analysis["examined"] > 0
         empty_state(
-            "Nothing unusual found so far",
-            "A job is analysed once it has about twenty runs, and newly imported history "
-            "within minutes. Anomalies appear here automatically.",
+            "Nothing unusual found" if is_complete else analysis["summary"],
+            f"{analysis['summary']}. New anomalies appear here automatically."
+            if is_complete
+            else "A job is examined once it has 8 runs, or 20 if it runs more than twice a day.",
             key="anomalies",
         )
-        _await_findings(console)
+        _await_findings(console, analysis)
         return
     empty_state(
         "No anomalies match the filters",
@@ -161,11 +175,10 @@ def _empty_list(console: Console) -> None:
     st.button("Show all", icon=":material/filter_alt_off:", on_click=_show_all)
 
 
-@st.fragment(key="findings_awaited")
-def _await_findings(console: Console) -> None:
-    """Redraw the page when the first anomaly is detected."""
-    redraw_on_changes("findings_changes", pace_s=PACE_S, filters={"kind": "finding"})
-    if _count_anomalies(console):
+@st.fragment(key="findings_awaited", run_every=PACE_S)
+def _await_findings(console: Console, shown: types.AnomalyAnalysis) -> None:
+    """Redraw the page when the analysis has advanced, or the first anomaly is detected."""
+    if _count_anomalies(console) or _analysis(console) != shown:
         st.rerun()
 
 
@@ -230,12 +243,18 @@ def _show_anomaly(console: Console, identity: str) -> None:
     """Show an anomaly, with a chart of the affected runs and its comments."""
     try:
         finding = console.client.findings.read(identity)
+        affected = console.client.findings.list_anomaly_runs(identity)
     except ApiError as error:
         show_error(error)
         return
     with st.container(border=True, key="card_finding", gap="xsmall"):
         _summary(console, finding)
-        data = _chart(console, finding["job_id"], finding)
+        if finding["detector"] == "failing_hour" and DETECTOR not in st.query_params:
+            data = None
+            _hours_chart(affected["hours"], finding.get("timezone") or "UTC")
+        else:
+            data = _chart(console, finding["job_id"], finding)
+        _affected_runs(console, finding, affected)
         _actions(console, finding)
     if data:
         _detectors(data)
@@ -258,6 +277,27 @@ def _summary(console: Console, finding: types.Finding) -> None:
     first, last = (console.time_of(finding, at) for at in (finding["first_at"], finding["last_at"]))
     period = f"{first} to {last}" + ("" if console.by_job else f" {console.zone}")
     st.caption(plain(" · ".join(filter(None, (period, state, finding["note"])))))
+
+
+def _affected_runs(console: Console, finding: types.Finding, affected: types.AnomalyRuns) -> None:
+    """List the runs that an anomaly is about, unless "Open run" already leads to the only one."""
+    runs, total = affected["runs"], affected["total"]
+    if total < 2:
+        return
+    label = counted(total, "failed run" if finding["signal"] == "failures" else "run")
+    with st.expander(f"Show the {label}", key=f"runs_{finding['id']}"):
+        table = pd.DataFrame(
+            {
+                "scheduled": [console.time_of(finding, run["scheduled_time"]) for run in runs],
+                "status": [run["status"] for run in runs],
+                "duration": [milliseconds(run["duration_ms"]) for run in runs],
+                "error": [run["error"] for run in runs],
+            }
+        )
+        ids = [run["execution_id"] for run in runs]
+        linked_table(console, table, "execution", ids, key=f"affected_{finding['id']}", alt=label)
+        if total > len(runs):
+            st.caption(f"The latest {len(runs):,} are shown.")
 
 
 def _actions(console: Console, finding: types.Finding) -> None:
@@ -357,24 +397,16 @@ def _chart(
             else f"{count} runs do not yet give an expected range"
         )
         st.caption(f"Not enough data: {reason}.")
-    elif data["detector"] == "failing_hour":
-        _hours_chart(data, finding)
     else:
         _runs_chart(console, data)
     return data
 
 
-def _hours_chart(data: types.Anomalies, finding: types.Finding | None) -> None:
+def _hours_chart(by_hour: list[types.HourFailures], zone: str) -> None:
     """Chart failures by hour in the job's time zone, which the anomaly's evidence also uses."""
-    runs, zone = data["runs"], data.get("timezone") or "UTC"
-    if finding and finding["detector"] == data["detector"]:
-        since, until = finding["first_at"], finding["last_at"]
-        runs = [run for run in runs if since <= run["scheduled_time"] <= until] or runs
-    rates = hours.failure_rates(runs, zone)
-    alt = hours.describe_failures(rates, zone)
-    explore(hours.failures_figure(rates), key=f"hours_{data['job_id']}", alt=alt)
-    since = clock(runs[0]["scheduled_time"], zone)[:10]
-    st.caption(f"Failures by hour of the day since {since} · times in {zone}")
+    if rates := {hour["hour"]: hour["failed"] / hour["runs"] for hour in by_hour}:
+        explore(hours.failures_figure(rates), key="hours", alt=hours.describe_failures(rates, zone))
+        st.caption(f"Failures by hour of the day during the anomaly · times in {zone}")
 
 
 def _runs_chart(console: Console, data: types.Anomalies) -> None:
@@ -428,7 +460,7 @@ def _detector_titles(data: types.Anomalies) -> dict[str, str]:
 
 
 def _detectors(data: types.Anomalies, *, expanded: bool = False) -> None:
-    """Show the detector selector, whose value is stored in the URL, and the detectors' tests."""
+    """Show the detector selector, whose value is stored in the URL, and its explanation."""
     titles = _detector_titles(data)
     key = f"detector_{data['job_id']}"
     st.session_state[key] = data["detector"]
@@ -443,30 +475,9 @@ def _detectors(data: types.Anomalies, *, expanded: bool = False) -> None:
         )
         explanations = {detector["name"]: detector["explanation"] for detector in data["detectors"]}
         st.markdown(plain(explanations[data["detector"]]))
-        _back_tests(data)
 
 
 def _badge(verdict: types.Verdict) -> str:
     if verdict["latest"]:
         return ":red-badge[:material/warning: latest run unusual]"
     return ":green-badge[:material/check: latest run as usual]"
-
-
-def _back_tests(data: types.Anomalies) -> None:
-    tests, titles = data["back_tests"], _detector_titles(data)
-    if not tests:
-        st.caption(
-            "There are too few runs to compare detectors, so the one with the fewest "
-            "assumptions is used."
-        )
-        return
-    st.caption("To choose a detector, Chronos adds synthetic anomalies to a copy of the history.")
-    table = pd.DataFrame(
-        {
-            "detector": [titles[test["detector"]] for test in tests],
-            "synthetic anomalies found": [percent(test["found"]) for test in tests],
-            "false alarms": [percent(test["false_alarms"]) for test in tests],
-        }
-    )
-    alt_text = f"How well {counted(len(table), 'detector')} found the synthetic anomalies"
-    st.dataframe(table, hide_index=True, key="back_tests_table", alt=alt_text)

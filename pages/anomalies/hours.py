@@ -2,25 +2,11 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterable, Mapping
-from datetime import datetime
-from typing import Any
-from zoneinfo import ZoneInfo
+from collections.abc import Mapping
 
 from analytics.charts.colors import GREY, STATUS_COLOR
 from analytics.charts.parts import Figure, category_figure
 from app.console.widgets.format import percent
-
-
-def failure_rates(runs: Iterable[Mapping[str, Any]], zone: str) -> dict[int, float]:
-    """Return the fraction of failed runs in each hour of the day that has runs."""
-    totals, failures = Counter[int](), Counter[int]()
-    for run in runs:
-        hour = datetime.fromisoformat(run["scheduled_time"]).astimezone(ZoneInfo(zone)).hour
-        totals[hour] += 1
-        failures[hour] += run["failed"]
-    return {hour: failures[hour] / totals[hour] for hour in sorted(totals)}
 
 
 def failures_figure(rates: Mapping[int, float]) -> Figure:
@@ -33,7 +19,7 @@ def failures_figure(rates: Mapping[int, float]) -> Figure:
         "marker": {
             "color": [STATUS_COLOR["failed"] if rate == worst else GREY for rate in rates.values()]
         },
-        "hovertemplate": "%{y:.0%} failed<extra></extra>",
+        "hovertemplate": "%{y:.1%} failed<extra></extra>",
     }
     figure = category_figure([bars], height=340)
     figure["layout"]["xaxis"] |= {"nticks": 6}

@@ -167,6 +167,6 @@ def test_higher_sensitivity_reports_smaller_outliers() -> None:
                 levels.append(level.value)
         return levels
 
-    assert reporting(1.4) == ["high"]
-    assert reporting(1.65) == ["normal", "high"]
+    assert reporting(1.8) == ["high"]
+    assert reporting(2.4) == ["normal", "high"]
     assert reporting(5.0) == ["low", "normal", "high"]

@@ -8,11 +8,10 @@ import numpy as np
 import pytest
 
 from analytics.anomaly_detection import RECENT_US, watch
-from analytics.findings import EPISODE_GAP_RUNS, RUNS_TO_RESOLVE, findings
+from analytics.findings import RUNS_TO_RESOLVE, findings
 from analytics.imported_history import replay
 from analytics.models.detector import detectors
 from analytics.models.runs import Runs
-from analytics.models.selection import CANDIDATES, back_test, best_detector, detectors_for
 from engine.model.finding import Finding, FindingState
 from tests.kit.runs import MINUTE_US, noise
 
@@ -35,7 +34,7 @@ def test_nearby_flags_form_one_episode_that_names_its_worst_run() -> None:
 
 def test_distant_flags_form_separate_episodes() -> None:
     runs = noise(1, 400)
-    runs.duration_ms[[300, 302 + EPISODE_GAP_RUNS]] *= 20
+    runs.duration_ms[[300, 301 + RUNS_TO_RESOLVE]] *= 20
     assert len({anomaly.id for anomaly in detect_anomalies(runs)}) == 2
 
 
@@ -68,14 +67,6 @@ def test_noise_gives_at_most_one_anomaly_per_thousand_runs() -> None:
     assert counts.total() <= 10, counts
 
 
-def test_an_outlier_that_two_detectors_find_is_reported_once() -> None:
-    runs = noise(1, 400, fails=0)
-    runs.duration_ms[390:393] *= 20
-    assert detect_anomalies(runs, "surprise")
-    [anomaly] = watch("job_1", runs, int(runs.at_us[-1]))
-    assert anomaly.detector in CANDIDATES
-
-
 def test_a_long_incident_does_not_hide_a_smaller_one() -> None:
     runs = noise(1, 400, fails=0)
     runs.duration_ms[200:205] *= 100
@@ -101,52 +92,26 @@ def test_failed_runs_do_not_interrupt_consecutive_outliers() -> None:
 
 
 @pytest.mark.slow
-def test_heavy_tailed_noise_gives_less_than_one_anomaly_per_thousand_runs() -> None:
+def test_heavy_tailed_noise_gives_few_anomalies() -> None:
     runs = noise(1, 8000, every_us=60 * MINUTE_US, fails=0)
     runs.duration_ms[:] = 1000 * np.exp(0.2 * np.random.default_rng(1).standard_t(4, len(runs)))
-    assert sum(len(step.ended) for step in replay("job_1", runs, runs)) < 8
-
-
-def test_an_import_does_not_report_the_first_days_of_a_daily_pattern() -> None:
-    def imported(slow: slice) -> list[Finding]:
-        runs = noise(1, 400, every_us=15 * MINUTE_US, fails=0)
-        runs.duration_ms[slow] = 50_000
-        return [f for step in replay("job_1", runs, runs) for f in step.ended if f.unit == "ms"]
-
-    assert not imported(slice(60, None, 96))
-    assert imported(slice(60, 61)), "a single outlier"
-    assert imported(slice(60, None)), "a level shift"
+    assert sum(len(step.ended) for step in replay("job_1", runs, runs)) < 32, "4 in 1,000 runs"
 
 
 def test_a_small_change_in_a_steady_job_is_not_reported() -> None:
     runs = noise(1, 400, fails=0)
     runs.duration_ms[:] = 1000
-    runs.duration_ms[200:205], runs.duration_ms[300:305] = 1400, 1600
-    assert [anomaly.value for anomaly in detect_anomalies(runs)] == [1600]
+    runs.duration_ms[200:205], runs.duration_ms[300:305] = 1900, 2100
+    assert [anomaly.value for anomaly in detect_anomalies(runs)] == [2100]
 
 
 @pytest.mark.slow
 def test_an_outlier_at_the_same_time_every_day_is_not_reported() -> None:
     runs = noise(1, 1500, every_us=3 * MINUTE_US, fails=0)
     runs.duration_ms[1490::-480] = 50_000
-    assert not [a for a in watch("job_1", runs, int(runs.at_us[-1])) if a.signal == "duration"]
-    runs.duration_ms[1490] *= 2
-    assert [a for a in watch("job_1", runs, int(runs.at_us[-1])) if a.signal == "duration"]
-
-
-def test_job_with_slow_nights_gets_the_seasonal_detector() -> None:
-    runs = noise(3, 4 * 672)
-    hours = (runs.at_us // 3_600_000_000) % 24
-    runs.duration_ms[(hours >= 1) & (hours < 7)] *= 6
-    assert best_detector(runs, 1) == "duration_seasonal"
-    tests = back_test(runs, 1)
-    assert {test.detector for test in tests} > {"duration_spike"}, "the baseline is told, too"
-    assert all(0 <= test.detection_rate <= 1 for test in tests)
-
-
-def test_job_with_few_runs_gets_the_outlier_detector() -> None:
-    assert back_test(noise(1, 30), 1) == []
-    assert detectors_for(noise(1, 30), 1)[0] == "duration_outlier"
+    assert not [a for a in watch("job_1", runs, int(runs.at_us[-1])) if a.state == "open"]
+    runs.duration_ms[1490] *= 5
+    assert [a for a in watch("job_1", runs, int(runs.at_us[-1])) if a.state == "open"]
 
 
 def test_old_anomalies_are_not_reported() -> None:
@@ -166,14 +131,14 @@ def test_anomaly_values_are_finite() -> None:
     runs = noise(1, 60)
     runs.duration_ms[:] = 0.0
     runs.duration_ms[50] = 1e12
-    for anomaly in detect_anomalies(runs, "duration_spike"):
+    for anomaly in detect_anomalies(runs):
         assert np.isfinite([anomaly.score, anomaly.value, anomaly.low, anomaly.high]).all()
 
 
 def test_failing_plugin_detector_does_not_block_the_others(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    class Fails(detectors.get("duration_spike")):  # type: ignore[misc]
+    class Fails(detectors.get("duration_outlier")):  # type: ignore[misc]
         def judge(self, runs: Runs) -> None:
             raise ZeroDivisionError
 

@@ -27,8 +27,7 @@ def test_failed_nights_are_one_anomaly_from_the_second_night() -> None:
     [second], [fifth], [twelfth] = latest(runs, 87), latest(runs, 90), latest(runs)
     assert second.id == fifth.id == twelfth.id
     assert fifth.evidence == "5 consecutive failures; 0 of the 85 runs before failed"
-    assert twelfth.evidence.startswith("60 %")
-    assert twelfth.evidence.endswith("; 12 consecutive failures")
+    assert twelfth.evidence.startswith("12 consecutive failures")
 
 
 @pytest.mark.parametrize(("fails_every", "needed"), [(1000, 2), (20, 3), (8, 4)])
@@ -71,9 +70,9 @@ def test_a_weekly_pattern_is_normal_from_its_third_week(weekdays: list[int]) -> 
     assert (outlier.first_us, outlier.last_us, outlier.runs) == (*runs.at_us[[86, 91]], 2)
 
 
-def test_a_past_slowdown_is_not_a_weekly_pattern() -> None:
+def test_a_slow_week_is_not_a_weekly_pattern() -> None:
     runs = steady_nights(92)
-    runs.duration_ms[[*range(68, 79), 91]] *= 4
+    runs.duration_ms[[*range(72, 79), 91]] *= 4
     assert [outlier.first_us for outlier in latest(runs)] == [runs.at_us[91]]
 
 

@@ -14,7 +14,7 @@ from itertools import chain
 
 from tests.bench.add import batch_creation
 from tests.bench.airflow import airflow_executable, compare_with_airflow
-from tests.bench.anomalies import anomalies, imported_anomalies
+from tests.bench.anomalies import anomalies
 from tests.bench.baselines import baselines
 from tests.bench.brokers import messages
 from tests.bench.burst import burst, burst_scaling, policy_overhead
@@ -35,8 +35,8 @@ from tests.bench.growth import growth
 from tests.bench.guards import guards
 from tests.bench.history import history
 from tests.bench.history_import import history_import
+from tests.bench.job_histories import FOLDER as JOB_HISTORIES
 from tests.bench.kubernetes import kubernetes_jobs
-from tests.bench.labelled_series import series_folder
 from tests.bench.large_response import large_response
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
@@ -54,7 +54,6 @@ from tests.bench.sources import sources
 from tests.bench.start import start
 from tests.bench.table import Row
 from tests.bench.trace_export import trace_export_overhead
-from tests.bench.traces import traces
 from tests.bench.webhooks import webhooks
 from tests.bench.workers import workers
 from tests.bench.workflows import workflows
@@ -78,8 +77,8 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
         else compare_with_airflow(1_000, 10_000, 50, 100)
     ),
     "guards": lambda quick: guards(300, 5, 1) if quick else guards(1_000, 4, 5),
-    "anomalies": lambda _quick: anomalies(),
-    "anomalies-imported": lambda _quick: imported_anomalies(),
+    "anomalies": lambda _quick: anomalies(held_out=True),
+    "anomalies-tuning": lambda _quick: anomalies(held_out=False),
     "import": lambda quick: history_import(20_000 if quick else 1_000_000),
     "baselines": lambda _quick: baselines(),
     "capacity": lambda _quick: capacity(),
@@ -89,7 +88,6 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "forecasts": lambda _quick: forecasts(),
     "forecast-coverage": lambda _quick: forecast_coverage(held_out=True),
     "forecast-tuning": lambda _quick: forecast_coverage(held_out=False),
-    "traces": lambda _quick: traces(),
     "exporting": lambda quick: trace_export_overhead(1 if quick else 3),
     "replay": lambda quick: replay(200, 10) if quick else replay(),
     "start": lambda _quick: start(),
@@ -121,7 +119,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
 SLOW = {
     "airflow",
     "anomalies",
-    "anomalies-imported",
+    "anomalies-tuning",
     "baselines",
     "brokers",
     "burst-10000",
@@ -156,7 +154,6 @@ SLOW = {
     "shares",
     "sources",
     "notifications",
-    "traces",
     "workers",
 }
 """Benchmarks that --quick skips unless they are named."""
@@ -172,7 +169,7 @@ def main(arguments: list[str]) -> int:
         parser.error(f"unknown: {', '.join(unknown)}; known: {', '.join(BENCHES)}")
     unavailable = dict.fromkeys(("peers", "peers-steady"), harness() is None)
     unavailable["airflow"] = airflow_executable() is None
-    unavailable["anomalies-imported"] = series_folder() is None
+    unavailable |= dict.fromkeys(("anomalies", "anomalies-tuning"), not JOB_HISTORIES.exists())
     able = [name for name in BENCHES if not unavailable.get(name)]
     names = options.names or [n for n in able if not (options.quick and n in SLOW)]
     sys.stdout.write("| what | figure | command |\n| --- | ---: | --- |\n")

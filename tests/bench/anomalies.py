@@ -1,115 +1,120 @@
-"""Benchmarks of anomaly detection on labelled public series, whose values serve as durations."""
+"""Benchmark of anomaly detection on real daily and weekly jobs, with planted changes.
+
+Tune only on `anomalies-tuning`, and then measure the held-out jobs with `anomalies`. An alarm is
+any anomaly in an unchanged history, which includes the job's real incidents. Missed runs are not
+counted, because the histories lack the days on which nothing was recorded.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from zlib import crc32
 
 import numpy as np
-from numpy.random import Generator
-from numpy.typing import NDArray
 
-from analytics.imported_history import replay
-from analytics.models.detector import detectors, lookback_runs
+from analytics.anomaly_detection import watch
+from analytics.feedback import anomaly_type, is_same_episode
 from analytics.models.runs import Runs
-from engine.core.clock import HOUR_US, MINUTE_US
+from engine.core.clock import DAY_US
 from engine.model.finding import Finding, FindingState
-from tests.bench import labelled_series, nab
+from tests.bench.job_histories import job_histories
 from tests.bench.table import Row
 
-STRIDE = 100
-"""Number of values scored at a time, using the data up to the last of them."""
-NOISE_RUNS = 30_000
-SCORED = ("surprise", "duration_spike", "duration_outlier", "level_shift", "isolation")
+LEARNING_RUNS = 10
+PLANTS_PER_JOB = 3
+MEDIAN_RUNS = 30
+CHANGES = {
+    "fivefold runs": (1, "outlier"),
+    "runs at 2% of the median": (1, "outlier"),
+    "twofold slowdowns": (7, "slowdown"),
+    "steady growth": (30, "slowdown"),
+    "failure streaks": (4, "failures"),
+}
+"""The number of runs that each change affects, and the type of anomaly due by the last of them."""
 
 
-def anomalies() -> Iterator[Row]:
-    """Score each detector on the Numenta Anomaly Benchmark, using only its lookback window."""
-    series = nab.load()
-    for name in SCORED:
-        # One series has negative values, which durations cannot have.
-        scores = [
-            _scores(
-                name,
-                Runs.of_values(labelled.at_us, labelled.value - min(0.0, labelled.value.min())),
-            )
-            for labelled in series
-        ]
-        figures = (nab.score(series, scores, profile)[0] for profile in nab.PROFILES.values())
-        figure = " / ".join(f"{figure:.1f}" for figure in figures)
-        profiles = ", ".join(nab.PROFILES)
-        yield Row(f"{name} on 28 labelled series, NAB score ({profiles})", figure)
+def anomalies(*, held_out: bool) -> Iterator[Row]:
+    """Report the alarms and the planted changes found, for Chronos and for a rolling median."""
+    jobs = job_histories(held_out=held_out)
+    months = sum(np.ptp(runs.at_us) for runs in jobs.values()) / (30 * DAY_US)
+    counts = [sum(map(count, jobs.values())) for count in (count_alarms, _count_median_alarms)]
+    yield Row(
+        f"monthly alarms per job, {len(jobs)} jobs, {months:.0f} months: Chronos / rolling median",
+        " / ".join(f"{count / months:.2f}" for count in counts),
+    )
+    for change in CHANGES:
+        cases = [case for name, runs in jobs.items() for case in plant(change, name, runs)]
+        shares = (share_found(finds, change, cases) for finds in (chronos_finds, _median_finds))
+        yield Row(
+            f"{change} found, of {len(cases)}: Chronos / rolling median",
+            " / ".join(f"{share:.0%}" for share in shares),
+        )
 
 
-def _scores(name: str, runs: Runs) -> NDArray[np.float64]:
-    judge, scores = detectors.get(name)().judge, np.full(len(runs), np.nan)
-    for start in range(0, len(runs), STRIDE):
-        end = min(len(runs), start + STRIDE)
-        result = judge(runs.only(slice(max(0, end - lookback_runs(name)), end)))
-        scores[start:end] = result.score[start - end :]
-    return scores
+def share_found(finds: Callable[[str, Runs], bool], change: str, cases: Sequence[Runs]) -> float:
+    return float(np.mean([finds(change, runs) for runs in cases]))
 
 
-def imported_anomalies() -> Iterator[Row]:
-    """Score the anomalies that users get after importing the series in `CHRONOS_SERIES`, and NAB.
-
-    Precision is the share of anomalies that overlap a labelled incident, and recall is the share of
-    incidents that are overlapped. Long anomalies would raise both, so their extent is shown too.
-    The thresholds were tuned on the latency series and on these NAB series.
-    """
-    folder = labelled_series.series_folder()
-    if folder is None:
-        raise SystemExit("set CHRONOS_SERIES to a folder of labelled series")
-    for source, series in ((folder.name, labelled_series.load(folder)), ("NAB", nab.load())):
-        yield Row(f"{source}, {len(series)} series, after an import", _figures(series))
-    for tail, draw in (("log-normal", Generator.standard_normal), ("heavy-tailed", _student_t)):
-        yield Row(f"anomalies per 1,000 runs of {tail} noise", _false_anomalies(draw))
-
-
-def _student_t(random: Generator, size: int) -> NDArray[np.float64]:
-    return random.standard_t(4, size)
+def plant(change: str, name: str, runs: Runs) -> Iterator[Runs]:
+    """Yield copies of a history that each end with the change, at a random time."""
+    length = CHANGES[change][0]
+    chance = np.random.default_rng(crc32(f"{name} {change}".encode()))
+    for start in chance.integers(LEARNING_RUNS, len(runs) - length + 1, PLANTS_PER_JOB):
+        past = runs.only(slice(start + length))
+        durations, failed = past.duration_ms.copy(), past.failed.copy()
+        median = np.median(durations[:start][~failed[:start]][-MEDIAN_RUNS:])
+        failed[start:] = change == "failure streaks"
+        durations[start:] = {
+            "fivefold runs": 5 * median,
+            "runs at 2% of the median": 0.02 * median,
+            "twofold slowdowns": 2 * durations[start:],
+            "steady growth": np.linspace(1, 2, length) * durations[start:],
+        }.get(change, durations[start:])
+        yield replace(past, duration_ms=durations, failed=failed)
 
 
-def _false_anomalies(draw: Callable[[Generator, int], NDArray[np.float64]]) -> str:
-    figures = []
-    for minutes in (5, 60):
-        at_us = np.arange(NOISE_RUNS) * minutes * MINUTE_US
-        durations = 1000 * np.exp(0.2 * draw(np.random.default_rng(minutes), NOISE_RUNS))
-        count = len(_after_import(nab.LabelledSeries("noise", at_us, durations, [])))
-        figures.append(f"{1000 * count / NOISE_RUNS:.2f} at one run in {minutes} minutes")
-    return ", ".join(figures)
-
-
-def _figures(series: Sequence[nab.LabelledSeries]) -> str:
-    correct: list[bool] = []
-    found: list[bool] = []
-    covered: list[bool] = []
-    for labelled in series:
-        is_incident, is_reported = np.zeros((2, len(labelled.at_us)), dtype=np.bool_)
-        for first, last in labelled.windows:
-            is_incident[first : last + 1] = True
-        for anomaly in _after_import(labelled):
-            span = (anomaly.first_us <= labelled.at_us) & (labelled.at_us <= anomaly.last_us)
-            correct.append(bool(is_incident[span].any()))
-            is_reported |= span
-        found += [bool(is_reported[first : last + 1].any()) for first, last in labelled.windows]
-        covered += is_reported.tolist()
-    precision, recall = sum(correct) / max(1, len(correct)), sum(found) / max(1, len(found))
-    f1 = 2 * precision * recall / (precision + recall or 1)
-    return (
-        f"F1 {f1:.2f}: precision {sum(correct)}/{len(correct)}, recall {sum(found)}/{len(found)}; "
-        f"anomalies span {np.mean(covered):.0%} of the runs"
+def chronos_finds(change: str, runs: Runs) -> bool:
+    """Return whether an anomaly of the right type includes the last run."""
+    now_us = int(runs.at_us[-1])
+    return any(
+        anomaly_type(anomaly) == CHANGES[change][1] and anomaly.last_us == now_us
+        for anomaly in watch("job", runs, now_us)
     )
 
 
-def _after_import(series: nab.LabelledSeries) -> list[Finding]:
-    runs = Runs.of_values(series.at_us, series.value - min(0.0, series.value.min()))
-    steps = list(replay(series.name, runs, hourly_values(runs)))
-    still_open = [f for f in steps[-1].tracked if f.state is not FindingState.RESOLVED]
-    return [finding for step in steps for finding in step.ended] + still_open
+def count_alarms(runs: Runs, step: int = 1) -> int:
+    """Count the anomalies that are recorded if the job is examined after every `step` runs."""
+    known: dict[str, Finding] = {}
+    for end in range(step, len(runs) + 1, step):
+        for found in watch(
+            "job", runs.only(slice(end)), int(runs.at_us[end - 1]), None, [*known.values()]
+        ):
+            stored = next((old for old in known.values() if is_same_episode(old, found)), None)
+            if stored is None:
+                known[found.id] = found
+            elif stored.state is not FindingState.RESOLVED:
+                first_us = min(stored.first_us, found.first_us)
+                known[stored.id] = replace(found, id=stored.id, first_us=first_us)
+    return sum(anomaly.signal != "cadence" for anomaly in known.values())
 
 
-def hourly_values(runs: Runs) -> Runs:
-    """Return the geometric mean duration of each hour, as the `job_hours` query does."""
-    _, firsts, counts = np.unique(runs.at_us // HOUR_US, return_index=True, return_counts=True)
-    means = np.add.reduceat(np.log1p(runs.duration_ms), firsts) / counts
-    return Runs.of_values(runs.at_us[firsts], np.expm1(means))
+def _median_flags(runs: Runs) -> list[bool]:
+    """Flag the runs that are 4.5 robust deviations and a factor of 1.5 from the rolling median."""
+    values, flags = np.log(runs.duration_ms[runs.succeeded]), []
+    for index in range(LEARNING_RUNS, len(values)):
+        earlier = values[:index][-MEDIAN_RUNS:]
+        median = np.median(earlier)
+        deviation = 1.4826 * np.median(np.abs(earlier - median))
+        flags.append(bool(abs(values[index] - median) > max(4.5 * deviation, np.log(1.5))))
+    return flags
+
+
+def _count_median_alarms(runs: Runs) -> int:
+    """Count consecutive flagged runs as one alarm."""
+    return int((np.diff([0, *_median_flags(runs)]) == 1).sum())
+
+
+def _median_finds(change: str, runs: Runs) -> bool:
+    """Return whether any of the changed runs is flagged. The rolling median ignores failures."""
+    return change != "failure streaks" and any(_median_flags(runs)[-CHANGES[change][0] :])

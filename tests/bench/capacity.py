@@ -77,7 +77,7 @@ def azure_jobs() -> PastRuns:
     return PastRuns(job=nobody, due_s=due, took_s=took, is_known=nobody == 0, failed=nobody != 0)
 
 
-def hourly_jobs(series: nab.LabelledSeries) -> PastRuns:
+def hourly_jobs(series: nab.Series) -> PastRuns:
     """Return hourly runs whose duration follows the series' load in the previous hour."""
     hour = series.at_us // (HOUR_S * 1_000_000)
     first = int(hour.min())

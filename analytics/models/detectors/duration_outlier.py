@@ -1,63 +1,122 @@
-"""Detects run durations far from the recent median, using an outlier-resistant spread."""
+"""Detects runs that take far more or less time than the job currently does."""
 
 from __future__ import annotations
 
-from typing import ClassVar
+import math
+from collections.abc import Iterator
+from typing import ClassVar, Final
 
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.models.detector import (
-    DEFAULT_LOOKBACK_RUNS,
-    DetectorResult,
-    Signal,
-    detectors,
-    from_log_scale,
-    result_with_band,
-)
-from analytics.models.frequency import SHORT_HISTORY_RUNS, is_infrequent
+from analytics.models.calendar_pattern import is_month_end
+from analytics.models.detector import DetectorResult, Signal, detectors
+from analytics.models.frequency import SHORT_HISTORY_RUNS, is_infrequent, usual_gap_us
 from analytics.models.runs import Runs
-from analytics.stats.windows import MAD_TO_DEVIATION, rolling_deviation, rolling_median
+from analytics.stats.hours import local_times
+from analytics.stats.windows import rolling_deviation, rolling_median
+from engine.core.clock import DAY_US, HOUR_US
 
-WINDOW = 200
-WINDOW_MIN = 20
-DEVIATIONS = 4.5
-SPREAD_MIN = 0.05
-"""Minimum log-scale spread, so that durations within about 5% of each other count as equal."""
-SHORT_HISTORY_SPREAD_MIN = 0.1
+Floats = NDArray[np.float64]
+Ints = NDArray[np.int64]
+
+LEVEL_RUNS: Final = 15
+FREQUENT_LEVEL_RUNS: Final = 61
+"""The current level is the median of this many runs, so it follows a shift after half of them."""
+FREQUENT_RUNS_MIN: Final = 20
+SPREAD_RUNS: Final = 100
+DEVIATIONS: Final = 4.5
+MODEST_RATIO: Final = 2.0
+LARGE_RATIO: Final = 4.0
+"""The expected range reaches at least `MODEST_RATIO` and at most `LARGE_RATIO` from the level."""
+DIFFERENCE_MS_MIN: Final = 500
+"""A smaller difference is network jitter, whatever its ratio."""
+PATTERN_RATIO: Final = 1.5
+PERIODS: Final = ((HOUR_US, 5), (DAY_US, 7), (7 * DAY_US, 3))
+"""The periods of calendar patterns, and how many earlier ones are compared."""
+MONTH_ENDS: Final = 3
+TOLERANCE_US: Final = 90 * 60_000_000
+"""How far a run may be from a calendar position. For short periods, it is a twelfth of them."""
 
 
 @detectors.register("duration_outlier")
 class DurationOutlier:
-    """Compares a duration with the median and median absolute deviation of earlier runs.
-
-    It uses up to 200 runs, on a log scale.
-    """
+    """Compares a duration with the job's current level and calendar pattern, on a log scale."""
 
     signal: ClassVar[Signal] = Signal.DURATION
     title: ClassVar[str] = "Duration outlier"
     explanation: ClassVar[str] = (
-        "The run's duration is more than 4.5 robust deviations from the median of the "
-        "previous 200 runs."
+        "The run took at least twice or at most half as long as recent runs, which is beyond "
+        "their usual variation and does not repeat a calendar pattern."
     )
     least: ClassVar[int] = SHORT_HISTORY_RUNS + 1
-    runs: ClassVar[int] = DEFAULT_LOOKBACK_RUNS
+    runs: ClassVar[int] = 2_000
 
     def judge(self, runs: Runs) -> DetectorResult:
         """Compute an anomaly score for each run's duration, in milliseconds."""
-        values = np.log1p(runs.duration_ms)
-        expected = rolling_median(values, WINDOW, WINDOW_MIN)
-        spread = rolling_deviation(values, expected, WINDOW, WINDOW_MIN)
-        if is_infrequent(runs):
-            expected, spread = expected.copy(), spread.copy()
-            for count in range(SHORT_HISTORY_RUNS, min(len(runs), 2 * WINDOW_MIN)):
-                expected[count], spread[count] = _short_history_estimate(values[:count])
-        half = DEVIATIONS * np.maximum(spread, SPREAD_MIN)
-        return from_log_scale(result_with_band(values, expected, half, "ms"), runs.duration_ms)
+        values = np.log1p(np.maximum(0.0, runs.duration_ms))
+        level, half = _level_and_width(runs, values)
+        fastest, slowest = _usual_durations(runs, values, level)
+        low = np.log1p(np.maximum(0.0, np.expm1(fastest) - DIFFERENCE_MS_MIN))
+        high = np.log1p(np.expm1(slowest) + DIFFERENCE_MS_MIN)
+        low, high = np.minimum(low, fastest - half), np.maximum(high, slowest + half)
+        expected = np.clip(values, fastest, slowest)
+        score = np.maximum((values - slowest) / (high - slowest), 0.0)
+        # Nothing is too fast for a job that takes less than `DIFFERENCE_MS_MIN`.
+        score += np.maximum((fastest - values) / (fastest - low), 0.0) * (low > 0)
+        return DetectorResult(
+            unit="ms",
+            value=runs.duration_ms,
+            expected=np.expm1(expected),
+            low=np.maximum(0.0, np.expm1(low)),
+            high=np.expm1(high),
+            score=score,
+        )
 
 
-def _short_history_estimate(values: NDArray[np.float64]) -> tuple[float, float]:
-    """Return the median and spread of a few values, with the spread widened for its uncertainty."""
-    median = float(np.median(values))
-    spread = MAD_TO_DEVIATION * float(np.median(np.abs(values - median)))
-    return median, max(SHORT_HISTORY_SPREAD_MIN, spread * (1 + SHORT_HISTORY_RUNS / len(values)))
+def _level_and_width(runs: Runs, values: Floats) -> tuple[Floats, Floats]:
+    """Return the level before each run, and how far from it a run is still normal."""
+    window, least = LEVEL_RUNS, SHORT_HISTORY_RUNS
+    if not is_infrequent(runs):
+        window, least = FREQUENT_LEVEL_RUNS, FREQUENT_RUNS_MIN
+    level = rolling_median(values, window, 1)
+    spread = rolling_deviation(values, level, SPREAD_RUNS, least - 1)
+    # A short history tends to understate the spread, and frequent runs have more chances to stray.
+    uncertainty = 1 + SHORT_HISTORY_RUNS / np.arange(1, len(runs) + 1)
+    runs_per_day = max(1.0, DAY_US / max(1.0, usual_gap_us(runs)))
+    deviations = DEVIATIONS + math.log10(runs_per_day)
+    width = deviations * spread * uncertainty
+    return level, np.clip(width, math.log(MODEST_RATIO), math.log(LARGE_RATIO))
+
+
+def _usual_durations(runs: Runs, values: Floats, level: Floats) -> tuple[Floats, Floats]:
+    """Return the shortest and longest log duration that is usual at each run's calendar position.
+
+    Both are the level, unless two earlier runs at that position clearly differ from it.
+    """
+    fastest = slowest = level
+    local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
+    for positions_us, tolerance_us in _calendar_positions(runs, local_us):
+        nearest = np.searchsorted((local_us[1:] + local_us[:-1]) // 2, positions_us)
+        has_run = np.abs(local_us[nearest] - positions_us) <= tolerance_us
+        earlier = np.sort(np.where(has_run & ~np.isnan(values[nearest]), values[nearest], level), 0)
+        lower, upper = earlier[1], earlier[-2]
+        fastest = np.where(
+            lower < level - math.log(PATTERN_RATIO), np.fmin(fastest, lower), fastest
+        )
+        slowest = np.where(
+            upper > level + math.log(PATTERN_RATIO), np.fmax(slowest, upper), slowest
+        )
+    return fastest, slowest
+
+
+def _calendar_positions(runs: Runs, local_us: Ints) -> Iterator[tuple[Ints, int]]:
+    """Yield each pattern's earlier local times, with one column per run, and its tolerance."""
+    for period_us, count in PERIODS:
+        if 2 * usual_gap_us(runs) <= period_us:
+            periods = np.arange(1, count + 1)[:, None]
+            yield local_us - periods * period_us, min(TOLERANCE_US, period_us // 12)
+    months = local_us.astype("datetime64[us]").astype("datetime64[M]")
+    first_days = (months - np.arange(MONTH_ENDS)[:, None]).astype("datetime64[us]")
+    month_ends_us = first_days.astype(np.int64) - DAY_US + local_us % DAY_US
+    yield np.where(is_month_end(runs.at_us, runs.timezone), month_ends_us, -DAY_US), TOLERANCE_US

@@ -158,14 +158,23 @@ def _describe_anomaly(
     since_us: Instant = int(runs.at_us[failed[0]])
     seen_us = int(runs.at_us[-1])
     day = format_local_day(since_us, runs.timezone, seen_us)
-    runs_since = int((recent >= failed[0]).sum())
+    run_counts = np.ones(len(runs), np.int64) if runs.run_counts is None else runs.run_counts
+    failures = runs.failed if runs.failure_counts is None else runs.failure_counts
+    own = recent[recent >= failed[0]]
+    others = np.setdiff1d(np.arange(failed[0], last + 1), own)
     clock = f"{worst.hour:02}:00 to {(worst.hour + 1) % HOURS:02}:00"
-    description = f"{clock}: {len(failed)} of {runs_since} runs failed since {day}"
+    description = f"{clock}: {failures[own].sum()} of {run_counts[own].sum()} runs failed"
+    description += f" since {day}"
     if is_over:
         description += (
             f" until {format_local_day(int(runs.at_us[failed[-1]]), runs.timezone, seen_us)}"
         )
-    description += f"; at other hours {100 * worst.others:.2g} %"
+    description += f"; at other hours {failures[others].sum()} of {run_counts[others].sum()}"
     return SustainedAnomaly(
-        first=first, last=last, since_us=since_us, is_over=is_over, summary=description
+        first=first,
+        last=last,
+        since_us=since_us,
+        is_over=is_over,
+        summary=description,
+        example=int(failed[-1]),
     )

@@ -1,4 +1,4 @@
-"""Reports the large level shifts in a job's baseline as slowdowns and speedups."""
+"""Reports large level shifts and steady growth of a job's durations as slowdowns and speedups."""
 
 from __future__ import annotations
 
@@ -14,12 +14,18 @@ from analytics.models.baseline import HOURS_MAX, Baseline, find_baseline
 from analytics.models.detector import DetectorResult, Signal, SustainedAnomaly, detectors
 from analytics.models.formatting import format_duration_change, format_local_day
 from analytics.models.runs import Runs
-from analytics.stats.change_points import AFTER_MIN, BEFORE_MIN, EARLY_VALUES, VALUES_MIN
+from analytics.stats.change_points import (
+    AFTER_MIN,
+    BEFORE_MIN,
+    EARLY_VALUES,
+    VALUES_MIN,
+    running_median,
+)
 from analytics.stats.hours import hours_of_week
-from analytics.stats.level import BEFORE_MAX
+from analytics.stats.level import BEFORE_MAX, trimmed_mean
 from analytics.stats.onset import onset
 from analytics.stats.seasonality import seasonal_effects
-from analytics.stats.windows import rolling_median
+from analytics.stats.windows import MAD_TO_DEVIATION, rolling_median
 from engine.core.clock import DAY_US
 
 Floats = NDArray[np.float64]
@@ -31,7 +37,11 @@ RECOVERED: Final = 0.5
 """An anomaly ends once the level is within this fraction of those distances from normal."""
 GRADUAL_MIN: Final = 5
 """A change is gradual if a slope that begins this many values before its shift fits better."""
-UNCONFIRMED_SCORE_MAX: Final = 0.99
+GROWTH_STAGES: Final = 3
+STAGE_VALUES_MIN: Final = 8
+GROWTH_US_MIN: Final = 21 * DAY_US
+GROWTH_ERRORS: Final = 2.0
+"""In steady growth, each stage is this many standard errors above the stage before it."""
 
 
 @detectors.register("lasting_change")
@@ -54,16 +64,19 @@ class LastingChange:
     def judge(self, runs: Runs) -> DetectorResult:
         """Score the level of recent durations (`value`) against the normal range."""
         value, normal = _trailing_medians(runs)
-        score = np.minimum(_score(value - normal), UNCONFIRMED_SCORE_MAX)
+        score = _score(value - normal)
         width = np.ones(len(runs))
         baseline = find_baseline(runs)
         anomalies = []
-        for change in _changes(baseline):
+        changes = list(_changes(baseline))
+        if all(change.end < len(baseline.at_us) for change in changes):
+            changes += _growth(baseline, changes[-1].end if changes else 0)
+        for change in changes:
             anomaly = _describe(change, baseline, runs)
             anomalies.append(anomaly)
             during = slice(anomaly.first, anomaly.last + 1)
             hours = np.searchsorted(baseline.at_us, runs.at_us[during], side="right") - 1
-            value[during] = _levels(baseline)[np.minimum(hours, change.end - 1)]
+            value[during] = change.levels[np.minimum(hours, change.end - 1)]
             normal[during], width[during] = change.normal, RECOVERED
             score[during] = _score(value[during] - change.normal) / RECOVERED
         return DetectorResult(
@@ -85,12 +98,14 @@ class _Change:
         onset: where it began. This is before `begin` if it was gradual.
         begin, end: the values that are too far from normal, without `end`.
         normal: the level before it.
+        levels: the level at each of the baseline's values.
     """
 
     onset: int
     begin: int
     end: int
     normal: float
+    levels: Floats
 
 
 def _trailing_medians(runs: Runs) -> tuple[Floats, Floats]:
@@ -143,8 +158,34 @@ def _changes(baseline: Baseline) -> Iterator[_Change]:
         rows = np.append(earlier, np.arange(first_step, min(first_end, begin + BEFORE_MAX)))
         start = onset(baseline.at_us[rows] / DAY_US, baseline.values[rows], normal)
         is_gradual = BEFORE_MIN <= start <= len(earlier) - GRADUAL_MIN
-        yield _Change(int(rows[start]) if is_gradual else first_step, begin, end, normal)
+        yield _Change(int(rows[start]) if is_gradual else first_step, begin, end, normal, levels)
         is_normal[begin:end] = False
+
+
+def _growth(baseline: Baseline, since: int) -> list[_Change]:
+    """Return the steady growth that lasts until the latest value, if any began after `since`.
+
+    A slope has no level shifts, because each stretch of it varies as much as it differs from the
+    next. The latest values are therefore split into stages, of which each must exceed the last.
+    """
+    at_us, values = baseline.at_us, baseline.values
+    size = (len(values) - since) // GROWTH_STAGES
+    while size >= STAGE_VALUES_MIN:
+        start = len(values) - GROWTH_STAGES * size
+        stages = [trimmed_mean(stage) for stage in np.split(values[start:], GROWTH_STAGES)]
+        # Differences between neighbors show the noise without the slope.
+        error = MAD_TO_DEVIATION * np.median(np.abs(np.diff(values[start:]))) / np.sqrt(size)
+        step_min = max(SLOWER / GROWTH_STAGES, GROWTH_ERRORS * float(error))
+        levels = running_median(values, STAGE_VALUES_MIN + 1)
+        levels[-STAGE_VALUES_MIN // 2 :] = trimmed_mean(values[-STAGE_VALUES_MIN:])
+        is_slow = levels >= stages[0] + SLOWER
+        is_long = at_us[-1] - at_us[start] >= GROWTH_US_MIN
+        if is_long and is_slow[-1] and min(np.diff(stages)) >= step_min:
+            begin = start + size + int(np.argmax(is_slow[start + size :]))
+            first = start + onset(at_us[start:] / DAY_US, values[start:], stages[0])
+            return [_Change(min(first, begin), begin, len(values), stages[0], levels)]
+        size = 2 * size // 3
+    return []
 
 
 def _first_step(levels: Floats, is_normal: NDArray[np.bool_], shifts: Sequence[int]) -> int:
@@ -165,7 +206,7 @@ def _describe(change: _Change, baseline: Baseline, runs: Runs) -> SustainedAnoma
     """Describe a change by its levels and dates, and locate it among the runs."""
     at_us, seen_us = baseline.at_us, int(runs.at_us[-1])
     since_us, is_over = int(at_us[change.onset]), change.end < len(at_us)
-    summary = format_duration_change(*np.expm1([change.normal, _levels(baseline)[change.end - 1]]))
+    summary = format_duration_change(*np.expm1([change.normal, change.levels[change.end - 1]]))
     summary += f", since {format_local_day(since_us, runs.timezone, seen_us)}"
     last = len(runs) - 1
     if is_over:

@@ -4,7 +4,11 @@ from app.feature import Command, Feature, Routes, Service
 from engine.core.extras import missing_extra
 
 FEATURE = Feature(
-    routes=(Routes("api:router", under=("/api/v1/findings", "/api/v1/jobs/*/anomalies")),),
+    routes=(
+        Routes("api:router", under=("/api/v1/findings", "/api/v1/jobs/*/anomalies")),
+        Routes("internal_api:router", under=("/internal/anomalies",)),
+    ),
+    public_paths=("/internal/anomalies",),
     commands=(Command("insight anomaly", "cli:app", aliases=("finding",)),),
     pages=("anomalies",),
     services=(

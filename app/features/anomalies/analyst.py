@@ -9,7 +9,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Sequence
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 import duckdb
 import msgspec
@@ -17,13 +17,16 @@ import structlog
 
 from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.import_progress import has_unexamined_imports
+from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.queries import RunReader
-from app.node.worker_process import WorkerProcess
+from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import Clock
+from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.errors import ChronosError
 from engine.core.extensions import extension_names
 from engine.dispatch.target_names import job_server_name
+from engine.history.export.exporter import export_progress
 from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Job, Sensitivity
@@ -42,6 +45,8 @@ REWRITING_EVENTS: Final = frozenset({PersonErased, TimeSetBack})
 """These change stored runs, so the subprocess is restarted to drop the copies that it caches."""
 FIRST_AFTER_S: Final = 5.0
 ROUND_S_MAX: Final = 600.0
+ROUND_ITEM: Final = ("round", "anomaly detection")
+"""The item under which a failed round counts against the node's health."""
 IMPORT_PAUSE_S: Final = 2.0
 """The time between two rounds while imported runs are waiting to be examined."""
 PAST_FINDINGS_MAX: Final = FINDINGS_MAX // 2
@@ -72,6 +77,8 @@ class AnomalyMonitor:
         self._proposed: dict[str, Finding] = {}
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
+        self._progress = AnalysisProgress()
+        self._imported_index = 0
         self._has_new_runs = True
         self._last_new_run_us = clock.now_us()
 
@@ -79,11 +86,20 @@ class AnomalyMonitor:
         """Record whether a committed log entry finished or changed any runs. Thread-safe."""
         if not RUN_END_EVENTS.isdisjoint(committed.event_types):
             self._has_new_runs = True
+        if ExecutionsImported in committed.event_types:
+            self._imported_index = committed.index
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
             self._is_cache_stale = True
 
+    def progress_document(self) -> dict[str, Any]:
+        """Return the `AnalysisProgress` as of the last round, as plain values."""
+        index = self._progress.index
+        is_behind = index is None or index < self._imported_index
+        return msgspec.structs.asdict(self._progress) | {"is_behind": is_behind}
+
     async def run(self) -> None:
         """Detect anomalies until cancelled, retrying after errors in the next round."""
+        self._progress, self._has_new_runs = AnalysisProgress(), True
         wait_s = min(FIRST_AFTER_S, self._interval_s)
         while True:
             await asyncio.sleep(wait_s)
@@ -91,7 +107,9 @@ class AnomalyMonitor:
             if self._is_idle():
                 continue
             try:
+                index, _ = await asyncio.to_thread(export_progress, self._export_dir)
                 if not await asyncio.to_thread(can_have_anomalies, self._export_dir):
+                    self._progress = AnalysisProgress(index)
                     continue
                 async with WorkerProcess(
                     WORKER_FUNCTION, Finding, self._export_dir, background=True
@@ -99,11 +117,26 @@ class AnomalyMonitor:
                     self._proposed.clear()
                     self._sent_job_changes, self._is_cache_stale = None, False
                     while not (self._is_idle() or self._is_cache_stale):
-                        async with asyncio.timeout(ROUND_S_MAX):
-                            await self._round(worker)
+                        await self._timed_round(worker)
                         await asyncio.sleep(self._pause_s())
+            except WorkerFailed as error:
+                self._progress.has_failed = True
+                report_item_failure(*ROUND_ITEM, error)
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError, duckdb.Error) as error:
-                log.warning("anomaly detection round failed", error=str(error))
+                self._progress.has_failed = True
+                log.warning("anomaly detection round failed", error=describe_error(error))
+
+    async def _timed_round(self, worker: WorkerProcess[Finding]) -> None:
+        try:
+            async with asyncio.timeout(ROUND_S_MAX):
+                await self._round(worker)
+        except TimeoutError:
+            raise WorkerFailed(
+                f"a round of anomaly detection took more than {ROUND_S_MAX:g} s and starts again; "
+                "it runs at low priority, so check that the leader has idle CPU time"
+            ) from None
+        self._progress = await asyncio.to_thread(AnalysisProgress.load, self._export_dir)
+        report_item_success(*ROUND_ITEM)
 
     def _pause_s(self) -> float:
         if has_unexamined_imports(self._export_dir):

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import cache
@@ -16,11 +16,11 @@ from analytics.anomaly_detection import runs_needed, watch
 from analytics.gaps import NAME as SHARED_GAP
 from analytics.gaps import shared_gaps
 from analytics.imported_history import is_recorded, mark_if_past
-from analytics.models.detector import Signal, detectors, lookback_runs
+from analytics.models.detector import SUSTAINED_DETECTORS, Signal, detectors, lookback_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import SUSTAINED_DETECTORS
 from analytics.shared_failures import BIN_US, Failure, shared_failures
 from app.features.anomalies.import_scanner import ImportScanner
+from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.run_cache import JobHistory, RunCache
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest, JobDirectory
 from engine.core.clock import DAY_US, HOUR_US, Clock, SystemClock
@@ -28,6 +28,7 @@ from engine.core.ids import Instant, JobId
 from engine.history.export.reader import SegmentReader
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Sensitivity
+from engine.model.workflows.workflow import workflow_id
 
 RUNS_PER_READ: Final = 100_000
 ROUND_US: Final = 30_000_000
@@ -39,7 +40,9 @@ _LOG: Final = logging.getLogger(__name__)
 
 def look(export_dir: Path, request: AnomalyRequest) -> Iterator[Finding]:
     """Run one round of anomaly detection on the jobs that are next in the queue."""
-    return _scanner(export_dir).round(request)
+    scanner = _scanner(export_dir)
+    yield from scanner.round(request)
+    scanner.progress().save(export_dir)
 
 
 @cache  # one instance for the life of the process
@@ -88,6 +91,7 @@ class AnomalyScanner:
         self._imports = ImportScanner(export_dir, SystemClock())
         self._jobs = JobDirectory({}, {}, {}, {})
         self._waiting: dict[JobId, None] = {}
+        self._examined: set[JobId] = set()
         self._hour = 0
         self._scanned_this_hour: set[JobId] = set()
         self._hours = max(lookback_runs(name) for name in SUSTAINED_DETECTORS)
@@ -120,6 +124,7 @@ class AnomalyScanner:
             by_job[existing.job_id].append(existing)
         gaps = []
         for jobs in take_job_batches(self._waiting, self._cache.run_counts, SystemClock()):
+            self._examined.update(jobs)
             for finding in self._scan(jobs, request.now_us, by_job):
                 if finding.signal == Signal.CADENCE:
                     gaps.append(finding)
@@ -130,6 +135,18 @@ class AnomalyScanner:
             past = self._imports.scan(request.now_us, self._jobs, self._cache.run_counts, by_job)
             own = [finding for finding in past if not is_covered_by_shared_failure(finding, shared)]
             yield from self._past_reports(own, recorded, by_job, request.now_us)
+
+    def progress(self) -> AnalysisProgress:
+        """Count the jobs that have runs, and those whose history has been examined."""
+        imported = self._imports.imported_jobs
+        namespaces = self._jobs.namespaces | {job: name.namespace for job, name in imported.items()}
+        jobs = self._cache.run_counts.keys() & namespaces.keys()
+        examined = (jobs & (self._examined | imported.keys())) - self._imports.pending_jobs()
+        return AnalysisProgress(
+            index=self._cache.index,
+            jobs=Counter(namespaces[job] for job in jobs),
+            examined=Counter(namespaces[job] for job in examined),
+        )
 
     def _past_reports(
         self,
@@ -176,12 +193,7 @@ class AnomalyScanner:
             for job in jobs
             if job in required or self._cache.run_counts[job] >= DETECTOR_RUNS_MIN
         ]
-        histories = {
-            job: history
-            for job, history in self._cache.histories(candidates).items()
-            # The screen knows only the default thresholds.
-            if job in required or history.needs_detectors() or job in self._jobs.sensitivities
-        }
+        histories = self._cache.histories(candidates)
         need_hours = [
             job
             for job, history in histories.items()
@@ -189,10 +201,10 @@ class AnomalyScanner:
         ]
         hours = self._cache.hourly_values(need_hours, self._hours) if need_hours else {}
         for job, history in histories.items():
-            zone, recorded = self._jobs.zones.get(job, "UTC"), known.get(job, ())
+            zone, recorded = self._jobs.zones.get(workflow_id(job), "UTC"), known.get(job, ())
             try:
                 past, by_hour = history.runs(zone), replace(hours.get(job, NO_HOURS), timezone=zone)
-                sensitivity = self._jobs.sensitivities.get(job, Sensitivity.NORMAL)
+                sensitivity = self._jobs.sensitivities.get(workflow_id(job), Sensitivity.NORMAL)
                 past = replace(past, sensitivity=sensitivity)
                 yield from watch(job, past, now_us, by_hour, recorded, is_hourly=job in hourly)
             except Exception:

@@ -8,28 +8,42 @@ from dataclasses import replace
 from itertools import takewhile
 from typing import TYPE_CHECKING, Annotated, Final, Literal, cast
 
+import msgspec
 import numpy as np
 from fastapi import Depends, Query
 from numpy.typing import NDArray
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed, seed_of
+from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed
 from analytics.feedback import AnomalyType, anomaly_type, can_repeat, count_feedback
-from analytics.models.detector import detectors, lookback_runs
+from analytics.models.detector import SUSTAINED_DETECTORS, current_name, detectors, lookback_runs
 from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import SUSTAINED_DETECTORS, back_test, detectors_for
 from app.api import body
-from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, find_job, services_of
+from app.api.deps import (
+    Cursor,
+    Key,
+    Limit,
+    Offset,
+    actor_of,
+    confirm_read,
+    find_job,
+    node_of,
+    services_of,
+)
 from app.api.envelope import errors, json_body
 from app.api.paging import page_of
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.anomalies.affected_runs import affected_runs
+from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.schemas import (
     Anomalies,
+    AnomalyAnalysis,
     AnomalyFeedback,
     AnomalyPrecision,
+    AnomalyRuns,
     FeedbackName,
     FeedbackSummary,
     Findings,
@@ -37,9 +51,14 @@ from app.features.anomalies.schemas import (
     Verdict,
 )
 from app.features.anomalies.schemas import Finding as FindingShape
+from app.features.anomalies.wiring import anomaly_monitor
 from app.features.anomalies.writes import FindingWrites
 from engine.core.clock import rfc3339
+from engine.core.english import counted
+from engine.core.errors import ChronosError
+from engine.core.extras import missing_extra
 from engine.core.registry import UnknownName
+from engine.guard.caller import access_of
 from engine.model.finding import Feedback, Finding, FindingState, Recurrence
 from engine.model.jobs.job import Job
 from engine.state.rules.findings import ANOMALY_RETENTION_US
@@ -180,6 +199,51 @@ def finding_document(finding: Finding, job: Job | None) -> FindingShape:
     }
 
 
+@router.get("/findings/-/analysis")
+async def anomaly_analysis(
+    request: Request,
+    namespace: Annotated[str | None, Query(description="Only the jobs in this namespace.")] = None,
+) -> Reply[AnomalyAnalysis]:
+    """Show how many jobs anomaly detection has examined."""
+    node = node_of(request)
+    if not node.config.analytics.enabled or missing_extra("analytics"):
+        summary = "Anomaly detection is turned off"
+        return fetched(request, {"state": "off", "jobs": 0, "examined": 0, "summary": summary})
+    try:
+        document = await node.leader_state(
+            "/internal/anomalies", lambda: node.get(anomaly_monitor).progress_document()
+        )
+    except ChronosError:  # there is no leader, or it runs an earlier release
+        document = {"is_behind": True}
+    progress = msgspec.convert(document, AnalysisProgress)
+    visible = access_of(actor_of(request)).namespaces_with("execution:read")
+    names = [name for name in progress.jobs if name in visible and namespace in (None, "", name)]
+    return fetched(request, _describe_progress(progress, names))
+
+
+def _describe_progress(progress: AnalysisProgress, namespaces: Sequence[str]) -> AnomalyAnalysis:
+    jobs = sum(progress.jobs[name] for name in namespaces)
+    examined = sum(progress.examined.get(name, 0) for name in namespaces)
+    summary = f"{examined:,} of {counted(jobs, 'job')} examined"
+    analysis: AnomalyAnalysis = {
+        "state": "current",
+        "jobs": jobs,
+        "examined": examined,
+        "summary": summary,
+    }
+    if progress.has_failed:
+        analysis["state"] = "failed"
+        analysis["summary"] = "The latest analysis failed and will be retried; see the leader's log"
+    elif progress.is_behind:
+        analysis["state"] = "waiting"
+        analysis["summary"] = "The latest runs have not been examined yet"
+    elif examined < jobs:
+        analysis["state"] = "running"
+    elif not jobs:
+        analysis["summary"] = "No job has enough runs to be examined yet"
+    return analysis
+
+
 @router.get("/findings/-/precision")
 async def anomaly_precision(
     request: Request,
@@ -233,10 +297,25 @@ async def read_finding(request: Request, finding_id: str) -> Reply[FindingShape]
     return fetched(request, _finding_by_id(request, finding_id))
 
 
+@router.get("/findings/{finding_id}/runs", responses=errors(404))
+async def list_anomaly_runs(request: Request, finding_id: str) -> Reply[AnomalyRuns]:
+    """List the runs that an anomaly is about, such as its failed runs or its outliers."""
+    services = services_of(request)
+    finding = _find_anomaly(services, finding_id)
+    job = services.view.job(finding.job_id)
+    zone = job.spec.timezone if job else "UTC"
+    return fetched(request, await run_in_threadpool(affected_runs, services.history, finding, zone))
+
+
 def _finding_by_id(request: Request, finding_id: str) -> FindingShape:
-    view = services_of(request).view
-    if (finding := view.finding(finding_id)) is not None:
-        return finding_document(finding, view.job(finding.job_id))
+    services = services_of(request)
+    finding = _find_anomaly(services, finding_id)
+    return finding_document(finding, services.view.job(finding.job_id))
+
+
+def _find_anomaly(services: Services, finding_id: str) -> Finding:
+    if (finding := services.view.finding(finding_id)) is not None:
+        return finding
     raise not_found("finding", finding_id, "use an id listed by GET /api/v1/findings")
 
 
@@ -299,7 +378,7 @@ async def job_anomalies(
     ref: str,
     detector: Annotated[
         str | None,
-        Query(description="Name of the detector. Defaults to the one that suits the job best."),
+        Query(description="Name of the detector. Defaults to `duration_outlier`."),
     ] = None,
     runs: Annotated[int, Query(ge=1, le=2000)] = RUNS_MAX,
 ) -> Reply[Anomalies]:
@@ -324,16 +403,11 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     past = Runs.of_table(queries.job_runs(job_id, max(most, runs_needed())), zone)
     if job:
         past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
-    seed = seed_of(job_id)
-    tests = back_test(past, seed)
-    watching = detectors_for(past, seed)
+    name = current_name(name or "duration_outlier")
     try:
-        chosen = detectors.get(name or watching[0])
+        chosen = detectors.get(name)
     except UnknownName as error:
-        raise invalid(
-            "detector", str(error), "omit it to use the detector that suits the job best"
-        ) from None
-    name = name or watching[0]
+        raise invalid("detector", str(error), "omit it to use duration_outlier") from None
     if name in SUSTAINED_DETECTORS:
         past = Runs.of_table(queries.job_hours(job_id, max(most, lookback_runs(name))), zone)
     run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
@@ -353,18 +427,11 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
                 "title": detectors.get(detector_name).title,
                 "explanation": detectors.get(detector_name).explanation,
                 "signal": detectors.get(detector_name).signal.value,
-                "watching": detector_name in watching,
+                "watching": True,
             }
             for detector_name in detectors.names()
         ],
-        "back_tests": [
-            {
-                "detector": test.detector,
-                "found": test.detection_rate,
-                "false_alarms": test.false_alarms,
-            }
-            for test in tests
-        ],
+        "back_tests": [],
         "runs": [
             {
                 "execution_id": str(past.ids[index]),

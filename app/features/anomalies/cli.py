@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Final, Literal
 
@@ -10,6 +11,7 @@ import typer
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
+from app.client.errors import ApiError
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -56,7 +58,11 @@ def list_findings(
     with connected(context) as client:
         listed = client.findings.list(state=state, job_id=job, feedback=feedback, limit=limit)
         findings = listed.first()["findings"]
-    show(findings, output, rows(findings, COLUMNS))
+        show(findings, output, rows(findings, COLUMNS))
+        with contextlib.suppress(ApiError):  # a node of an earlier release has no such route
+            analysis = client.findings.anomaly_analysis()
+            if analysis["state"] != "current":
+                typer.echo(f"The list may be incomplete. {analysis['summary']}.", err=True)
 
 
 @app.command("show")

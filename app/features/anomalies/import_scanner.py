@@ -13,9 +13,8 @@ import numpy as np
 from analytics.anomaly_detection import runs_needed
 from analytics.findings import RUNS_TO_RESOLVE
 from analytics.imported_history import for_cluster_job, for_imported_job, is_recorded, replay
-from analytics.models.detector import lookback_runs
+from analytics.models.detector import SUSTAINED_DETECTORS, lookback_runs
 from analytics.models.runs import Runs
-from analytics.models.selection import SUSTAINED_DETECTORS
 from app.features.anomalies.import_progress import JobProgress, load_progress, save_progress
 from app.features.anomalies.queries import RunReader
 from app.features.anomalies.run_cache import runs_by_job

@@ -13,6 +13,7 @@ from app.node.worker_tasks import DETECTOR_RUNS_MIN
 from engine.core.clock import HOUR_US
 from engine.core.ids import Instant, JobId
 from engine.history.export.reader import Rows, SegmentReader
+from engine.history.storage.sqlfiles import expand
 
 SAMPLE_RUNS: Final = 250_000
 """The node reads at most this many runs to decide whether to start anomaly detection."""
@@ -24,9 +25,8 @@ _RUN_COUNTS: Final = """
 SELECT job_id, count(*), count(*) FILTER (is_recent), count(*) FILTER (is_recent AND failed)
 FROM (
     SELECT job_id, epoch_us(scheduled_time) >= $since AS is_recent, status <> 'success' AS failed
-    FROM executions
-    WHERE trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
-        AND id NOT IN (SELECT execution_id FROM injections)
+    FROM {analyzed_runs}
+    WHERE id NOT IN (SELECT execution_id FROM injections)
 )
 GROUP BY job_id
 """
@@ -37,8 +37,7 @@ FROM (
     SELECT count(*) AS runs, bool_or(status <> 'success') AS has_failed,
         max(at_us) - min(at_us) AS span_us
     FROM (
-        SELECT job_id, status, epoch_us(scheduled_time) AS at_us FROM executions
-        WHERE trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
+        SELECT job_id, status, epoch_us(scheduled_time) AS at_us FROM {analyzed_runs}
         LIMIT $sample
     )
     GROUP BY job_id
@@ -48,17 +47,15 @@ _IMPORTS: Final = """
 SELECT job_id, arg_max(namespace, raft_index), arg_max(job_name, raft_index),
     substr(arg_max(node_id, raft_index), 8),
     epoch_us(min(scheduled_time)), epoch_us(max(scheduled_time))
-FROM executions
-WHERE node_id LIKE 'import:%' AND trigger = 'schedule'
-    AND status IN ('success', 'failed', 'unknown')
+FROM {analyzed_runs}
+WHERE node_id LIKE 'import:%'
 GROUP BY job_id
 ORDER BY job_id
 """
 _PAGE: Final = """
 WITH runs AS NOT MATERIALIZED (
-    SELECT scheduled_time AS due FROM executions
-    WHERE job_id = $job AND trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
-        AND id NOT IN (SELECT execution_id FROM injections)
+    SELECT scheduled_time AS due FROM {analyzed_runs}
+    WHERE job_id = $job AND id NOT IN (SELECT execution_id FROM injections)
 ),
 earlier AS (FROM runs WHERE due <= make_timestamp($after) ORDER BY due DESC LIMIT $before),
 later AS (FROM runs WHERE due > make_timestamp($after) ORDER BY due LIMIT $most)
@@ -80,7 +77,7 @@ class ImportedSpan(NamedTuple):
 
 
 class RunCounts(NamedTuple):
-    """The number of a job's scheduled runs, of its recent ones, and of the recent failures."""
+    """The number of a job's analyzed runs, of its recent ones, and of the recent failures."""
 
     job_id: JobId
     runs: int
@@ -161,7 +158,7 @@ class RunReader(SegmentReader):
         return bool(rows[0][0])
 
     def _fetch(self, query: str, **parameters: int | str) -> Rows:
-        return self._query(lambda db: db.execute(query, parameters).fetchall())
+        return self._query(lambda db: db.execute(expand(query), parameters).fetchall())
 
     @contextlib.contextmanager
     def _open(self) -> Iterator[duckdb.DuckDBPyConnection]:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import replace
 from zoneinfo import ZoneInfo
 
 from analytics.feedback import apply_feedback, is_same_episode
 from engine.core.ids import JobId
 from engine.model.finding import Finding
 from engine.model.jobs.job import Sensitivity
+from engine.model.workflows.workflow import is_step, workflow_id
 from engine.state.view import View
 
 SEVERAL_JOBS_UNIT = "jobs"
@@ -27,6 +29,10 @@ def select_reported(detected: Sequence[Finding], view: View) -> list[Finding]:
         reported = apply_feedback(finding, of_job, ZoneInfo(job.spec.timezone if job else "UTC"))
         if reported is None:
             continue
+        if job is not None and is_step(job.id):
+            # The state machine knows only the workflow, so it needs the name of the step's job.
+            reported = replace(reported, job_name=job.name, namespace=job.namespace)
+            job = view.job(workflow_id(job.id))
         is_off = job is not None and job.spec.anomaly_sensitivity is Sensitivity.OFF
         # Anomalies from before detection was turned off are still updated, so that they end.
         if (

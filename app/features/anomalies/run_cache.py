@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from itertools import groupby
 from pathlib import Path
 from typing import Final, TypeAlias
@@ -14,7 +14,6 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from analytics.models.runs import Runs
-from analytics.screening import YOUNG_RUNS_MAX, RunScreen
 from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.queries import RunReader
 from engine.core.ids import Instant, JobId
@@ -33,6 +32,8 @@ _NUMBERS: Final = {
     "failed": np.bool_,
     "attempts": np.int32,
     "version": np.int32,
+    "follows_experiment": np.bool_,
+    "is_scheduled": np.bool_,
 }
 
 
@@ -41,7 +42,6 @@ class JobHistory:
     """A job's latest runs, oldest first."""
 
     records: RunRecords
-    screen: RunScreen = field(default_factory=RunScreen)
 
     def extend(self, new: RunRecords, most: int) -> None:
         """Add runs, and keep the latest `most`."""
@@ -52,17 +52,8 @@ class JobHistory:
             self.records = np.concatenate((old, new))
         if len(old) and new["at_us"][0] <= old["at_us"][-1]:  # runs can end out of order
             self.records = self.records[np.argsort(self.records["at_us"], kind="stable")]
-            self.screen = RunScreen()
         if len(self.records) > most:
             self.records = self.records[-most:].copy()
-
-    def needs_detectors(self) -> bool:
-        """Return whether the job's anomalies may have changed since the last call."""
-        if len(self.records) > YOUNG_RUNS_MAX:
-            return True
-        new = self.records[self.screen.runs :]
-        columns = (new[name].tolist() for name in ("at_us", "duration_ms", "failed"))
-        return self.screen.needs_detectors(zip(*columns, strict=True))
 
     def runs(self, timezone: str) -> Runs:
         """Return the runs in the form that detectors take."""
@@ -77,6 +68,7 @@ class JobHistory:
             version=records["version"].astype(np.int64),
             timezone=timezone,
             follows_experiment=records["follows_experiment"].copy(),
+            is_scheduled=records["is_scheduled"].copy(),
         )
 
 
@@ -126,6 +118,11 @@ class RunCache:
             self._add(reader)
             reader.limit_to(previous, index)
             return reader.jobs_with_runs_after(previous)[0]
+
+    @property
+    def index(self) -> int:
+        """The last log entry that was read."""
+        return self._index
 
     def failure_rates(self) -> dict[JobId, float]:
         """Return the share of recent runs that failed, for each job that has failed."""
@@ -210,11 +207,9 @@ def _by_job(table: pa.Table, jobs: Sequence[JobId]) -> Iterator[tuple[JobId, Run
     """Split the result of the `job_runs` query into the runs of each job."""
     runs = Runs.of_table(table, "UTC")
     ids = runs.ids.astype(np.bytes_)
-    records = np.empty(
-        len(runs), [("id", ids.dtype), ("follows_experiment", np.bool_), *_NUMBERS.items()]
-    )
+    records = np.empty(len(runs), [("id", ids.dtype), *_NUMBERS.items()])
     records["id"] = ids
-    for name in ("follows_experiment", *_NUMBERS):
+    for name in _NUMBERS:
         records[name] = getattr(runs, name)
     ranges = _row_ranges(table)
     return ((job, records[ranges.get(job, slice(0))]) for job in jobs)

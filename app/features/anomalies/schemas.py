@@ -93,6 +93,44 @@ class Findings(ResponseModel):
     next_cursor: str | None
 
 
+class AnomalyAnalysis(ResponseModel):
+    """How far anomaly detection has come. The list of anomalies is complete only if `current`."""
+
+    state: Literal["off", "waiting", "running", "failed", "current"]
+    jobs: int
+    """Number of jobs with runs, as of the last round."""
+    examined: int
+    """Number of those whose history has been examined."""
+    summary: str
+
+
+class AnomalyRun(ResponseModel):
+    """A run that an anomaly is about."""
+
+    execution_id: str
+    scheduled_time: str
+    status: str
+    duration_ms: float | None
+    error: str
+
+
+class HourFailures(ResponseModel):
+    """The runs and failures at one hour of the day, in the job's time zone."""
+
+    hour: int
+    runs: int
+    failed: int
+
+
+class AnomalyRuns(ResponseModel):
+    """The runs that an anomaly is about, and all runs of its period by hour of the day."""
+
+    total: int
+    runs: list[AnomalyRun]
+    """The latest 1,000 of them, newest first."""
+    hours: list[HourFailures]
+
+
 class Verdict(ResponseModel):
     """A summary of how many of a job's runs were outside the expected range."""
 
@@ -125,6 +163,7 @@ class Anomalies(ResponseModel):
     verdict: Verdict
     detectors: list[dict[str, Any]]
     back_tests: list[dict[str, Any]]
+    """Always empty. Earlier releases selected a detector for each job."""
     runs: list[dict[str, Any]]
     deploys: list[dict[str, Any]]
     findings: list[Finding]

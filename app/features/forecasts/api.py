@@ -340,7 +340,8 @@ def latest_runs_by_job(services: Services, jobs: Sequence[Job], most: int) -> di
     """Return the latest runs of each job that has any, by job ID."""
     if not jobs:
         return {}
-    return _split_by_job(services.queries.runs_of_jobs([job.id for job in jobs], most), jobs)
+    table = services.queries.runs_of_jobs([job.id for job in jobs], most, scheduled_only=True)
+    return _split_by_job(table, jobs)
 
 
 def hourly_runs_by_job(services: Services, jobs: Sequence[Job]) -> dict[str, Runs]:

@@ -424,7 +424,7 @@ def anomalies(
     ref: JobArgument,
     detector: Annotated[
         str | None,
-        typer.Option(help="Anomaly detector to use. Defaults to the best one for this job."),
+        typer.Option(help="Anomaly detector to use. Defaults to duration_outlier."),
     ] = None,
     runs: Annotated[
         int | None, typer.Option(min=1, max=2000, help="Number of recent runs to check.")

@@ -32,7 +32,7 @@ LATEST_RUNS: Final = 500
 
 @router.get("/jobs/{ref:jobref}/statistics", responses=errors(404))
 async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
-    """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
+    """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     services = services_of(request)
     document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
     document["notice"] = window_notice(services.history)

@@ -10,7 +10,7 @@ from app.api.envelope import ResponseModel
 
 
 class Summary(ResponseModel):
-    """Timing statistics in milliseconds over all of a job's scheduled runs that started.
+    """Timing statistics in milliseconds over all of a job's runs that started.
 
     The quantiles are exact.
     """
@@ -64,7 +64,7 @@ class Drift(ResponseModel):
 
 
 class JobStatistics(ResponseModel):
-    """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
+    """Statistics of a job's runs. `drift` is null if there are too few runs."""
 
     job_id: str
     notice: NotRequired[Annotated[str, Field(default="")]]

@@ -29,6 +29,7 @@ from engine.history.readable import Readable
 from engine.model.finding import FindingState
 from engine.model.incident import AlertKind
 from engine.model.pause import AUTOMATIC_PAUSE
+from engine.model.workflows.workflow import is_step
 from engine.state.view import View
 
 ROUNDING_TOLERANCE: Final = 1e-6
@@ -80,7 +81,8 @@ def ongoing_alerts(
                 yield from open_alerts(view, now, kind, f":{rule.key}:")
     is_wanted = any(AlertKind.FINDING in rule.spec.on for rule in rules)
     for finding in view.findings() if is_wanted else ():
-        if finding.state is FindingState.OPEN and not finding.job_name:
+        is_imported = finding.job_name and not is_step(finding.job_id)
+        if finding.state is FindingState.OPEN and not is_imported:
             kind, job = AlertKind.FINDING, view.job(finding.job_id)
             title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
             key, first_us = f"finding:{finding.id}", finding.first_us

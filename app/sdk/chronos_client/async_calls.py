@@ -1405,6 +1405,17 @@ class AsyncExperiments(
 class AsyncFindings(AsyncAsking):
     """The methods of `client.findings`."""
 
+    async def anomaly_analysis(self, *, namespace: str | None = None) -> types.AnomalyAnalysis:
+        """Show how many jobs anomaly detection has examined.
+
+        Args:
+            namespace: Only the jobs in this namespace.
+        """
+        result: types.AnomalyAnalysis = await self._asks(
+            "GET", "/api/v1/findings/-/analysis", {"namespace": namespace}
+        )
+        return result
+
     async def anomaly_precision(self, *, namespace: str | None = None) -> types.AnomalyPrecision:
         """Show how many anomalies of the last 30 days were false positives, by job and
         detector.
@@ -1435,6 +1446,11 @@ class AsyncFindings(AsyncAsking):
             document=document,
             key=idempotency_key,
         )
+        return result
+
+    async def list_anomaly_runs(self, finding_id: str) -> types.AnomalyRuns:
+        """List the runs that an anomaly is about, such as its failed runs or its outliers."""
+        result: types.AnomalyRuns = await self._asks("GET", f"/api/v1/findings/{finding_id}/runs")
         return result
 
     def list(
@@ -1769,17 +1785,17 @@ class AsyncJobs(AsyncAsking):
         self,
         ref: str,
         *,
-        part: Literal["all", "schedule", "retry"] | None = None,
+        part: Literal["all", "schedule", "retry", "timeout"] | None = None,
         note: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.AppliedAdvice:
         """Apply the recommendations as a new version of the job.
 
-        Roll back to the previous version to undo the change.
+        Roll back to the previous version to undo the change. Neither repeats or skips a run.
 
         Args:
-            part: Which part of the recommendation to apply.
+            part: Which recommendation to apply. `all` means schedule and retry.
             note: Reason for the change, stored with the new job version.
         """
         result: types.AppliedAdvice = await self._asks(
@@ -1791,6 +1807,28 @@ class AsyncJobs(AsyncAsking):
         )
         return result
 
+    async def dismiss_recommendation(
+        self,
+        ref: str,
+        *,
+        part: Literal["schedule", "retry", "timeout", "overlap", "version"] | None = None,
+        undo: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.RankedRecommendation:
+        """Hide a recommendation for all users, until the setting that it concerns changes.
+
+        Args:
+            part: Which recommendation to dismiss.
+            undo: Show the recommendation again.
+        """
+        result: types.RankedRecommendation = await self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/recommendations/dismiss",
+            {"part": part, "undo": undo},
+            key=idempotency_key,
+        )
+        return result
+
     async def preview_recommendations(self, ref: str) -> types.WhatIf:
         """Simulate a job's last 30 days with the recommended schedule.
 
@@ -1798,6 +1836,27 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.WhatIf = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/recommendations/preview"
+        )
+        return result
+
+    async def start_trial(
+        self,
+        ref: str,
+        document: types.TrialRequest | None = None,
+        *,
+        if_match: int | str | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Job:
+        """Try another time for half of a job's runs, then keep it if it is better or undo it.
+
+        A trial is a canary. Follow it, or end it early, under `/api/v1/jobs/{ref}/canary`.
+        """
+        result: types.Job = await self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/recommendations/trial",
+            document=document,
+            key=idempotency_key,
+            if_match=if_match,
         )
         return result
 
@@ -1902,7 +1961,7 @@ class AsyncJobs(AsyncAsking):
         job's version changes.
 
         Args:
-            detector: Name of the detector. Defaults to the one that suits the job best.
+            detector: Name of the detector. Defaults to `duration_outlier`.
         """
         result: types.Anomalies = await self._asks(
             "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
@@ -2012,7 +2071,7 @@ class AsyncJobs(AsyncAsking):
         return result
 
     async def recommendations(self, ref: str) -> types.Recommendations:
-        """Recommend a schedule and retry policy for a job, based on its run history.
+        """Return the recommendations for a job, and its results by hour of the day.
 
         If the job has too few runs for a recommendation, the response says so.
         """
@@ -2029,7 +2088,7 @@ class AsyncJobs(AsyncAsking):
         return result
 
     async def read_statistics(self, ref: str) -> types.JobStatistics:
-        """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
+        """Show statistics of a job's runs: totals, by hour of the week, and trend."""
         result: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
         return result
 
@@ -2778,7 +2837,8 @@ class AsyncReports(AsyncAsking):
         Args:
             format: Output format: one of the `formats` that GET /api/v1/reports lists.
             from_: Start of the report period (RFC 3339). Defaults to seven days before `to`.
-            to: End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.
+            to: End of the report period (RFC 3339). Defaults to now, or to midnight for weekly as
+                html, pdf or xlsx.
             zone: IANA time zone in which days and hours are counted. Defaults to UTC.
             tag: Only runs with this tag, as `key:value` or `key`. If repeated, all tags must
                 match.
@@ -3926,18 +3986,18 @@ class AsyncCalls(AsyncAsking):
         return result
 
     async def list_recommendations(
-        self, *, namespace: str | None = None
+        self, *, namespace: str | None = None, all_parts: bool | None = None
     ) -> types.RankedRecommendations:
-        """List schedule and retry recommendations across jobs, the largest gain first.
+        """List recommendations across jobs, the largest gain first.
 
-        The runs of the last 90 days are screened, and the 25 most promising jobs are analyzed. The
-        analysis of a job version is reused for up to five minutes.
+        The analysis runs in the background, and is reused for up to five minutes.
 
         Args:
             namespace: Only jobs in this namespace.
+            all_parts: Also list the parts timeout, overlap and version.
         """
         result: types.RankedRecommendations = await self._asks(
-            "GET", "/api/v1/recommendations", {"namespace": namespace}
+            "GET", "/api/v1/recommendations", {"namespace": namespace, "all_parts": all_parts}
         )
         return result
 

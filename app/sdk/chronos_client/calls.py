@@ -1381,6 +1381,17 @@ class Experiments(
 class Findings(Asking):
     """The methods of `client.findings`."""
 
+    def anomaly_analysis(self, *, namespace: str | None = None) -> types.AnomalyAnalysis:
+        """Show how many jobs anomaly detection has examined.
+
+        Args:
+            namespace: Only the jobs in this namespace.
+        """
+        result: types.AnomalyAnalysis = self._asks(
+            "GET", "/api/v1/findings/-/analysis", {"namespace": namespace}
+        )
+        return result
+
     def anomaly_precision(self, *, namespace: str | None = None) -> types.AnomalyPrecision:
         """Show how many anomalies of the last 30 days were false positives, by job and
         detector.
@@ -1411,6 +1422,11 @@ class Findings(Asking):
             document=document,
             key=idempotency_key,
         )
+        return result
+
+    def list_anomaly_runs(self, finding_id: str) -> types.AnomalyRuns:
+        """List the runs that an anomaly is about, such as its failed runs or its outliers."""
+        result: types.AnomalyRuns = self._asks("GET", f"/api/v1/findings/{finding_id}/runs")
         return result
 
     def list(
@@ -1743,17 +1759,17 @@ class Jobs(Asking):
         self,
         ref: str,
         *,
-        part: Literal["all", "schedule", "retry"] | None = None,
+        part: Literal["all", "schedule", "retry", "timeout"] | None = None,
         note: str | None = None,
         if_match: int | str | None = None,
         idempotency_key: str | None = None,
     ) -> types.AppliedAdvice:
         """Apply the recommendations as a new version of the job.
 
-        Roll back to the previous version to undo the change.
+        Roll back to the previous version to undo the change. Neither repeats or skips a run.
 
         Args:
-            part: Which part of the recommendation to apply.
+            part: Which recommendation to apply. `all` means schedule and retry.
             note: Reason for the change, stored with the new job version.
         """
         result: types.AppliedAdvice = self._asks(
@@ -1765,12 +1781,55 @@ class Jobs(Asking):
         )
         return result
 
+    def dismiss_recommendation(
+        self,
+        ref: str,
+        *,
+        part: Literal["schedule", "retry", "timeout", "overlap", "version"] | None = None,
+        undo: bool | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.RankedRecommendation:
+        """Hide a recommendation for all users, until the setting that it concerns changes.
+
+        Args:
+            part: Which recommendation to dismiss.
+            undo: Show the recommendation again.
+        """
+        result: types.RankedRecommendation = self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/recommendations/dismiss",
+            {"part": part, "undo": undo},
+            key=idempotency_key,
+        )
+        return result
+
     def preview_recommendations(self, ref: str) -> types.WhatIf:
         """Simulate a job's last 30 days with the recommended schedule.
 
         The response shows which fire times would move, and the expected load and risk of failure.
         """
         result: types.WhatIf = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
+        return result
+
+    def start_trial(
+        self,
+        ref: str,
+        document: types.TrialRequest | None = None,
+        *,
+        if_match: int | str | None = None,
+        idempotency_key: str | None = None,
+    ) -> types.Job:
+        """Try another time for half of a job's runs, then keep it if it is better or undo it.
+
+        A trial is a canary. Follow it, or end it early, under `/api/v1/jobs/{ref}/canary`.
+        """
+        result: types.Job = self._asks(
+            "POST",
+            f"/api/v1/jobs/{ref}/recommendations/trial",
+            document=document,
+            key=idempotency_key,
+            if_match=if_match,
+        )
         return result
 
     def upgrade(
@@ -1874,7 +1933,7 @@ class Jobs(Asking):
         job's version changes.
 
         Args:
-            detector: Name of the detector. Defaults to the one that suits the job best.
+            detector: Name of the detector. Defaults to `duration_outlier`.
         """
         result: types.Anomalies = self._asks(
             "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
@@ -1980,7 +2039,7 @@ class Jobs(Asking):
         return result
 
     def recommendations(self, ref: str) -> types.Recommendations:
-        """Recommend a schedule and retry policy for a job, based on its run history.
+        """Return the recommendations for a job, and its results by hour of the day.
 
         If the job has too few runs for a recommendation, the response says so.
         """
@@ -1995,7 +2054,7 @@ class Jobs(Asking):
         return result
 
     def read_statistics(self, ref: str) -> types.JobStatistics:
-        """Show statistics of a job's scheduled runs: totals, by hour of the week, and trend."""
+        """Show statistics of a job's runs: totals, by hour of the week, and trend."""
         result: types.JobStatistics = self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
         return result
 
@@ -2736,7 +2795,8 @@ class Reports(Asking):
         Args:
             format: Output format: one of the `formats` that GET /api/v1/reports lists.
             from_: Start of the report period (RFC 3339). Defaults to seven days before `to`.
-            to: End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.
+            to: End of the report period (RFC 3339). Defaults to now, or to midnight for weekly as
+                html, pdf or xlsx.
             zone: IANA time zone in which days and hours are counted. Defaults to UTC.
             tag: Only runs with this tag, as `key:value` or `key`. If repeated, all tags must
                 match.
@@ -3867,17 +3927,19 @@ class Calls(Asking):
         result: types.Protocols = self._asks("GET", "/api/v1/protocols")
         return result
 
-    def list_recommendations(self, *, namespace: str | None = None) -> types.RankedRecommendations:
-        """List schedule and retry recommendations across jobs, the largest gain first.
+    def list_recommendations(
+        self, *, namespace: str | None = None, all_parts: bool | None = None
+    ) -> types.RankedRecommendations:
+        """List recommendations across jobs, the largest gain first.
 
-        The runs of the last 90 days are screened, and the 25 most promising jobs are analyzed. The
-        analysis of a job version is reused for up to five minutes.
+        The analysis runs in the background, and is reused for up to five minutes.
 
         Args:
             namespace: Only jobs in this namespace.
+            all_parts: Also list the parts timeout, overlap and version.
         """
         result: types.RankedRecommendations = self._asks(
-            "GET", "/api/v1/recommendations", {"namespace": namespace}
+            "GET", "/api/v1/recommendations", {"namespace": namespace, "all_parts": all_parts}
         )
         return result
 

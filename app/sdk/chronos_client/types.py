@@ -61,9 +61,21 @@ class Anomalies(TypedDict):
     verdict: Verdict
     detectors: list[dict[str, Any]]
     back_tests: list[dict[str, Any]]
+    """Always empty. Earlier releases selected a detector for each job."""
     runs: list[dict[str, Any]]
     deploys: list[dict[str, Any]]
     findings: list[Finding]
+
+
+class AnomalyAnalysis(TypedDict):
+    """How far anomaly detection has come. The list of anomalies is complete only if `current`."""
+
+    state: Literal["off", "waiting", "running", "failed", "current"]
+    jobs: int
+    """Number of jobs with runs, as of the last round."""
+    examined: int
+    """Number of those whose history has been examined."""
+    summary: str
 
 
 class AnomalyFeedback(TypedDict):
@@ -83,6 +95,25 @@ class AnomalyPrecision(TypedDict):
     total: FeedbackSummary
     jobs: list[FeedbackSummary]
     detectors: list[FeedbackSummary]
+
+
+class AnomalyRun(TypedDict):
+    """A run that an anomaly is about."""
+
+    execution_id: str
+    scheduled_time: str
+    status: str
+    duration_ms: float | None
+    error: str
+
+
+class AnomalyRuns(TypedDict):
+    """The runs that an anomaly is about, and all runs of its period by hour of the day."""
+
+    total: int
+    runs: list[AnomalyRun]
+    """The latest 1,000 of them, newest first."""
+    hours: list[HourFailures]
 
 
 class Applied(TypedDict):
@@ -144,9 +175,15 @@ class AppliedRecommendation(TypedDict):
     job_name: str
     namespace: str
     version: int
+    previous_version: int
+    """The version to roll back to in order to undo the change."""
     at: str
     by: str
     reason: str
+    predicted_gain: RecommendationGain | None
+    measured_gain: RecommendationGain | None
+    """The real gain, once there are three runs before and after the change."""
+    measured_runs: int
 
 
 class ApplyRequest(TypedDict):
@@ -1219,6 +1256,8 @@ class Canary(TypedDict):
     """A plain-language summary of the comparison so far."""
     words: str
     """Former name of `summary`."""
+    trial: TrialSchedules | None
+    """Set if the canary tries another time. `before` and `new` are then the runs at each time."""
 
 
 class CanaryMove(TypedDict):
@@ -3992,6 +4031,14 @@ class HoldRequestPatch(TypedDict):
     people: NotRequired[list[str] | None]
 
 
+class HourFailures(TypedDict):
+    """The runs and failures at one hour of the day, in the job's time zone."""
+
+    hour: int
+    runs: int
+    failed: int
+
+
 class ImportDeleted(TypedDict):
     """The result of deleting the runs that were imported under a label."""
 
@@ -4577,7 +4624,7 @@ class JobRisks(TypedDict):
 
 
 class JobStatistics(TypedDict):
-    """Statistics of a job's scheduled runs. `drift` is null if there are too few runs."""
+    """Statistics of a job's runs. `drift` is null if there are too few runs."""
 
     job_id: str
     notice: NotRequired[str]
@@ -6613,7 +6660,7 @@ class RabbitMqPatch(TypedDict):
 class RankedRecommendation(TypedDict):
     """One recommended change to a version of a job.
 
-    `part` names the field that is set, and is the `part` with which the change is applied.
+    `part` is the `part` with which the recommendation is applied or dismissed.
     """
 
     job_id: str
@@ -6622,8 +6669,15 @@ class RankedRecommendation(TypedDict):
     version: int
     enabled: bool
     runs: int
-    part: Literal["schedule", "retry"]
+    part: Literal["schedule", "retry", "timeout", "overlap", "version"]
+    title: str
     reason: str
+    change: dict[str, Any]
+    """A merge patch for the job. Empty if no single setting fixes the problem."""
+    managed_in_git: bool
+    """Whether the job comes from a Git repository, so that `change` belongs in its file."""
+    dismissed: bool
+    evidence: RecommendationEvidence | None
     gain: RecommendationGain
     schedule: RecommendedSchedule | None
     retry: RecommendedRetries | None
@@ -6634,11 +6688,13 @@ class RankedRecommendations(TypedDict):
 
     recommendations: list[RankedRecommendation]
     analyzed: int
-    """Number of jobs that were analyzed in full."""
+    """Number of jobs that were analyzed."""
     truncated: bool
-    """Whether more jobs may have a recommendation than were analyzed."""
+    """Whether the first analysis is still running, or there are more than 500 recommendations."""
     applied: list[AppliedRecommendation]
     """The latest 25 applied recommendations that can still be undone."""
+    trials: list[str]
+    """The IDs of the jobs that have a trial in progress."""
 
 
 class Rate(TypedDict):
@@ -6803,6 +6859,18 @@ class Recipients(TypedDict):
     """The number of further channels, which the caller may not read."""
 
 
+class RecommendationEvidence(TypedDict):
+    """The runs behind a recommendation: those that meet a condition, and the others.
+
+    `sql` is a query for the same runs, whose column `affected` splits them.
+    """
+
+    condition: str
+    affected: RunGroup
+    others: RunGroup
+    sql: str
+
+
 class RecommendationGain(TypedDict):
     """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
 
@@ -6837,6 +6905,11 @@ class Recommendations(TypedDict):
     backtest: AdviceBackTest | None
     next_today: list[dict[str, str]]
     next_suggested: list[dict[str, str]]
+    recommendations: list[RankedRecommendation]
+    """The job's recommendations of every kind, including dismissed ones."""
+    applied: AppliedRecommendation | None
+    last_trial: str
+    """How the job's latest trial ended. Empty if none has."""
 
 
 class RecommendedRetries(TypedDict):
@@ -6863,6 +6936,8 @@ class RecommendedSchedule(TypedDict):
     added_hours: list[int]
     hours: list[TimeSlot]
     tested_runs: int
+    needs_trial: bool
+    """Whether the job's history does not show how it does at the suggested time."""
 
 
 class Redis(TypedDict):
@@ -7402,6 +7477,8 @@ class ReportPart(TypedDict):
     """The table's name in exports. Defaults to the query's name."""
     limit: NotRequired[int]
     """The number of rows shown. Workbooks, CSV and Parquet have all."""
+    leading: NotRequired[bool]
+    """Whether readers see it before the others. JSON keeps the listed order."""
 
 
 class ReportRequest(TypedDict):
@@ -8214,6 +8291,14 @@ class RunContext(TypedDict):
     """The run that this run repeats, directly or through other repeats."""
     requested_by: str
     """The user or API key that asked for this repeat."""
+
+
+class RunGroup(TypedDict):
+    """A number of runs, how many of them failed, and the median duration of the others."""
+
+    runs: int
+    failed: int
+    median_ms: float | None
 
 
 class RunInputs(TypedDict):
@@ -9119,7 +9204,7 @@ class Suggestion(TypedDict):
 
 
 class Summary(TypedDict):
-    """Timing statistics in milliseconds over all of a job's scheduled runs that started.
+    """Timing statistics in milliseconds over all of a job's runs that started.
 
     The quantiles are exact.
     """
@@ -9709,6 +9794,17 @@ class TrialPoint(TypedDict):
     """The longest start delay among these runs, in milliseconds."""
 
 
+class TrialRequest(TypedDict):
+    """A request to try another time for half of a job's runs."""
+
+    schedule: NotRequired[str]
+    """The schedule to try. By default, the recommended one."""
+    hours: NotRequired[str]
+    """The hours in which the moved runs may start, such as 01:00-06:00."""
+    runs: NotRequired[int]
+    """The number of runs at each time after which the trial is judged."""
+
+
 class TrialRuns(TypedDict):
     """Outcomes of the runs that were due in one period of a chaos experiment."""
 
@@ -9730,6 +9826,13 @@ class TrialRuns(TypedDict):
     """Number of runs that needed more than one attempt."""
     late_ms: float
     """99th percentile of how late the runs started, in milliseconds."""
+
+
+class TrialSchedules(TypedDict):
+    """The two schedules that a trial compares."""
+
+    old_schedule: str
+    new_schedule: str
 
 
 class Trigger(TypedDict):

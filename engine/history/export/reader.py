@@ -57,9 +57,16 @@ class SegmentReader:
         newest = max((int(row[1]) for row in rows), default=raft_index)
         return [str(row[0]) for row in rows], newest
 
-    def runs(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
+    def runs(
+        self, job_ids: Sequence[JobId], most: int, *, scheduled_only: bool = False
+    ) -> pa.Table:
         """Return the latest `most` runs of each job that no chaos experiment affected."""
-        values = {"jobs": list(job_ids), "most": most, "with_injected": False}
+        values = {
+            "jobs": list(job_ids),
+            "most": most,
+            "with_injected": False,
+            "scheduled_only": scheduled_only,
+        }
         return self._query(lambda db: db.sql(sql("job_runs"), params=values).to_arrow_table())
 
     def job_hours(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
@@ -98,7 +105,7 @@ class SegmentReader:
         return [str(row[0]) for row in rows]
 
     def failures(self, since_us: Instant) -> tuple[list[FailureRow], dict[JobId, float]]:
-        """Return failed scheduled runs due since a time, oldest first, and failure rates by job."""
+        """Return the failed runs due since a time, oldest first, and failure rates by job."""
         since = {"since": since_us}
         values = {**since, "most": FAILURES_MAX}
         rows = self._query(lambda db: db.execute(sql("failures"), values).fetchall())

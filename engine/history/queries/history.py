@@ -305,7 +305,7 @@ class Queries:
         }
 
     def job_runs(self, job_id: JobId, most: int) -> pa.Table:
-        """Return the latest `most` scheduled runs of a job as an Arrow table, oldest first."""
+        """Return the latest `most` analyzed runs of a job as an Arrow table, oldest first."""
         return self.runs_of_jobs([job_id], most)
 
     def job_hours(self, job_id: JobId, most: int) -> pa.Table:
@@ -333,10 +333,20 @@ class Queries:
         return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
 
     def runs_of_jobs(
-        self, job_ids: Sequence[JobId], most: int, *, with_injected: bool = False
+        self,
+        job_ids: Sequence[JobId],
+        most: int,
+        *,
+        with_injected: bool = False,
+        scheduled_only: bool = False,
     ) -> pa.Table:
-        """Return the latest `most` scheduled runs of each job as an Arrow table, oldest first."""
-        values = {"jobs": list(job_ids), "most": most, "with_injected": with_injected}
+        """Return the latest `most` analyzed runs of each job as an Arrow table, oldest first."""
+        values = {
+            "jobs": list(job_ids),
+            "most": most,
+            "with_injected": with_injected,
+            "scheduled_only": scheduled_only,
+        }
         with self._history.cursor() as db:
             table: pa.Table = db.sql(sql("job_runs"), params=values).to_arrow_table()
         return table

@@ -1,4 +1,4 @@
--- Totals of the scheduled runs in log entries ($after, $upto], by job and by hour of the week (0 is Monday
+-- Totals of the scheduled, event and workflow runs in log entries ($after, $upto], by job and by hour of the week (0 is Monday
 -- 00:00) in the time zone of the version that ran. Imported runs (version 0) use the zone of the job's first
 -- version, and unknown jobs use UTC. The temporary table `clocks` has each version's zone.
 -- $zones, $starts, $ends and $offsets list the zones' periods of constant UTC offset.
@@ -25,7 +25,7 @@ FROM (
         SELECT job_id, 0, arg_min(zone, job_version) FROM temp.clocks GROUP BY job_id
     ) clocks USING (job_id, job_version)
     WHERE raft_index > $after AND raft_index <= $upto
-        AND trigger = 'schedule' AND is_run
+        AND trigger IN ('schedule', 'event', 'workflow') AND is_run
         AND id NOT IN (SELECT execution_id FROM injections)
         AND ($job_id IS NULL OR job_id = $job_id)
 ) runs

@@ -1,17 +1,18 @@
--- For each of $jobs, the latest $most hours with scheduled runs, oldest first: the hour's first run, with the
--- geometric mean duration of its successful runs. An hour counts as failed if most of its runs failed.
+-- For each of $jobs, the latest $most hours with analyzed runs, oldest first: the hour's first run (by ID, its
+-- first failed one), and the geometric mean duration of its successful runs. An hour fails if most of its runs do.
 SELECT
     job_id,
-    arg_min(id, scheduled_time) AS id,
+    arg_min(id, (is_success, scheduled_time)) AS id,
     epoch_us(min(scheduled_time)) AS at_us,
     exp(avg(ln(duration_ms + 1)) FILTER (WHERE status = 'success')) - 1 AS duration_ms,
-    avg(lateness_ms) AS lateness_ms,
+    avg(delay_ms) AS lateness_ms,
     avg((status <> 'success')::INTEGER) > 0.5 AS failed,
+    count(*) AS run_counts,
+    count(*) FILTER (is_failure) AS failure_counts,
     max(attempts) AS attempts,
     max(job_version) AS job_version
-FROM executions
-WHERE list_contains($jobs, job_id) AND trigger = 'schedule'
-    AND status IN ('success', 'failed', 'unknown')
+FROM {analyzed_runs}
+WHERE list_contains($jobs, job_id)
     AND id NOT IN (SELECT execution_id FROM injections)
 GROUP BY job_id, date_trunc('hour', scheduled_time)
 QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY min(scheduled_time) DESC) <= $most

@@ -1,4 +1,4 @@
--- The latest $most scheduled runs of each of $jobs that ran, oldest first; times in microseconds.
+-- The latest $most analyzed runs of each of $jobs, oldest first; times in microseconds.
 -- Runs that an experiment affected are left out unless $with_injected. `follows_experiment` marks
 -- the run after the gap that they leave.
 WITH runs AS (
@@ -7,13 +7,13 @@ WITH runs AS (
         id,
         epoch_us(scheduled_time) AS at_us,
         duration_ms,
-        lateness_ms,
-        status IN ('failed', 'unknown') AS failed,
+        delay_ms AS lateness_ms,
+        is_failure AS failed,
+        trigger = 'schedule' AS is_scheduled,
         attempts,
         job_version
-    FROM executions
-    WHERE list_contains($jobs, job_id) AND trigger = 'schedule'
-        AND status IN ('success', 'failed', 'unknown')
+    FROM {analyzed_runs}
+    WHERE list_contains($jobs, job_id) AND (is_scheduled OR NOT $scheduled_only)
         AND id NOT IN (SELECT execution_id FROM injections WHERE NOT $with_injected)
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
 ),

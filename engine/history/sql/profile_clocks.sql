@@ -10,7 +10,7 @@ WHERE rowid IN (
         AND job_id IN (
             SELECT job_id FROM executions
             WHERE raft_index > $after AND raft_index <= $upto
-                AND trigger = 'schedule' AND status IN ('success', 'failed', 'unknown')
+                AND trigger IN ('schedule', 'event', 'workflow') AND status IN ('success', 'failed', 'unknown')
         )
 )
 GROUP BY ALL

@@ -26,9 +26,12 @@ def expand(text: str) -> str:
 
     `{runs}` is the view from which figures about runs are computed, and `{all_runs}` also has the
     inline steps of workflows. `{outcome}` is the outcome of a row of `executions`, `{reason}` the
-    `Reason` why it was skipped, and `{work}` includes `work.sql`.
+    `Reason` why it was skipped, and `{work}` includes `work.sql`. `{analyzed_runs}` are the runs
+    that the statistical models examine.
     """
     text = text.replace("{runs}", "(FROM {all_runs} WHERE NOT contains(job_id, '.'))")
+    if "{analyzed_runs}" in text:
+        text = text.replace("{analyzed_runs}", f"({sql('analyzed_runs')})")
     if "{all_runs}" in text:
         text = text.replace("{all_runs}", f"({sql('all_runs')})")
     if "{work}" in text:

@@ -9,15 +9,19 @@ import numpy as np
 import pytest
 
 from analytics.anomaly_detection import watch
-from analytics.models.detector import judge
+from analytics.demo import facts
+from analytics.models.detector import SUSTAINED_DETECTORS, judge
 from analytics.models.runs import Runs
 from engine.model.finding import Finding, FindingState
+from tests.kit.demo import demo_runs
+from tests.kit.past import demo_job_runs
 from tests.kit.runs import noise
 
 pytestmark = pytest.mark.slow
 
 HOUR_US = 3_600_000_000
 DAY_US = 24 * HOUR_US
+END = 20_783 * DAY_US  # 2026-11-26T00:00:00Z
 
 
 def hourly(seed: int, days: int = 60, **options: float) -> Runs:
@@ -126,6 +130,33 @@ def test_failing_hour_is_an_anomaly_until_it_recovers() -> None:
         if anomaly.detector == "failing_hour"
     )
     assert over.state is FindingState.RESOLVED
+
+
+def test_two_unusual_hours_every_day_are_not_anomalies() -> None:
+    job = facts.BEST_HOUR.name
+    runs = demo_runs(job, END)
+    anomalies = [anomaly for anomaly in watch(job, runs, END) if anomaly.signal == "duration"]
+    assert anomalies == []
+
+
+def test_demo_weekends_are_not_a_sustained_change() -> None:
+    job = facts.WEEKEND.name
+    anomalies = [
+        anomaly
+        for anomaly in watch(job, demo_runs(job, END), END)
+        if anomaly.detector in SUSTAINED_DETECTORS
+    ]
+    assert anomalies == []
+
+
+def test_demo_drift_is_reported() -> None:
+    job = facts.DRIFT.name
+    (anomaly,) = watch(job, demo_job_runs(job, END), END)
+    assert (anomaly.detector, anomaly.state) == ("lasting_change", "open")
+    assert anomaly.evidence == "2.0 to 3.1 min, since 4 October"
+    began = END - (facts.DAYS - facts.DRIFT_FROM_DAY) * DAY_US
+    assert abs(anomaly.first_us - began) < 4 * DAY_US
+    assert anomaly.value > anomaly.high, "the latest runs are not as usual"
 
 
 def test_evenly_spread_failures_are_not_a_failing_hour() -> None:

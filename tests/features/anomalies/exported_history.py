@@ -34,6 +34,8 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "lateness_ms": 1.0,
         "attempts": 1,
         "error": "",
+        "reason": "",
+        "fires": 1,
         "node_id": "n1",
     } | columns
 

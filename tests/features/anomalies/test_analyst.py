@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
-from unittest.mock import Mock
+from unittest.mock import MagicMock, Mock
 
+import pytest
 from structlog.testing import capture_logs
 
 from analytics.models.detector import detectors
+from app.features.anomalies import analyst
 from app.features.anomalies.analyst import PAST_FINDINGS_MAX, AnomalyMonitor, can_have_anomalies
 from app.features.anomalies.queries import FREQUENT_RUNS_MIN
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest
 from engine.core.clock import DAY_US, SystemClock
+from engine.core.containment import ItemFailures, item_failures
 from engine.model.finding import Finding, FindingState
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
 
@@ -59,6 +63,25 @@ async def test_jobs_are_sent_only_after_they_change(tmp_path: Path) -> None:
         await monitor._round(Mock(request=request))
     assert has_jobs == [True, False, True, False]
     assert store.view.jobs.call_count == 2
+
+
+async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(analyst, "ROUND_S_MAX", 0.01)
+    monkeypatch.setattr(analyst, "WorkerProcess", MagicMock())
+    monkeypatch.setattr(analyst, "can_have_anomalies", lambda _: True)
+    monkeypatch.setattr(AnomalyMonitor, "_round", lambda *_: asyncio.sleep(60))
+    monitor = AnomalyMonitor("n1", Mock(), SystemClock(), export_dir=tmp_path, interval_us=1000)
+    item_failures.set(failures := ItemFailures("analyst"))
+    with capture_logs() as logs:
+        task = asyncio.create_task(monitor.run())
+        async with asyncio.timeout(30):
+            while not failures.current():  # noqa: ASYNC110  # nothing signals a failure
+                await asyncio.sleep(0.01)
+        task.cancel()
+    assert "took more than 0.01 s" in str(logs[0]["exc_info"])
+    assert monitor.progress_document()["has_failed"]
 
 
 def test_past_anomalies_leave_room_for_live_ones(tmp_path: Path) -> None:

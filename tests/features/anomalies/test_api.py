@@ -115,7 +115,7 @@ async def test_job_without_runs_reports_insufficient_data(
 
 @pytest.mark.parametrize(
     ("count", "every_us", "enough"),
-    [(8, DAY_US, True), (30, MINUTE_US, False), (41, MINUTE_US, True)],
+    [(8, DAY_US, True), (20, MINUTE_US, False), (21, MINUTE_US, True)],
 )
 async def test_data_is_enough_once_there_is_an_expected_range(
     client: httpx.AsyncClient,

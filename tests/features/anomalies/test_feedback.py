@@ -104,12 +104,12 @@ async def test_sensitivity_and_feedback_apply_to_imported_runs(
         leader.history.export("executions", rows)
         return leader.finish()
 
-    assert import_runs(range(100), {60: 1400}) == []
+    assert import_runs(range(100), {60: 1800}) == []
     leader.directory = JobDirectory({}, {}, {}, {}, {job_id: Sensitivity.HIGH})
-    [first] = import_runs(range(100, 700), {600: 1400})
+    [first] = import_runs(range(100, 700), {600: 1800})
     await detect(door, first)
     await client.post(f"/api/v1/findings/{first.id}/feedback", json={"feedback": "false_positive"})
-    similar, worse = import_runs(range(700, 1300), {1150: 1400, 1250: 9000})
+    similar, worse = import_runs(range(700, 1300), {1150: 1800, 1250: 9000})
     assert await detect(door, similar, worse) == {first.id, worse.id}
 
 
@@ -156,7 +156,7 @@ async def test_job_with_detection_off_gets_no_new_anomalies_and_its_open_ones_en
 @pytest.mark.slow
 def test_subprocess_applies_each_jobs_sensitivity(tmp_path: Path) -> None:
     durations = 1000 * np.exp(np.random.default_rng(1).normal(0, 0.1, 150))
-    durations[-6:] = 1420
+    durations[-6:] = 1850
     ExportedHistory(tmp_path).export(
         "executions",
         (run_row(job, n * MINUTE_US, float(ms)) for n, ms in enumerate(durations) for job in "ab"),

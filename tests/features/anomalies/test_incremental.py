@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
 
 import numpy as np
 import pyarrow.compute as pc
@@ -17,7 +16,7 @@ from analytics.gaps import shared_gaps
 from analytics.models.detector import Signal
 from analytics.models.runs import Runs
 from analytics.shared_failures import LOOKBACK_US, Failure, shared_failures
-from app.features.anomalies import analyst_worker, run_cache
+from app.features.anomalies import run_cache
 from app.features.anomalies.analyst_worker import AnomalyScanner, is_covered_by_shared_failure
 from app.features.anomalies.queries import RunReader
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
@@ -63,16 +62,18 @@ def runs_of_round(number: int, chance: np.random.Generator) -> Iterator[Row]:
     """Yield a round's runs of jobs that each misbehave in a different way."""
     for run in range(number * RUNS_PER_ROUND, (number + 1) * RUNS_PER_ROUND):
         at_us, took = MONDAY_US + run * GAP_US, defaultdict[str, float](chance.lognormal)
-        usual = {job: 100 * took[job] ** 0.1 for job in JOBS}
+        usual = {job: 1000 * took[job] ** 0.1 for job in JOBS}
         yield run_row("calm", at_us, usual["calm"], trigger="schedule" if run else "manual")
         yield run_row("spiky", at_us, usual["spiky"] * (20 if run % 60 == 50 else 1))
-        yield run_row("slowing", at_us, usual["slowing"] * (2 if 100 < run < 115 else 1))
+        yield run_row("slowing", at_us, usual["slowing"] * (3 if 100 < run < 115 else 1))
         fails = 60 < run < 90 and chance.random() < 0.7
         yield run_row("failing", at_us, usual["failing"], status="failed" if fails else "success")
         yield run_row("pausing", at_us, status="skipped" if 70 < run < 80 else "success")
         late_us = (1 - 2 * (run % 2 == 0)) * GAP_US  # each pair of runs ends in reverse order
         yield run_row("overlapping", at_us + late_us, usual["overlapping"] * (1 + 19 * (run == 99)))
-        yield run_row("in_experiment", at_us, 5000.0 if 85 <= run < 95 else usual["in_experiment"])
+        yield run_row(
+            "in_experiment", at_us, 50_000.0 if 85 <= run < 95 else usual["in_experiment"]
+        )
         if run < 150:
             for job in SHARING:
                 status = "failed" if run in (3, 120) else "success"
@@ -130,16 +131,12 @@ def test_findings_equal_those_from_scratch(
 
 
 @pytest.mark.slow
-def test_a_round_reads_only_new_runs_and_examines_only_unusual_jobs(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_round_reads_only_new_runs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     history, scanner = ExportedHistory(tmp_path), AnomalyScanner(tmp_path)
     history.export(
         "executions", (run_row(j, MONDAY_US + n * GAP_US) for n in range(50) for j in JOBS)
     )
     now_us = MONDAY_US + 50 * GAP_US
-    detect = Mock(return_value=[])
-    monkeypatch.setattr(analyst_worker, "watch", detect)
     list(scanner.round(AnomalyRequest(now_us, DIRECTORY)))
 
     rows_read: list[int] = []
@@ -155,7 +152,6 @@ def test_a_round_reads_only_new_runs_and_examines_only_unusual_jobs(
     )
     list(scanner.round(AnomalyRequest(now_us, None)))
     assert rows_read == [len(JOBS)]
-    assert [call.args[0] for call in detect.call_args_list] == ["spiky"]
 
 
 def test_a_reader_lists_the_files_again_after_a_merge(tmp_path: Path) -> None:

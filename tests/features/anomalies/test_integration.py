@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from datetime import timedelta
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +10,7 @@ import pytest
 from typer.testing import CliRunner
 
 from app.cli.main import app
+from engine.core.clock import SystemClock, to_datetime
 from tests.kit.cluster import Node, cluster, job, target, wait_for
 
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
@@ -37,7 +39,7 @@ def test_an_anomaly_is_detected_muted_and_survives_a_crash(
         wait_for(lambda: list_anomalies(node), what="a finding")
         (finding,) = list_anomalies(node)
         assert (finding["job_name"], finding["detector"]) == ("bad", "failure_spike")
-        assert finding["evidence"].startswith("100 %")
+        assert finding["evidence"].endswith(" consecutive failures")
         node.request("POST", f"/api/v1/findings/{finding['id']}/mute?note=known")
 
         node.kill()
@@ -66,3 +68,74 @@ def test_an_anomaly_is_detected_muted_and_survives_a_crash(
             return rows
 
         wait_for(lambda: [row[0] for row in told()] == ["muted"], what="it is exported")
+
+
+def imported_run(name: str, hours_ago: int, seconds: int, *, fails: bool, **more: str) -> Any:
+    start = to_datetime(SystemClock().now_us()).replace(minute=40, second=0) - timedelta(
+        hours=hours_ago
+    )
+    return {
+        "job_name": name,
+        "started_at": start.isoformat(),
+        "completed_at": (start + timedelta(seconds=seconds)).isoformat(),
+        "status": "failed" if fails else "success",
+        **more,
+    }
+
+
+def test_event_runs_are_analyzed_and_each_claim_lists_its_runs(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    runs = [
+        imported_run("pushed", 24 * day, 2400 if day < 20 else 600, fails=day <= 6, trigger="event")
+        for day in range(1, 100)
+    ]
+    runs += [
+        imported_run("feed", hour, 30, fails=(hour % 24 == 5 and hour < 300) or hour == 100)
+        for hour in range(2, 800)
+    ]
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        jobs = [job(name, node.url, enabled=False) for name in ("pushed", "feed")]
+        node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
+        node.request("POST", "/api/v1/history/import", json={"label": "old", "executions": runs})
+        path = "/api/v1/findings/-/analysis"
+        assert node.request("GET", path)["state"] in ("waiting", "running")
+        wait_for(lambda: node.request("GET", path)["state"] == "current", 120, "the analysis")
+        assert node.request("GET", path)["summary"] == "2 of 2 jobs examined"
+        assert node.request("GET", f"{path}?namespace=other")["jobs"] == 0
+        assert node.request("GET", "/api/v1/jobs/default/pushed/statistics")["runs"] == 99
+
+        found = {row["detector"]: row for row in list_anomalies(node) if row["state"] == "open"}
+        assert found.keys() == {"lasting_change", "failure_spike", "failing_hour"}
+        assert found["failure_spike"]["evidence"].startswith("6 consecutive failures")
+        assert " 13 of 13 runs failed " in found["failing_hour"]["evidence"]
+        assert "at other hours 1 of " in found["failing_hour"]["evidence"]
+        for detector, count in (("failure_spike", 6), ("failing_hour", 13)):
+            affected = node.request("GET", f"/api/v1/findings/{found[detector]['id']}/runs")
+            assert [run["status"] for run in affected["runs"]] == ["failed"] * count
+            assert affected["total"] == count
+            assert found[detector]["execution_id"] == affected["runs"][0]["execution_id"]
+        assert sum(hour["failed"] for hour in affected["hours"]) == 14
+
+
+def test_a_failing_workflow_step_gets_an_anomaly(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        config = {"url": f"{node.url}/missing"}
+        step = {"type": "http", "config": config, "retry_policy": {"max_attempts": 1}}
+        dispatch = {"type": "workflow", "workflow": {"nodes": {"load": step}}}
+        workflow = {"name": "etl", "schedule": "@every 1s", "enabled": True, "dispatch": dispatch}
+        node.request("POST", "/api/v1/jobs", json=workflow)
+
+        def of_step() -> list[dict[str, Any]]:
+            return [row for row in list_anomalies(node) if row["job_name"] == "etl.load"]
+
+        wait_for(of_step, 120, "the step's anomaly")
+        [anomaly] = of_step()
+        assert (anomaly["type"], anomaly["imported"]) == ("failures", False)
+        assert node.request("GET", f"/api/v1/findings/{anomaly['id']}/runs")["total"] >= 20

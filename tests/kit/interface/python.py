@@ -52,6 +52,7 @@ def entry_point_groups():
     """Each group that is loaded, with the names that Chronos itself registers in it."""
     modules = {name: import_module(name) for name in EXTENSION_IMPORTS}
     groups = {known._group: known.names() for known in registry._REGISTRIES}
+    groups["chronos.detectors"] += tuple(modules["analytics.models.detector"].REPLACED_DETECTORS)
     groups["chronos.reports"] = [path.stem for path in ROOT.glob("data/reports/*.yaml")]
     # Kinds and protocols have no registry: their modules load the group when they are imported.
     kinds, targets = modules["engine.model.kinds"], modules["engine.model.targets"]

@@ -1,0 +1,62 @@
+"""Finds the runs that an anomaly is about, for its chart and its list of runs."""
+
+from __future__ import annotations
+
+from typing import Final
+
+from analytics.feedback import FAILING_HOUR, anomaly_type, is_sustained
+from app.features.anomalies.reporting import SEVERAL_JOBS_UNIT
+from app.features.anomalies.schemas import AnomalyRuns
+from engine.core.clock import HOUR_US, rfc3339
+from engine.history.readable import Readable
+from engine.history.storage.sqlfiles import sql
+from engine.model.finding import Finding
+
+LISTED_MAX: Final = 1_000
+
+
+def affected_runs(history: Readable, finding: Finding, timezone: str) -> AnomalyRuns:
+    """Return an anomaly's runs, and the failures of its period by hour in an IANA time zone."""
+    last_us = finding.last_us
+    if is_sustained(finding):  # it is dated by the first run of each hour
+        last_us += HOUR_US - 1 - last_us % HOUR_US
+    parameters = {
+        "job": finding.job_id,
+        "first": finding.first_us,
+        "last": last_us,
+        "zone": timezone,
+        "kind": _filter_kind(finding),
+        "low": finding.low,
+        "high": finding.high,
+        "run": finding.execution_id,
+        "most": LISTED_MAX,
+    }
+    with history.cursor() as db:
+        hours = db.execute(sql("anomaly_runs"), parameters).fetchall()
+    latest = sorted((run for *_, runs in hours for run in runs), reverse=True)[:LISTED_MAX]
+    return {
+        "total": sum(affected for *_, affected, _ in hours),
+        "runs": [
+            {
+                "execution_id": run_id,
+                "scheduled_time": rfc3339(at_us),
+                "status": status,
+                "duration_ms": duration_ms,
+                "error": error or "",
+            }
+            for at_us, run_id, status, duration_ms, error in latest
+        ],
+        "hours": [
+            {"hour": hour, "runs": runs, "failed": failed} for hour, runs, failed, *_ in hours
+        ],
+    }
+
+
+def _filter_kind(finding: Finding) -> str:
+    if finding.detector == FAILING_HOUR:
+        return "hour"
+    if is_sustained(finding):
+        return "level"
+    if anomaly_type(finding) == "failures" and finding.unit != SEVERAL_JOBS_UNIT:
+        return "failures"
+    return "outliers" if finding.unit == "ms" else "example"

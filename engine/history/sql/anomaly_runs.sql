@@ -1,0 +1,23 @@
+-- The runs of $job that were due from $first to $last (microseconds), by hour of the day in $zone, with the latest
+-- $most of those that an anomaly is about. $kind says which those are.
+WITH period AS (
+    SELECT
+        id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, is_failure,
+        hour(make_timestamptz(at_us) AT TIME ZONE $zone) AS hour,
+        CASE $kind
+            WHEN 'failures' THEN is_failure
+            WHEN 'hour' THEN is_failure AND hour = hour(make_timestamptz($first) AT TIME ZONE $zone)
+            WHEN 'level' THEN is_success
+            WHEN 'outliers' THEN is_success AND duration_ms NOT BETWEEN $low AND $high
+            ELSE id = $run
+        END AS is_affected
+    FROM {analyzed_runs}
+    WHERE job_id = $job AND scheduled_time BETWEEN make_timestamp($first) AND make_timestamp($last)
+        AND id NOT IN (SELECT execution_id FROM injections)
+)
+SELECT
+    hour, count(*), count(*) FILTER (is_failure), count(*) FILTER (is_affected),
+    coalesce(max_by((at_us, id, status, duration_ms, error), at_us, $most) FILTER (is_affected), [])
+FROM period
+GROUP BY hour
+ORDER BY hour
