@@ -94,13 +94,17 @@ class Figure(msgspec.Struct, frozen=True, kw_only=True):
 
 
 class Section(msgspec.Struct, frozen=True, kw_only=True):
-    """A titled section of a report, with text, charts, tables and preformatted code."""
+    """A titled section of a report, with text, charts, tables and preformatted code.
+
+    Readers see a `leading` section before the others, whatever its position in JSON.
+    """
 
     title: str
     prose: tuple[str, ...] = ()
     charts: tuple[Chart, ...] = ()
     tables: tuple[Table, ...] = ()
     code: str = ""
+    leading: bool = False
 
     def joined(self, other: Section) -> Section:
         """Return this section, continued by the content of another."""
@@ -135,9 +139,13 @@ class Report(msgspec.Struct, frozen=True, kw_only=True):
         """Return all of the report's tables, in order."""
         return tuple(table for section in self.sections for table in section.tables)
 
+    def in_reading_order(self) -> Report:
+        """Return the report with its leading sections first."""
+        return replace(self, sections=tuple(sorted(self.sections, key=lambda s: not s.leading)))
+
     def excerpt(self, rows_max: int) -> Report:
         """Return the summary, the figures, and the start of the first table that has rows."""
-        first = next((table for table in self.tables() if table.rows), None)
+        first = next((table for table in self.in_reading_order().tables() if table.rows), None)
         if first is None:
             return replace(self, sections=())
         omitted = first.omitted + max(len(first.rows) - rows_max, 0)

@@ -8,6 +8,7 @@ from typing import Final, NamedTuple
 import msgspec
 
 from analytics.reports.document import Report
+from analytics.reports.parameters import READER_FORMS
 from analytics.reports.renderers.html import html
 from analytics.reports.renderers.tables import csv, parquet, zip_tables
 from engine.core.errors import InvalidDocument, Problem
@@ -63,7 +64,8 @@ def render(report: Report, form: str, table: str | None = None) -> RenderedRepor
     """
     if form in DOCUMENT_FORMATS:
         output_format = DOCUMENT_FORMATS[form]
-        return RenderedReport(output_format.render(report), output_format.media, form)
+        ordered = report.in_reading_order() if form in READER_FORMS else report
+        return RenderedReport(output_format.render(ordered), output_format.media, form)
     media, write = TABLE_FORMATS[form]
     tables = {entry.name: entry for entry in report.tables()}
     if table is None:

@@ -17,6 +17,8 @@ FORMS: Final = ("json", "html", "pdf", "xlsx", "csv", "parquet")
 
 Listed here so that a node need not import the renderers' libraries.
 """
+READER_FORMS: Final = ("html", "pdf", "xlsx")
+"""The formats that people read. The others are for programs."""
 
 
 class ReportParameters(msgspec.Struct, frozen=True, kw_only=True):

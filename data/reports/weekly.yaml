@@ -2,8 +2,9 @@ title: Weekly operations
 description: What needs action, what changed since the previous period, and what ran.
 whole_days: true
 queries:
-  - {query: needs-action, title: Needs action, table: needs_action, limit: 25}
   - {query: weekly-totals, show: figures}
-  - {query: changes-by-job, title: What changed, table: changes, limit: 25}
   - {query: runs-by-day, title: Day by day, table: days}
   - {query: runs-by-job, title: Jobs, table: jobs, limit: 25}
+  # Scripts index the sections of the JSON result, so add new ones at the end.
+  - {query: needs-action, title: Needs action, table: needs_action, limit: 25, leading: true}
+  - {query: changes-by-job, title: What changed, table: changes, limit: 25, leading: true}

@@ -9,7 +9,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.reports.parameters import FORMS, SLO_DEFAULT, ReportParameters, whole_days_before
+from analytics.reports.parameters import FORMS, SLO_DEFAULT, ReportParameters
 from analytics.reports.wording import file_name
 from app.api.deps import (
     Cursor,
@@ -25,13 +25,20 @@ from app.api.envelope import errors
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
-from app.features.reports.definitions import Definition, find_definition, list_definitions
+from app.features.reports.definitions import (
+    WEEK_US,
+    Definition,
+    default_period,
+    find_definition,
+    list_definitions,
+)
 from app.features.reports.generation import ReportGenerator
-from app.features.reports.scheduled import record_of
+from app.features.reports.scheduled import record_of, summary_for
 from app.features.reports.schemas import ReportDocument, ReportKinds, WrittenReports
 from app.features.reports.wiring import reporter
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.streaming import NOTICE_HEADER
+from app.node.services import Services
 from app.node.worker_tasks import RenderedReport
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.durations import parse_duration
@@ -46,11 +53,13 @@ router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["reports"], dependencies=[Depends(confirm_read)]
 )
 
-WEEK_US: Final = parse_duration("7d")
 SPAN_MAX_US: Final = parse_duration("366d")
 PARAMETERS: Final = {
     "from": "Start of the report period (RFC 3339). Defaults to seven days before `to`.",
-    "to": "End of the report period (RFC 3339). Defaults to now, or for weekly to midnight.",
+    "to": (
+        "End of the report period (RFC 3339). Defaults to now, or to midnight for weekly as "
+        "html, pdf or xlsx."
+    ),
     "zone": "IANA time zone in which days and hours are counted. Defaults to UTC.",
     "namespace": "Only runs in this namespace.",
     "tag": "Only runs with this tag, as `key:value` or `key`. If repeated, all tags must match.",
@@ -104,14 +113,14 @@ async def list_written_reports(
     return fetched(
         request,
         {
-            "reports": [_report_summary(report) for report in page],
+            "reports": [_report_summary(services, report) for report in page],
             "total": total,
             "next_cursor": encode_cursor(*page[-1].sort_key) if has_more else None,
         },
     )
 
 
-@router.get("/reports/{kind:jobref}", responses=errors(400, 404))
+@router.get("/reports/{kind:jobref}", responses=errors(400, 404, 503))
 async def write_report(
     request: Request,
     kind: str,
@@ -145,8 +154,8 @@ async def write_report(
     _check_zone(zone)
     until_us = instant(until, "to") if until else _whole_second(services.clock.now_us())
     since_us = instant(since, "from") if since else until_us - WEEK_US
-    if definition and definition.whole_days and not (since or until):
-        since_us, until_us = whole_days_before(until_us, 7, zone)
+    if not (since or until):
+        since_us, until_us = default_period(definition, format, until_us, WEEK_US, zone)
     if not 0 < until_us - since_us <= SPAN_MAX_US:
         raise invalid(
             "from", "must be before to, and at most a year before it", "use a period of up to 366d"
@@ -165,7 +174,7 @@ async def write_report(
 
 @router.get(
     "/executions/{execution_id}/report",
-    responses=errors(400, 404),
+    responses=errors(400, 404, 503),
 )
 async def download_written_report(
     request: Request,
@@ -190,7 +199,7 @@ async def download_written_report(
     return await _render_report(request, record.kind, definition, record.asked, format, table)
 
 
-def _report_summary(report: WrittenReport) -> Document:
+def _report_summary(services: Services, report: WrittenReport) -> Document:
     record = record_of(report.response)
     return {
         "execution_id": report.execution_id,
@@ -200,7 +209,7 @@ def _report_summary(report: WrittenReport) -> Document:
         "completed_at": rfc3339(report.completed_us),
         "kind": record.kind if record else "",
         "title": record.title if record else "",
-        "summary": record.summary if record else "",
+        "summary": summary_for(services, record) if record else "",
         "sent_to": record.sent_to if record else "",
         "since": rfc3339(record.asked.since_us) if record else None,
         "until": rfc3339(record.asked.until_us) if record else None,

@@ -50,7 +50,8 @@ def export(
         str | None,
         typer.Option(
             "--to",
-            help="End of the report period. Defaults to now, or for weekly to midnight.",
+            help="End of the report period. Defaults to now, or to midnight for weekly as html, "
+            "pdf or xlsx.",
             **TIME,
         ),
     ] = None,

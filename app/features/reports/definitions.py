@@ -7,6 +7,7 @@ from functools import cache
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from analytics.reports.parameters import READER_FORMS, whole_days_before
 from analytics.reports.registry import kinds
 from app.features.sql.saved_queries import (
     Query,
@@ -16,7 +17,9 @@ from app.features.sql.saved_queries import (
     title_of,
 )
 from app.formats.definitions import read_yaml
+from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.report import ReportPart, ReportSpec
@@ -25,6 +28,7 @@ from engine.state.view import View
 
 KIND: Final = "report"
 FOLDER: Final = Path(__file__).parents[3] / "data" / "reports"
+WEEK_US: Final = 7 * DAY_US
 
 
 class Definition(NamedTuple):
@@ -81,6 +85,21 @@ def find_definition(view: View, ref: str) -> Definition | None:
     return Definition(
         _title(name, spec), spec.whole_days, parts, [*filter(None, [resource]), *resources]
     )
+
+
+def default_period(
+    definition: Definition | None, form: str, at_us: Instant, span_us: int, zone: str
+) -> tuple[Instant, Instant]:
+    """Return the start and the end of a report that covers a span of time before an instant.
+
+    With `whole_days`, weeks end at midnight. A built-in report does so only in the formats that
+    people read, because programs have always received the runs up to that instant.
+    """
+    is_built_in = definition and not definition.resources
+    is_for_program = is_built_in and form not in READER_FORMS
+    if definition and definition.whole_days and span_us % WEEK_US == 0 and not is_for_program:
+        return whole_days_before(at_us, span_us // DAY_US, zone)
+    return at_us - span_us, at_us
 
 
 def check_queries_exist(view: View, documents: Sequence[ValidatedResource]) -> None:

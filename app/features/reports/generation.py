@@ -143,14 +143,15 @@ class ReportGenerator:
         return {name: values[name] for name in names_in(spec.sql) if name in values}
 
     def _assemble(self, name: str, definition: Definition) -> Report:
-        sentences, figures, sections = list[str](), list[Figure](), list[Section]()
+        lead, sentences = list[str](), list[str]()
+        figures, sections = list[Figure](), list[Section]()
         table_names = distinct_names([part.table or part.query for part, _ in definition.parts])
         for (part, query), table_name in zip(definition.parts, table_names, strict=True):
             with _naming(query):
                 result, sentence = take_summary(
                     self.run(query, part.parameters), query.spec.columns
                 )
-                sentences.append(sentence)
+                (lead if part.leading else sentences).append(sentence)
                 if part.show == "figures":
                     figures += result_figures(result, query.spec.columns)
                     continue
@@ -161,7 +162,7 @@ class ReportGenerator:
                 section = sections.pop().joined(section)
             sections.append(section)
         tables = [table for section in sections for table in section.tables]
-        summary = " ".join(filter(None, sentences)) or _count_rows(tables)
+        summary = " ".join(filter(None, lead + sentences)) or _count_rows(tables)
         notice = window_notice(self._services.history, self._parameters.previous_us)
         return Report(
             kind=name,
@@ -217,6 +218,7 @@ def _section(
         prose=tuple(filter(None, prose)),
         charts=query_charts(first.columns, first.rows, options, table.columns),
         tables=() if part.show == "chart" else (structs.replace(table, omitted=omitted),),
+        leading=part.leading,
     )
 
 

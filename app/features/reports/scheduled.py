@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+from contextlib import suppress
 from typing import Final
 
 import msgspec
 
 from analytics.reports.document import Report
-from analytics.reports.parameters import ReportParameters, whole_days_before
+from analytics.reports.parameters import ReportParameters
 from analytics.reports.wording import file_name, plain_text
 from app.auth.scoped.services import ServiceScopes
 from app.features.notifications.sending import (
@@ -17,12 +19,14 @@ from app.features.notifications.sending import (
     console_page_url,
 )
 from app.features.notifications.wiring import sender
-from app.features.reports.definitions import Definition, find_definition
+from app.features.reports.definitions import Definition, default_period, find_definition
 from app.features.reports.generation import ReportGenerator
 from app.features.reports.wiring import reporter
 from app.node.api_services import create_services
 from app.node.context import NodeContext
-from engine.core.clock import DAY_US, rfc3339
+from app.node.keyring import Keyring, KeyringError
+from app.node.services import Services
+from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError, InvalidDocument
 from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Request
@@ -39,17 +43,23 @@ PERMISSIONS: Final = ("execution:read", "job:read")
 SUMMARY_MAX: Final = 500
 """Maximum summary length, which keeps a record within the response size that is stored."""
 ROWS_IN_MESSAGE: Final = 10
-WEEK_US: Final = 7 * DAY_US
+SUMMARY_LABEL: Final = "report summary"
 
 
 class ReportRecord(msgspec.Struct, frozen=True, kw_only=True):
-    """The stored response of a run that generated a report."""
+    """The stored response of a run that generated a report.
+
+    If the viewers of the job may not all read the namespace in `scope` ("" for all namespaces),
+    `summary` is empty, and `sealed_summary` holds it in encrypted form.
+    """
 
     kind: str
     asked: ReportParameters
     title: str
     summary: str
     sent_to: str = ""
+    scope: str = ""
+    sealed_summary: str = ""
 
 
 def record_of(response: str) -> ReportRecord | None:
@@ -60,13 +70,21 @@ def record_of(response: str) -> ReportRecord | None:
         return None
 
 
+def summary_for(services: Services, record: ReportRecord) -> str:
+    """Return a record's summary, or "" if the caller may not read what the report covers."""
+    needs = (Need(permission, record.scope) for permission in PERMISSIONS)
+    if record.sealed_summary and all(map(services.access.permits, needs)):
+        with suppress(KeyringError):
+            return services.context.keyring.open(record.sealed_summary, SUMMARY_LABEL)
+    return record.summary
+
+
 def parameters_of(
-    order: ReportOrder, zone: str, fire_us: Instant, *, whole_days: bool
+    order: ReportOrder, zone: str, fire_us: Instant, definition: Definition | None = None
 ) -> ReportParameters:
     """Return the period and the filters of a job's report for a fire time."""
-    since_us, until_us = fire_us - order.span_us, fire_us
-    if whole_days and order.span_us % WEEK_US == 0:
-        since_us, until_us = whole_days_before(fire_us, order.span_us // DAY_US, zone)
+    form = order.format if order.channel else "json"
+    since_us, until_us = default_period(definition, form, fire_us, order.span_us, zone)
     return ReportParameters(
         since_us=since_us,
         until_us=until_us,
@@ -94,10 +112,7 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
     if definition:
         _check_editors(node, definition, order.scope)
     channel = _find_channel(node, job, order) if order.channel else ""
-    whole_days = bool(definition and definition.whole_days)
-    parameters = parameters_of(
-        order, job.spec.timezone, request.execution.scheduled_us, whole_days=whole_days
-    )
+    parameters = parameters_of(order, job.spec.timezone, request.execution.scheduled_us, definition)
     parameters = msgspec.structs.replace(parameters, upto=node.view.applied_index)
     # All viewers of the job's namespace read the run's summary and error, which may quote any row.
     is_shareable = order.scope == job.namespace or node.config.auth.type == "none"
@@ -123,14 +138,26 @@ def run_report_job(node: NodeContext, request: Request, started_us: Instant) -> 
             rendered.data,
         )
         node.get(sender).send_to_channel(channel, _message(node, request, report, file))
+    summary = report.summary[:SUMMARY_MAX]
     record = ReportRecord(
         kind=order.kind,
         asked=parameters,
         title=report.title[:100],
-        summary=report.summary[:SUMMARY_MAX] if is_shareable else "",
+        summary=summary if is_shareable else "",
         sent_to=channel.partition("/")[2] if is_sent else "",
+        scope=order.scope,
+        sealed_summary="" if is_shareable else _seal(node.keyring, summary),
     )
     return msgspec.json.encode(record).decode()
+
+
+def _seal(keyring: Keyring, summary: str) -> str:
+    """Encrypt a summary. A missing key does not fail a report, which may have been sent by now."""
+    asyncio.run(keyring.ensure_key())
+    try:
+        return keyring.seal(summary, SUMMARY_LABEL)
+    except KeyringError:
+        return ""
 
 
 def _check_editors(node: NodeContext, definition: Definition, scope: str) -> None:

@@ -9,6 +9,7 @@ from pydantic import Field, model_validator
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.query import PERMISSIONS, Title
 from engine.model.parameter import Given
+from engine.model.resource import Resource, key_of
 from engine.model.validation.checked import Checked, Description
 
 ROWS_MAX: Final = 100_000
@@ -48,6 +49,10 @@ class ReportPart(Checked):
             description="The number of rows shown. Workbooks, CSV and Parquet have all.",
         ),
     ] = 1_000
+    leading: Annotated[
+        bool,
+        Field(description="Whether readers see it before the others. JSON keeps the listed order."),
+    ] = False
 
     @model_validator(mode="before")
     @classmethod
@@ -69,3 +74,9 @@ class ReportSpec(Spec):
         bool,
         Field(description="Whether the default period, and scheduled weeks, end at midnight."),
     ] = False
+
+
+def queries_of(resource: Resource) -> tuple[str, ...]:
+    """Return the keys of the queries that a resource lists, if it is a report."""
+    parts = resource.body["queries"] if resource.kind == "report" else ()
+    return tuple(key_of("query", resource.namespace, part["query"]) for part in parts)

@@ -124,9 +124,9 @@ def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: 
     assert app.radio[0].value == "fin_1"
     assert EVIDENCE in unescaped_texts(app)
     assert app.selectbox(key=f"detector_{job}").value == "duration_outlier"
-    app.selectbox(key=f"detector_{job}").set_value("level_shift").run()
-    assert app.query_params["detector"] == "level_shift"
-    assert app.selectbox(key=f"detector_{job}").value == "level_shift"
+    app.selectbox(key=f"detector_{job}").set_value("lasting_change").run()
+    assert app.query_params["detector"] == "lasting_change"
+    assert app.selectbox(key=f"detector_{job}").value == "lasting_change"
 
 
 def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: PageNode) -> None:
@@ -258,7 +258,7 @@ def write_report(node: PageNode, name: str, zone: str) -> str:
     dispatch = {"type": "report", "report": {"kind": "weekly"}}
     job, store = node.create_job(name, timezone=zone, dispatch=dispatch), node.door.store
     spec = store.view.job(job["id"]).spec
-    asked = parameters_of(spec.report, zone, store.now_us(), whole_days=False)
+    asked = parameters_of(spec.report, zone, store.now_us())
     record = ReportRecord(kind="weekly", asked=asked, title="Weekly operations", summary="")
     return node.finished_run(job, AttemptOutcome.SUCCESS, msgspec.json.encode(record).decode())
 

@@ -34,7 +34,7 @@ async def report_run(data: Data) -> str:
     assert job is not None
     record = ReportRecord(
         kind="weekly",
-        asked=parameters_of(job.spec.report, "UTC", now, whole_days=False),
+        asked=parameters_of(job.spec.report, "UTC", now),
         title="",
         summary="",
     )

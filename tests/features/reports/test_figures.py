@@ -128,7 +128,7 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
         }
         by_job = next(
             row
-            for row in reports["weekly"]["sections"][-1]["tables"][0]["rows"]
+            for row in reports["weekly"]["sections"][1]["tables"][0]["rows"]
             if row[0] == "shop/feed"
         )
         in_week = "in the last 7 days"

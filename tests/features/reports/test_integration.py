@@ -127,7 +127,8 @@ def test_each_format_opens_and_has_the_same_content(node: Node, kind: str) -> No
     pages = pypdf.PdfReader(io.BytesIO(form("pdf"))).pages
     assert report["title"] in pages[0].extract_text()
     book = openpyxl.load_workbook(io.BytesIO(form("xlsx")))
-    names = [entry["name"] for section in report["sections"] for entry in section["tables"]]
+    sections = sorted(report["sections"], key=lambda section: not section["leading"])
+    names = [entry["name"] for section in sections for entry in section["tables"]]
     assert [name for name in book.sheetnames if name != "chart data"] == ["summary", *names]
 
 

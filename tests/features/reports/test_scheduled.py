@@ -9,6 +9,7 @@ import openpyxl
 import pypdf
 import pytest
 
+from app.features.reports.definitions import find_definition
 from app.features.reports.scheduled import parameters_of, record_of
 from engine.core.clock import HOUR_US, SystemClock, from_datetime, rfc3339
 from engine.dispatch.dispatcher import Request, WorkerLimits
@@ -149,6 +150,25 @@ async def test_a_team_gets_no_other_teams_runs_through_a_scheduled_report(node, 
 
 
 @pytest.mark.slow
+async def test_a_summary_is_listed_only_for_those_who_may_read_what_it_covers(node):
+    result = await node.run({"kind": "failures"})
+    run = (await node.post("jobs/shop/report-0/trigger", {}))["id"]
+    node.door.begin(run)
+    node.door.finish(run, response=result.response)
+    assert node.door.history.wait_for(node.door.store.index, 10)
+    team = await issue_key(node.client, "team", ["operator"], "shop")
+    reader = await issue_key(node.client, "reader", ["viewer"])
+
+    async def summary(caller):
+        response = await node.client.get("/api/v1/reports/written", headers=caller)
+        return response.json()["data"]["reports"][0]["summary"]
+
+    assert (await summary(reader)).startswith("4 ")
+    assert await summary(team) == ""
+    assert await summary(reader) not in result.response
+
+
+@pytest.mark.slow
 async def test_a_missing_report_and_a_late_one_fail_their_attempt(node):
     missing = await node.run({"kind": "shop/weakly", "namespace": "shop"})
     assert (missing.outcome, "shop/weakly" in missing.error) == (AttemptOutcome.FAILED, True)
@@ -172,9 +192,10 @@ async def test_a_report_has_the_runs_that_were_recorded_just_before_it(node):
         assert record_of(result.response).summary == f"Failed: {count} rows."
 
 
-def test_a_week_has_whole_days_across_a_clock_change():
+async def test_a_week_has_whole_days_across_a_clock_change(door):
     fire = from_datetime(datetime.fromisoformat("2027-03-29T07:00:00+02:00"))
-    week = parameters_of(ReportOrder(kind="weekly"), "Europe/Berlin", fire, whole_days=True)
+    order = ReportOrder(kind="weekly", channel="boss")
+    week = parameters_of(order, "Europe/Berlin", fire, find_definition(door.store.view, "weekly"))
     assert [*map(rfc3339, (week.previous_us, week.since_us, week.until_us))] == [
         *("2027-03-14T23:00:00Z", "2027-03-21T23:00:00Z", "2027-03-28T22:00:00Z")
     ]
