@@ -57,6 +57,11 @@ class ClusterLevel:
         """Whether all nodes record which job versions need approval."""
         return self._level >= 5
 
+    @property
+    def continues_versions(self) -> bool:
+        """Whether all nodes let a new resource continue the versions of what it replaces."""
+        return self._level >= 5
+
     async def check(self, command: Command) -> None:
         """Check that all nodes support a command.
 

@@ -23,6 +23,7 @@ from engine.model.credentials.vault import Vault
 from engine.model.kinds import Kind, ValidatedResource
 from engine.model.kinds.bin import KEY
 from engine.model.kinds.exception import with_existing_approval
+from engine.model.kinds.report import queries_of
 from engine.model.kinds.vault import vault_of
 from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
 from engine.state.messages.resources import ApplyResources, Draft
@@ -68,10 +69,11 @@ class Resources:
         request_id: str,
         own: Mapping[str, Any] | None = None,
         comment: str = "",
+        previous_version: int = 0,
     ) -> Resource:
         """Save a resource document, with optional internal data in `own`.
 
-        `if_version` is as in `SaveQuery`.
+        `if_version` and `previous_version` are as in `Draft`.
 
         Raises:
             InvalidDocument: lists every problem in the document.
@@ -90,6 +92,8 @@ class Resources:
         draft = self._draft(written, stored, if_version)
         if own is not None:
             draft = structs.replace(draft, own=dict(own))
+        if previous_version:
+            draft = structs.replace(draft, previous_version=previous_version)
         return await self._commit_draft(draft, actor, request_id, comment)
 
     async def save_internal_data(
@@ -237,7 +241,13 @@ class Resources:
             refs=written.refs,
             if_version=if_version,
             own={KEY: new_bin_key()} if written.kind == BIN and stored is None else None,
+            previous_version=0 if stored else self._earlier_version(written),
         )
+
+    def _earlier_version(self, written: ValidatedResource) -> int:
+        """Return the version of the earlier release's saved query that a document replaces."""
+        earlier = self._view.saved_query(written.name) if written.kind == "query" else None
+        return earlier.version if earlier and earlier.namespace == written.namespace else 0
 
     async def roll_back(
         self,
@@ -298,6 +308,7 @@ class Resources:
         Raises:
             Refused: the resource no longer exists, or something refers to it.
         """
+        self.check_no_report_uses(resource, actor)
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
@@ -313,6 +324,33 @@ class Resources:
             reason = "cannot be deleted while other jobs or resources refer to it"
             problem = Problem("name", reason, "used_by lists those that you have permission to see")
             raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
+
+    def check_no_report_uses(self, resource: Resource, actor: str) -> None:
+        """Refuse to remove a saved query or a report that a report or a report job needs.
+
+        These are not `refs`, because a query may also be built in or from an earlier release.
+        """
+        if resource.kind not in ("query", "report"):
+            return
+        self._proposer.check(ApplyResources(delete=(resource.key,)), actor)
+        ref = f"{resource.namespace}/{resource.name}"
+        users = [
+            f"the report {report.namespace}/{report.name}"
+            for report in self._view.resources("report")
+            if resource.key in queries_of(report)
+        ]
+        # A job's `kind` means the report of that name, or else the query.
+        if resource.kind == "report" or not self._view.resource(f"report/{ref}"):
+            visible = access_of(actor).namespaces_with("job:read")
+            users += [
+                f"the job {job.namespace}/{job.name}" if job.namespace in visible else "a job"
+                for job in self._view.jobs()
+                if job.spec.report and job.spec.report.kind == ref
+            ]
+        if users:
+            reason = f"{users[0]} uses the {resource.kind} {ref}"
+            problem = Problem("name", reason, "remove that reference first")
+            raise Refused("CONFLICT", reason, (problem,))
 
     def _seal_secrets(self, written: ValidatedResource, stored: Resource | None) -> dict[str, str]:
         """Return a resource's encrypted secrets, reusing the stored value where it is unchanged.

@@ -145,7 +145,8 @@ def save(
 ) -> None:
     """Create or update a saved query.
 
-    Include `version` in the file to avoid overwriting someone else's edit.
+    Include `version` in the file to avoid overwriting someone else's edit. Without
+    `kind: query`, a query of the same name in another namespace is replaced and moved.
     """
     with connected(context) as client:
         for document in read_documents(file, "query", "name:, sql:"):
@@ -371,12 +372,23 @@ def _warn_truncated(count: int) -> None:
 
 def _save(client: ApiClient, document: Document) -> types.Query:
     query = cast("types.QueryRequest", document)  # the node validates it
-    ref = f"{document.get('namespace') or 'default'}/{document.get('name') or '?'}"
-    if not document.get("version"):
-        try:
-            client.queries.read(ref)
-        except ApiError as error:
-            if error.status == HTTP_NOT_FOUND:
-                return client.queries.create(query)
+    name = str(document.get("name") or "?")
+    refs = [f"{document.get('namespace') or 'default'}/{name}"]
+    if "kind" not in document or document.get("version"):
+        refs.append(name)  # as in 0.1.2, which had no `kind`, the name alone identifies the query
+    for ref in refs:
+        if _exists(client, ref):
+            return client.queries.update(ref, query)
+    if document.get("version"):
+        return client.queries.update(name, query)  # the node reports that it was deleted
+    return client.queries.create(query)
+
+
+def _exists(client: ApiClient, ref: str) -> bool:
+    try:
+        client.queries.read(ref)
+    except ApiError as error:
+        if error.status != HTTP_NOT_FOUND:
             raise
-    return client.queries.update(ref, query)
+        return False
+    return True

@@ -69,7 +69,7 @@ def built_in_names() -> tuple[str, ...]:
 
 def stored_queries(view: View) -> list[Query]:
     """Return the users' queries, oldest first. A resource hides an earlier release's query."""
-    resources = [*map(_as_resource, view.saved_queries())]
+    resources = [*map(as_resource, view.saved_queries())]
     resources += sorted(view.resources(KIND), key=lambda resource: resource.created_us)
     return [*map(Query, {resource.key: resource for resource in resources}.values())]
 
@@ -116,7 +116,8 @@ def _built_in_body(name: str) -> Document:
     return dict(document)
 
 
-def _as_resource(query: SavedQuery) -> Resource:
+def as_resource(query: SavedQuery) -> Resource:
+    """Return an earlier release's query as a resource."""
     fields = asdict(query)
     return Resource(
         kind=KIND,

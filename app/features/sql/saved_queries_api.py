@@ -158,7 +158,8 @@ async def _replace(
     stored = find_or_refuse(services_of(request), ref)
     if stored.is_built_in:
         raise _built_in_error(name, "changed")
-    identity = {"name": name, "namespace": document.get("namespace") or stored.resource.namespace}
+    namespace = document.get("namespace") or ref.rpartition("/")[0] or "default"
+    identity = {"name": name, "namespace": namespace}
     return answer(
         _document(await _save(request, document | identity, stored, version, key, comment))
     )

@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
-from app.features.sql.saved_queries import KIND, Query
+from dataclasses import replace
+
+from app.features.sql.saved_queries import KIND, Query, as_resource
 from app.writes.gate import Gate
 from app.writes.refused import Refused
 from engine.core.ids import sub_request_id
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
+from engine.model.kinds.query import QuerySpec
+from engine.model.parameter import Parameter, ParameterType
 from engine.model.resource import Resource
-from engine.state.messages.queries import DeleteQuery
-from engine.state.messages.resources import ApplyResources
+from engine.model.saved_query import Chart, SavedQuery
+from engine.state.messages.queries import DeleteQuery, SaveQuery
 
 
 class SavedQueryWrites:
@@ -32,11 +36,17 @@ class SavedQueryWrites:
         """Create a query, or replace one. A different namespace in the document moves it."""
         old = replaced.resource if replaced else None
         is_moved = old is not None and document["namespace"] != old.namespace
+        if old and is_moved:
+            self._gate.resources.check_no_report_uses(old, actor)
+        if old and (query := self._in_earlier_format(old, document)):
+            command = SaveQuery(query=query, if_version=if_version)
+            await self._gate.proposer.propose(command, actor, request_id)
+            return as_resource(self._gate.view.saved_query(query.name) or query)
+        previous_version = 0
         if old and (is_moved or self._gate.view.resource(old.key) is None):
             _check_version(old, if_version)
             if_version = 0  # the resource is new
-        if old and is_moved:
-            self._gate.proposer.check(ApplyResources(delete=(old.key,)), actor)
+            previous_version = old.version if self._gate.level.continues_versions else 0
         saved = await self._gate.resources.save(
             KINDS[KIND],
             document,
@@ -45,6 +55,7 @@ class SavedQueryWrites:
             request_id=request_id,
             own=old.own if old else {"owner": str(actor)},
             comment=comment,
+            previous_version=previous_version,
         )
         if old and is_moved:
             await self.delete(old, actor=actor, request_id=sub_request_id(request_id, "move"))
@@ -60,6 +71,7 @@ class SavedQueryWrites:
         comment: str = "",
     ) -> None:
         _check_version(query, if_version)
+        self._gate.resources.check_no_report_uses(query, actor)
         earlier = self._gate.view.saved_query(query.name)
         if earlier and earlier.namespace == query.namespace:
             command = DeleteQuery(name=query.name)
@@ -68,6 +80,31 @@ class SavedQueryWrites:
             await self._gate.resources.delete(
                 query, actor=actor, request_id=request_id, comment=comment
             )
+
+    def _in_earlier_format(self, old: Resource, document: Document) -> SavedQuery | None:
+        """Return the edit of an earlier release's query, if it is not to become a resource yet.
+
+        That is so if nothing changes, or if some nodes still run that release.
+        """
+        earlier = self._gate.view.saved_query(old.name)
+        if earlier is None or self._gate.view.resource(old.key):
+            return None
+        written = KINDS[KIND].read(document)
+        spec = QuerySpec.model_validate(written.body)
+        edited = replace(
+            earlier,
+            namespace=written.namespace,
+            sql=spec.sql,
+            title=spec.title,
+            description=spec.description,
+            parameters=tuple(
+                Parameter(**parameter.model_dump() | {"type": ParameterType(parameter.type)})
+                for parameter in spec.parameters
+            ),
+            chart=Chart(**spec.chart.model_dump()) if spec.chart else Chart(),
+        )
+        stays = edited == earlier or not self._gate.level.continues_versions
+        return edited if stays and not spec.columns else None
 
 
 def _check_version(query: Resource, expected: int | None) -> None:

@@ -38,6 +38,7 @@ class Draft(Record, frozen=True, kw_only=True):
     """A resource to be saved. Its fields are as in `Resource`.
 
     `if_version` works as in `SaveQuery`. If `own` is None, the stored `own` data is left unchanged.
+    A new resource continues from `previous_version`, if it replaces one that was stored elsewhere.
     """
 
     kind: str
@@ -48,6 +49,7 @@ class Draft(Record, frozen=True, kw_only=True):
     refs: tuple[str, ...] = ()
     if_version: int | None = None
     own: dict[str, Any] | None = None
+    previous_version: int = 0
 
     @property
     def key(self) -> str:
@@ -82,6 +84,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         }
         if alerts & {AlertKind.SUCCEEDED, AlertKind.APPROVAL}:
             return 5, "an alert rule for successes or approvals"
+        if any(draft.previous_version for draft in self.save):
+            return 5, "a resource that replaces a saved query"
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body or name in draft.sealed:

@@ -168,7 +168,7 @@ def _next_version(stored: Resource | None, draft: Draft, context: Context) -> Re
             else context.actor
             for field, value in after.items()
         },
-        version=stored.version + 1 if stored else 1,
+        version=(stored.version if stored else draft.previous_version) + 1,
         created_us=stored.created_us if stored else context.at,
         updated_us=context.at,
         updated_by=context.actor,

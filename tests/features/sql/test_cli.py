@@ -70,7 +70,7 @@ def test_the_extension_selects_the_format_of_a_built_in_report(run: Run, tmp_pat
 def test_a_query_is_saved_beside_another_teams_and_used_as_a_report(run, tmp_path):
     saved, file = tmp_path / "query.yaml", tmp_path / "rows.csv"
     for fields in ("namespace: pay\nsql: SELECT 1 AS n", "sql: SELECT 2 AS n"):
-        saved.write_text(f"name: nightly\n{fields}\n")
+        saved.write_text(f"kind: query\nname: nightly\n{fields}\n")
         assert run("query", "save", "-f", str(saved)).exit_code == 0
     result = run("report", "generate", "pay/nightly", "--table", "nightly", "-o", str(file))
     assert (result.exit_code, file.read_text("utf-8-sig").split()) == (0, ["n", "1"])
