@@ -17,6 +17,8 @@ from engine.guard.policy.samples import failed_policy_tests
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.kinds import ValidatedResource
 from engine.model.kinds.policy import EXECUTION, JOB, PolicySpec
+from engine.model.kinds.retention import RetentionSpec
+from engine.model.resource import NAMESPACE
 from engine.model.workflows.workflow_warnings import workflow_warnings
 from engine.state.view import View
 
@@ -79,6 +81,7 @@ class Policies:
 
     def __init__(self, view: View, clock: Clock):
         self._cache = PolicyCache(view.resources, lambda: view.resource_changes)
+        self._view = view
         self._clock = clock
 
     def check(self, changes: Iterable[Change]) -> None:
@@ -118,6 +121,9 @@ class Policies:
                     message = f"{spec.name}: Chronos sets {name} itself and ignores this value"
                     field = f"webhook.headers.{name}"
                     add_warning("job", (spec.namespace, spec.name), field, message)
+            if spec.report and spec.report.scope:
+                scopes = {spec.report.scope} - {saved.namespace for saved, _ in jobs}
+                self._warn_if_unknown(scopes, "job", (spec.namespace, spec.name), "dispatch.report")
         if not self._cache.policies.has_policies_for(JOB):
             return
         previous = job_subject(before.spec, before.enabled) if before else None
@@ -165,11 +171,26 @@ class Policies:
         ]
         if problems:
             raise InvalidDocument(problems)
+        for written in documents:
+            if written.kind == "retention":
+                rules = RetentionSpec.model_validate(written.body).rules
+                scopes = {rule.namespace or rule.job.rpartition("/")[0] for rule in rules}
+                self._warn_if_unknown(scopes, written.kind, ("", written.name), "rules")
         self.check(
             Change(_resource_subject(written), None, prefix)
             for prefix, written in zip(prefixes, documents, strict=True)
             if self._cache.policies.has_policies_for(written.kind)
         )
+
+    def _warn_if_unknown(
+        self, namespaces: set[str], kind: str, subject: tuple[str, str], field: str
+    ) -> None:
+        """Warn about namespaces that may be misspelt. They may also be created later."""
+        known = {job.namespace for job in self._view.jobs()}
+        known.update(namespace.name for namespace in self._view.resources(NAMESPACE))
+        if unknown := sorted(namespaces - known - {""}):
+            reasons = ", and ".join(f"the namespace {name} has no jobs" for name in unknown)
+            add_warning(kind, subject, field, f"{subject[1]}: {reasons}; check the spelling")
 
     def distinguishes(self, job: Job, spec: JobSpec) -> bool:
         """Return whether policy results for a job depend on which fields were set explicitly."""
