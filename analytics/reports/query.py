@@ -12,7 +12,7 @@ import msgspec
 
 from analytics.charts.query_options import ChartOptions, is_time
 from analytics.reports.document import Cell, Column, Figure, Report, Section, Table, Unit, table
-from analytics.reports.query_chart import query_charts
+from analytics.reports.query_chart import INFINITE_YEARS, query_charts
 from analytics.reports.wording import comparison_note
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
@@ -83,7 +83,7 @@ def in_zone(result: QueryResult, zone: str, sql: str) -> QueryResult:
     tz, converts_zones = ZoneInfo(zone), bool(_ZONE_CONVERSION.search(sql))
 
     def local(text: str | None, type_: str) -> str | None:
-        if text is None or not text.endswith("Z") or text.startswith(("0001", "9999")):
+        if text is None or not text.endswith("Z") or text.startswith(INFINITE_YEARS):
             return text
         if converts_zones and "TIME ZONE" not in type_:
             return text.removesuffix("Z")

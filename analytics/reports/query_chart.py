@@ -20,6 +20,8 @@ from analytics.reports.document import Axis, Chart, Column, Shape, Unit
 from engine.core.errors import InvalidDocument, Problem
 
 SHAPES: Final[dict[str, Shape]] = {"bar": "bars", "line": "line", "area": "area", "point": "points"}
+INFINITE_YEARS: Final = ("0001", "9999")
+"""The years that stand for `-infinity` and `infinity` in a result."""
 
 Columns = Mapping[str, Sequence[Any]]
 """The values of each column of a result, by name."""
@@ -64,7 +66,8 @@ def query_charts(
             key = _label(values[color][index]) if color else height
             name = key if color else titles[height]
             color_keys[name] = key
-            if x_value is not None and y_value is not None:
+            is_infinite = axis == "time" and str(x_value).startswith(INFINITE_YEARS)
+            if x_value is not None and y_value is not None and not is_infinite:
                 panel = (
                     options.panels and f", {options.panels} {_label(values[options.panels][index])}"
                 )

@@ -9,7 +9,7 @@ import io
 import math
 from base64 import b64encode
 from collections.abc import Iterable, Iterator
-from datetime import date, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from typing import Any, Final
 
@@ -20,6 +20,8 @@ import pyarrow.parquet as pq
 from engine.history.export.csv_export import table_to_csv
 from engine.model.saved_query import distinct_names
 
+_FIRST_TIME: Final = datetime.min.replace(tzinfo=UTC)
+_LAST_TIME: Final = datetime.max.replace(tzinfo=UTC)
 CHUNK_BYTES: Final = 4 * 1024 * 1024
 """Approximate size of the Arrow data in one chunk of a file, and in one Parquet row group."""
 
@@ -74,9 +76,23 @@ def encode_chunks(
 
 def _json_rows(table: pa.Table | pa.RecordBatch, is_utc: bool) -> Iterator[tuple[Any, ...]]:
     columns = (
-        [_json_value(value, is_utc) for value in column.to_pylist()] for column in table.columns
+        [_json_value(value, is_utc) for value in _python_values(column)] for column in table.columns
     )
     return zip(*columns, strict=True)
+
+
+def _python_values(column: pa.Array | pa.ChunkedArray) -> list[Any]:
+    """Return a column's values. As in DuckDB's client, infinity is Python's first or last time."""
+    try:
+        return list(column.to_pylist())
+    except OverflowError:
+        if pa.types.is_timestamp(column.type):
+            infinite: dict[int, date] = {2**63 - 1: _LAST_TIME, 1 - 2**63: _FIRST_TIME}
+        elif pa.types.is_date(column.type):
+            infinite = {2**31 - 1: date.max, 1 - 2**31: date.min}
+        else:
+            raise
+        return [infinite.get(scalar.value) or scalar.as_py() for scalar in column]
 
 
 def _resize(batches: Iterable[pa.RecordBatch]) -> Iterator[pa.RecordBatch]:

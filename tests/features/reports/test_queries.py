@@ -82,3 +82,19 @@ async def test_a_report_on_a_job_includes_the_runs_under_its_former_name(api, cl
     await api("history/import", {"label": "renamed", "executions": [run]})
     assert (await client.patch(f"/api/v1/jobs/{identity}", json={"name": "new"})).is_success
     assert (await api("reports/failures", job="default/new"))["figures"][0]["value"] == 1
+
+
+async def test_an_infinite_time_is_the_first_or_last_time_and_is_not_drawn(api):
+    sql = """SELECT t::TIMESTAMPTZ AS at, t::DATE AS day, 1 AS n
+        FROM (VALUES ('-infinity'), ('2027-01-01'), (NULL), ('infinity')) times (t)"""
+    await api("queries", {"name": "q", "sql": sql, "chart": {"kind": "line", "x": "at", "y": "n"}})
+    (section,) = (await api("reports/default/q", zone="Asia/Tokyo"))["sections"]
+    assert [row[:2] for row in section["tables"][0]["rows"]] == [
+        ["0001-01-01 00:00:00", "0001-01-01"],
+        ["2027-01-01 09:00:00", "2027-01-01"],
+        [None, None],
+        ["9999-12-31 23:59:59", "9999-12-31"],
+    ]
+    assert section["charts"][0]["labels"] == ["2027-01-01T09:00:00"]
+    for form in ("pdf", "xlsx", "html"):
+        await api("reports/default/q", format=form)
