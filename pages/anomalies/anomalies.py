@@ -397,7 +397,13 @@ def _chart(
             else f"{count} runs do not yet give an expected range"
         )
         st.caption(f"Not enough data: {reason}.")
+    elif data["detector"] == "failing_hour":
+        zone = data.get("timezone") or "UTC"
+        _hours_chart(hours.count_by_hour(data["runs"], zone), zone)
     else:
+        # The verdict counts all charted runs, which would seem to contradict an anomaly's claim.
+        words = "" if finding else f" :gray[{data['verdict']['words']}]"
+        st.markdown(_badge(data["verdict"]) + words)
         _runs_chart(console, data)
     return data
 
@@ -406,7 +412,7 @@ def _hours_chart(by_hour: list[types.HourFailures], zone: str) -> None:
     """Chart failures by hour in the job's time zone, which the anomaly's evidence also uses."""
     if rates := {hour["hour"]: hour["failed"] / hour["runs"] for hour in by_hour}:
         explore(hours.failures_figure(rates), key="hours", alt=hours.describe_failures(rates, zone))
-        st.caption(f"Failures by hour of the day during the anomaly · times in {zone}")
+        st.caption(f"Failures by hour of the day · times in {zone}")
 
 
 def _runs_chart(console: Console, data: types.Anomalies) -> None:
@@ -417,7 +423,6 @@ def _runs_chart(console: Console, data: types.Anomalies) -> None:
     figure = figures.runs_with_expected_range(data, zone)
     if data["unit"] == "share":
         figure["layout"]["yaxis"] |= {"tickformat": ".0%", "title": {"text": "failure rate"}}
-    st.markdown(f"{_badge(data['verdict'])} :gray[{data['verdict']['words']}]")
     explore_runs(
         console,
         figure,

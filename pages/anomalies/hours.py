@@ -2,11 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from datetime import datetime
+from typing import TYPE_CHECKING, Any
+from zoneinfo import ZoneInfo
 
 from analytics.charts.colors import GREY, STATUS_COLOR
 from analytics.charts.parts import Figure, category_figure
 from app.console.widgets.format import percent
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+
+def count_by_hour(runs: Iterable[Mapping[str, Any]], zone: str) -> list[types.HourFailures]:
+    """Count the runs and failures in each hour of the day that has runs."""
+    failed = defaultdict(list)
+    for run in runs:
+        hour = datetime.fromisoformat(run["scheduled_time"]).astimezone(ZoneInfo(zone)).hour
+        failed[hour].append(run["failed"])
+    return [
+        {"hour": hour, "runs": len(own), "failed": sum(own)} for hour, own in sorted(failed.items())
+    ]
 
 
 def failures_figure(rates: Mapping[int, float]) -> Figure:

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def statistics_tab(console: Console, job: types.Job) -> None:
-    """Show statistics of a job's scheduled runs: totals, latest runs and a weekly heatmap."""
+    """Show statistics of a job's runs: totals, latest runs and a weekly heatmap."""
     stats = console.client.jobs.read_statistics(job["id"])
     if not stats["runs"]:
         st.caption("No scheduled run has ended yet.")
@@ -43,7 +43,7 @@ def statistics_tab(console: Console, job: types.Job) -> None:
             st.caption("No run has ended in the last 31 days.")
     with card(
         "Runs by hour of the week",
-        f"all scheduled runs, in the time zone {job['timezone']}",
+        f"scheduled, event and workflow runs, in the time zone {job['timezone']}",
         key="job_week",
     ):
         selected = st.segmented_control(
@@ -90,7 +90,7 @@ def _runs(series: list[dict[str, Any]], zone: str, ids: list[str]) -> pd.DataFra
 
 def _statistics_summary(stats: types.JobStatistics) -> str:
     took = stats["duration_ms"]
-    parts = [f"**{stats['runs']:,}** scheduled runs, **{percent(stats['failure_rate'])}** failed"]
+    parts = [f"**{stats['runs']:,}** runs, **{percent(stats['failure_rate'])}** failed"]
     if took["count"]:
         parts.append(
             f"mean **{milliseconds(took['mean'])}**, median {milliseconds(took['p50'])}, "

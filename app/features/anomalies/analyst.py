@@ -16,8 +16,7 @@ import msgspec
 import structlog
 
 from analytics.shared_failures import LOOKBACK_US
-from app.features.anomalies.import_progress import has_unexamined_imports
-from app.features.anomalies.progress import AnalysisProgress
+from app.features.anomalies.progress import AnalysisProgress, has_unexamined_imports
 from app.features.anomalies.queries import RunReader
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import AnomalyRequest, JobDirectory

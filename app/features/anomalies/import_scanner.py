@@ -15,7 +15,7 @@ from analytics.findings import RUNS_TO_RESOLVE
 from analytics.imported_history import for_cluster_job, for_imported_job, is_recorded, replay
 from analytics.models.detector import SUSTAINED_DETECTORS, lookback_runs
 from analytics.models.runs import Runs
-from app.features.anomalies.import_progress import JobProgress, load_progress, save_progress
+from app.features.anomalies.progress import JobProgress, load_progress, save_progress
 from app.features.anomalies.queries import RunReader
 from app.features.anomalies.run_cache import runs_by_job
 from app.node.worker_tasks import JobDirectory

@@ -408,7 +408,7 @@ def statistics(
         data,
         output,
         [
-            f"{data['runs']:,} scheduled runs, {data['failed']:,} failed. {data['drift_words']}",
+            f"{data['runs']:,} runs, {data['failed']:,} failed. {data['drift_words']}",
             "",
             *rows(quantiles, ("of", "count", "mean", "deviation", "p50", "p95", "p99", "max")),
             "",

@@ -3,10 +3,10 @@
 WITH period AS (
     SELECT
         id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, is_failure,
-        hour(make_timestamptz(at_us) AT TIME ZONE $zone) AS hour,
+        hour(make_timestamptz(at_us) AT TIME ZONE $zone::VARCHAR) AS hour,
         CASE $kind
             WHEN 'failures' THEN is_failure
-            WHEN 'hour' THEN is_failure AND hour = hour(make_timestamptz($first) AT TIME ZONE $zone)
+            WHEN 'hour' THEN is_failure AND hour = hour(make_timestamptz($first) AT TIME ZONE $zone::VARCHAR)
             WHEN 'level' THEN is_success
             WHEN 'outliers' THEN is_success AND duration_ms NOT BETWEEN $low AND $high
             ELSE id = $run

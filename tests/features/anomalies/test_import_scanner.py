@@ -13,7 +13,7 @@ from analytics.anomaly_detection import watch
 from analytics.imported_history import replay
 from app.features.anomalies import import_scanner
 from app.features.anomalies.analyst_worker import AnomalyScanner
-from app.features.anomalies.import_progress import PROGRESS_FILE, has_unexamined_imports
+from app.features.anomalies.progress import PROGRESS_FILE, has_unexamined_imports
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US
 from engine.core.ids import JobId, imported_job_id

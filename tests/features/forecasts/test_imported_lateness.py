@@ -23,8 +23,8 @@ async def risk_of_delay(
     await client.post("/api/v1/jobs", json=JOB | {"name": "load"})
     created = await client.post("/api/v1/jobs", json=JOB | {"dependencies": dependencies})
     job_id = created.json()["data"]["id"]
-    folder = door.history.data_dir / "training"
-    folder.mkdir()
+    folder = door.history.data_dir / "training" / "export"  # apart from the manifest of the node
+    folder.mkdir(parents=True)
     rows = []
     for age in range(RUNS, 0, -1):
         fire_us = door.clock.now_us() - age * HOUR_US
