@@ -1,110 +1,133 @@
-"""Combines the schedule and retry recommendations for one job."""
+"""Derives the recommendations of many jobs together, because each is evidence about the others."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from typing import Final
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Final, Literal
 
-from analytics.advice.backtest import (
-    LEAST,
-    BackTest,
-    agreement_on_best,
-    suggest_and_backtest_schedule,
-)
-from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend_insights
+from analytics.advice.evidence import Evidence
+from analytics.advice.gains import Gain, months, retry_gain, suspect_gain
+from analytics.advice.job_history import JobHistory
+from analytics.advice.limits import advise_limits
 from analytics.advice.retry import RetryAdvice, suggest_retry
-from analytics.advice.schedule import ScheduleAdvice
-from analytics.advice.slots import Slot, score_slots
-from analytics.models.runs import Runs
+from analytics.advice.schedule import ProposedMove, advise_schedules
+from analytics.advice.suspects import Cause, Suspect, find_suspects
+from engine.core.clock import MINUTE_US
+from engine.core.containment import contained
+from engine.core.durations import format_duration
+from engine.core.ids import JobId
+from engine.model.jobs.document import retry_policy_document
 from engine.model.jobs.job import RetryPolicy
-from engine.timing.parse import Timing
 
 RUNS_MAX: Final = 5_000
-_NO_LOAD: Final = (0.0,) * 24
+MIN_RETRIED_RUNS: Final = 12
+MIN_REPAIRED_RUNS: Final = 3
+FIRST_RETRIES: Final = RetryPolicy(
+    max_attempts=3, initial_interval_us=5 * MINUTE_US, max_interval_us=15 * MINUTE_US
+)
+"""The policy for a job without retries whose failed runs succeed when users rerun them."""
+
+Part = Literal["schedule", "retry", "timeout", "overlap", "version"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Advice:
-    """Schedule and retry recommendations for one job.
+class Recommendation:
+    """One recommendation for a job.
 
     Attributes:
-        runs: the number of runs analyzed.
-        has_enough_runs: whether there are at least `LEAST` runs. Nothing is recommended otherwise.
-        slots: the hours of the day that have enough runs, best first.
-        schedule: the schedule recommendation. A change is only suggested if it passed the backtest.
-        backtest: the result of the schedule backtest, or None if there was nothing to test.
-        retry: the recommended number of attempts and retry intervals.
-        insights: observations about the job, as sentences.
-        confidence: the fraction of 100 resamples of whole days that reach the same conclusion. If a
-            schedule is suggested, the conclusion is that it beats the current one on held-out runs.
-            Otherwise it is that the same hour ranks first. 0 if no hour stands out.
+        title: what to do, in lowercase.
+        change: the job's fields that it sets; empty if the user has to decide what to change.
+        moves: for a schedule, all moves that would help. `title` and `change` describe the first.
+        retry: for a retry policy, the results of each attempt.
     """
 
-    runs: int
-    has_enough_runs: bool
-    slots: tuple[Slot, ...]
-    schedule: ScheduleAdvice
-    backtest: BackTest | None
-    retry: RetryAdvice
-    insights: tuple[str, ...]
-    confidence: float
+    history: JobHistory
+    part: Part
+    title: str
+    reason: str
+    gain: Gain
+    change: dict[str, Any] = field(default_factory=dict)
+    evidence: Evidence | None = None
+    moves: Sequence[ProposedMove] = ()
+    retry: RetryAdvice | None = None
 
 
-def advise(
-    runs: Runs,
-    timing: Timing,
-    policy: RetryPolicy,
-    *,
-    load: Sequence[float] = _NO_LOAD,
-    seed: int = 0,
-) -> Advice:
-    """Recommend a schedule and a retry policy for a job, based on its past runs.
-
-    Args:
-        runs: the job's runs, oldest first.
-        timing: the job's current schedule.
-        policy: the job's current retry policy.
-        load: cluster-wide starts per minute for each hour of the day, in the job's time zone.
-        seed: the random seed for resampling.
-    """
-    if len(runs) < LEAST:
-        reason = f"not enough data: {len(runs)} runs, and {LEAST} are needed"
-        return Advice(
-            runs=len(runs),
-            has_enough_runs=False,
-            slots=tuple(score_slots(runs, load)),
-            schedule=ScheduleAdvice(reason=reason),
-            backtest=None,
-            retry=RetryAdvice(policy=None, recoveries=(), reason=reason),
-            insights=(reason[0].upper() + reason[1:] + ".",),
-            confidence=0.0,
+def recommend(histories: Sequence[JobHistory]) -> list[Recommendation]:
+    """Return the recommendations of all jobs. A job whose analysis fails is left out."""
+    suspects = find_suspects(histories)
+    schedules = advise_schedules(suspects)
+    found = [
+        Recommendation(
+            history=advice.suspect.history,
+            part="schedule",
+            title=advice.moves[0].summary,
+            reason=advice.suspect.claim,
+            gain=advice.gain,
+            change={"schedule": advice.moves[0].schedule},
+            evidence=advice.suspect.evidence,
+            moves=advice.moves,
         )
-    slots = score_slots(runs, load)
-    schedule_advice, test = suggest_and_backtest_schedule(runs, load, timing, seed)
-    if test is not None and not test.holds:
-        reason = "the schedule suggested by the earlier runs did not hold up on the later runs"
-        schedule_advice = replace(
-            schedule_advice, schedule=None, moved={}, dropped=(), reason=reason
-        )
-    retry = suggest_retry(runs, policy)
-    insights = hour_insights(runs, slots)
-    if schedule_advice.schedule and test:
-        confidence = test.agreement
-    elif insights != [NO_HOUR_STANDS_OUT]:
-        confidence = agreement_on_best(runs, slots[0].hour, seed)
+        for advice in schedules.values()
+    ]
+    edits: dict[JobId, Suspect] = {}
+    for suspect in sorted(suspects, key=lambda suspect: suspect.comparison.chance):
+        if suspect.cause is Cause.EDIT and suspect.history.job.id not in schedules:
+            edits.setdefault(suspect.history.job.id, suspect)
+    found += map(_review_edit, edits.values())
+    for history in histories:
+        with contained("job", history.job.id):
+            found += _retries(history)
+            found += (
+                Recommendation(history=history, **advice._asdict())
+                for advice in advise_limits(history)
+            )
+    return found
+
+
+def _review_edit(suspect: Suspect) -> Recommendation:
+    version = suspect.history.runs.version[suspect.affected].min()
+    return Recommendation(
+        history=suspect.history,
+        part="version",
+        title=f"review version {version}, or roll it back",
+        reason=suspect.claim,
+        gain=suspect_gain(suspect),
+        evidence=suspect.evidence,
+    )
+
+
+def advise_retries(history: JobHistory) -> tuple[RetryAdvice, Gain]:
+    """Recommend a retry policy from a job's retries or, if it has none, from its reruns."""
+    job, runs = history.job, history.all_runs
+    failed, repaired = int(runs.failed.sum()), int((runs.failed & history.is_repaired).sum())
+    needs_retries = job.retry_policy.max_attempts == 1 and job.may_repeat
+    if needs_retries and repaired >= MIN_REPAIRED_RUNS and 2 * repaired >= failed:
+        reason = f"{repaired} of {failed} failed runs succeeded when they were rerun unchanged"
+        advice = RetryAdvice(policy=FIRST_RETRIES, recoveries=(), reason=reason)
+        return advice, Gain(failures=round(repaired / months(runs)))
+    advice = suggest_retry(runs, job.retry_policy, MIN_RETRIED_RUNS)
+    return advice, retry_gain(runs, job.retry_policy, advice)
+
+
+def _retries(history: JobHistory) -> Iterator[Recommendation]:
+    advice, gain = advise_retries(history)
+    current, suggested = history.job.retry_policy, advice.policy
+    if suggested is None or history.job.is_external:
+        return
+    if suggested.max_attempts == 1:
+        title = "stop retrying"
+    elif suggested.max_attempts != current.max_attempts:
+        title = f"make {suggested.max_attempts} attempts instead of {current.max_attempts}"
     else:
-        confidence = 0.0
-    insights += weekend_insights(runs)
-    if retry.policy:
-        insights.append(f"Retries: {retry.reason}.")
-    return Advice(
-        runs=len(runs),
-        has_enough_runs=True,
-        slots=tuple(slots),
-        schedule=schedule_advice,
-        backtest=test,
-        retry=retry,
-        insights=tuple(insights),
-        confidence=confidence,
+        new, old = (format_duration(policy.initial_interval_us) for policy in (suggested, current))
+        title = f"retry after {new} instead of {old}"
+    yield Recommendation(
+        history=history,
+        part="retry",
+        title=title,
+        reason=advice.reason,
+        gain=gain,
+        change={"retry_policy": retry_policy_document(suggested)},
+        retry=advice,
     )

@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import numpy as np
+from numpy.typing import NDArray
 
-from analytics.advice.backtest import BackTest, split
-from analytics.advice.retry import RetryAdvice
-from analytics.advice.slots import hours_of_day, turnaround_ms
 from analytics.models.runs import Runs
 from engine.core.clock import DAY_US
 from engine.model.jobs.job import RetryPolicy
-from engine.timing.parse import Timing
-from engine.timing.shift import hours_of
+
+if TYPE_CHECKING:
+    from analytics.advice.retry import RetryAdvice
+    from analytics.advice.suspects import Suspect
 
 MONTH_US: Final = 30 * DAY_US
 
@@ -26,14 +26,29 @@ class Gain(NamedTuple):
     retries: int = 0
 
 
-def schedule_gain(runs: Runs, timing: Timing, test: BackTest) -> Gain:
-    """Scale the savings of a schedule's backtest to a month of runs."""
-    _, held_out = split(runs)
-    current = held_out.only(np.isin(hours_of_day(held_out), hours_of(timing) or []))
-    months = _months(held_out)
+def suspect_gain(suspect: Suspect) -> Gain:
+    """Return what it saves if a suspect's runs do as well as the others, from its first run on."""
+    runs, comparison = suspect.history.runs, suspect.comparison
+    affected = runs.only(suspect.affected)
+    period = months(runs.only(runs.at_us >= affected.at_us[0]))
+    failures = comparison.failing * len(affected) if comparison.failing_chance < 1 else 0.0
+    is_slow = comparison.slow_chance < 1 and comparison.slower > 1
+    share = 1 - 1 / comparison.slower if is_slow else 0.0
+    time_ms = share * float(affected.duration_ms[affected.succeeded].sum())
+    return Gain(failures=round(failures / period), time_ms=round(time_ms / period))
+
+
+def measured_gain(
+    runs: Runs, before: NDArray[np.bool_], after: NDArray[np.bool_], runs_a_month: float
+) -> Gain:
+    """Return what a change saves in a month, from the runs before and after it."""
+    old, new = runs.only(before), runs.only(after)
+    old_ms, new_ms = (side.duration_ms[side.succeeded] for side in (old, new))
+    time_ms = float(old_ms.mean() - new_ms.mean()) if len(old_ms) and len(new_ms) else 0.0
     return Gain(
-        failures=round(test.failures_saved * len(current) / months),
-        time_ms=round(test.time_saved * float(np.nansum(turnaround_ms(current))) / months),
+        failures=round(float(old.failed.mean() - new.failed.mean()) * runs_a_month),
+        time_ms=round(time_ms * runs_a_month),
+        retries=round(float(old.attempts.mean() - new.attempts.mean()) * runs_a_month),
     )
 
 
@@ -45,23 +60,23 @@ def retry_gain(runs: Runs, current: RetryPolicy, advice: RetryAdvice) -> Gain:
     """
     if advice.policy is None:
         return Gain()
-    attempts, months = advice.policy.max_attempts, _months(runs)
+    attempts, period = advice.policy.max_attempts, months(runs)
     if attempts > current.max_attempts:
         last = advice.recoveries[-1]
         still_failing = (1 - last.recovered / last.attempted) ** (attempts - current.max_attempts)
         recovered = (last.attempted - last.recovered) * (1 - still_failing)
-        return Gain(failures=round(recovered / months))
+        return Gain(failures=round(recovered / period))
     if attempts < current.max_attempts:
         removed = [recovery for recovery in advice.recoveries if recovery.attempt > attempts]
         return Gain(
-            failures=-round(sum(recovery.recovered for recovery in removed) / months),
-            retries=round(sum(recovery.attempted for recovery in removed) / months),
+            failures=-round(sum(recovery.recovered for recovery in removed) / period),
+            retries=round(sum(recovery.attempted for recovery in removed) / period),
         )
     late = sum(recovery.recovered for recovery in advice.recoveries[1:])
-    return Gain(retries=round(late / months))
+    return Gain(retries=round(late / period))
 
 
-def _months(runs: Runs) -> float:
+def months(runs: Runs) -> float:
     """Return the period that runs cover, including one mean interval after the last of them."""
     span_us = max(1, int(runs.at_us[-1] - runs.at_us[0]))
-    return span_us * len(runs) / (len(runs) - 1) / MONTH_US
+    return span_us * len(runs) / max(1, len(runs) - 1) / MONTH_US

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 import numpy as np
 from numpy.typing import NDArray
 
-from analytics.advice.schedule import Comparison, compare
-from analytics.advice.slots import LEAST, Slot, hours_of_day, turnaround_ms
+from analytics.advice.comparison import Comparison, compare
+from analytics.advice.slots import LEAST, Slot, hours_of_day
 from analytics.models.formatting import format_local_day
 from analytics.models.runs import Runs
 from analytics.stats.hours import hours_of_week
@@ -20,7 +20,7 @@ _MAX_SHOWN = 3
 _RECENT_DAYS = 42
 """Days that count as recent. Older differences between hours are reported in the past tense."""
 _MIN_LOG_SLOWDOWN = 0.1
-"""Below this log ratio of turnaround times, a change is dated by failures instead of by time."""
+"""Below this log ratio of durations, a change is dated by failures instead of by time."""
 _WORKING_HOURS = 5 * 24
 
 
@@ -78,7 +78,7 @@ def _describe_onset(
     runs: Runs, in_hour: NDArray[np.bool_], in_period: NDArray[np.bool_], *, is_over: bool
 ) -> str:
     """Return "since <day>" or "until <day>" for when an hour of the day stands out."""
-    took = np.log1p(turnaround_ms(runs))
+    took = np.log1p(np.where(runs.failed, np.nan, runs.duration_ms))
     slower = compare(runs, in_hour & in_period, ~in_hour & in_period).slower
     by_time = np.isfinite(slower) and abs(np.log(max(slower, 1e-9))) > _MIN_LOG_SLOWDOWN
     values = took if by_time else runs.failed.astype(np.float64)

@@ -46,23 +46,24 @@ class RetryAdvice:
     reason: str
 
 
-def suggest_retry(runs: Runs, policy: RetryPolicy) -> RetryAdvice:
+def suggest_retry(runs: Runs, policy: RetryPolicy, least: int = LEAST) -> RetryAdvice:
     """Recommend a retry policy if the earlier and the later runs independently agree on it.
 
     Runs that failed before the policy's last attempt are ignored. They ran under another policy or
     in another system, so they are no evidence about this one.
     """
-    cures = tuple(_recoveries_by_attempt(runs, policy.max_attempts))
-    suggested, reason = _choose_policy(runs, policy)
+    cures = tuple(recoveries_by_attempt(runs, policy.max_attempts))
+    suggested, reason = _choose_policy(runs, policy, least)
     if suggested is None:
         return RetryAdvice(policy=None, recoveries=cures, reason=reason)
-    if any(_choose_policy(part, policy, LEAST // 3)[0] != suggested for part in split(runs)):
+    if any(_choose_policy(part, policy, least // 3)[0] != suggested for part in split(runs)):
         reason = "the earlier and the later runs suggest different retry policies"
         return RetryAdvice(policy=None, recoveries=cures, reason=reason)
     return RetryAdvice(policy=suggested, recoveries=cures, reason=reason)
 
 
-def _recoveries_by_attempt(runs: Runs, most: int) -> list[AttemptRecovery]:
+def recoveries_by_attempt(runs: Runs, most: int) -> list[AttemptRecovery]:
+    """Return the results of each retry of a policy that allows `most` attempts."""
     tells = ~runs.failed | (runs.attempts >= most)
     return [
         AttemptRecovery(
@@ -74,16 +75,14 @@ def _recoveries_by_attempt(runs: Runs, most: int) -> list[AttemptRecovery]:
     ]
 
 
-def _choose_policy(
-    runs: Runs, policy: RetryPolicy, least: int = LEAST
-) -> tuple[RetryPolicy | None, str]:
+def _choose_policy(runs: Runs, policy: RetryPolicy, least: int) -> tuple[RetryPolicy | None, str]:
     most = policy.max_attempts
-    cures = _recoveries_by_attempt(runs, most)
+    cures = recoveries_by_attempt(runs, most)
     if not cures:
         return None, "failed runs are not retried, so there is no data on second attempts"
     tried = cures[0].attempted
     if tried < least:
-        return None, f"only {tried} runs reached a second attempt; {LEAST} are needed"
+        return None, f"only {tried} runs reached a second attempt; {least} are needed"
     useless = [cure.attempt for cure in cures if _rarely_recovers(cures, cure.attempt, least)]
     if useless and useless[0] <= most:
         useful_attempts = useless[0] - 1

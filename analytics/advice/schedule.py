@@ -1,136 +1,201 @@
-"""Suggests moving a job away from hours in which it performs significantly worse."""
+"""Proposes other times for the runs that a suspect affects. No run is ever dropped."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from typing import Final
 
 import numpy as np
-from numpy.typing import NDArray
 
-from analytics.advice.slots import LEAST, Slot, hours_of_day, turnaround_ms
-from analytics.models.runs import Runs
-from analytics.stats.compare import chance_of_larger, chance_of_more
-from engine.timing.parse import Timing
-from engine.timing.shift import hours_of, with_hours
+from analytics.advice.backtest import BackTest, backtest, latest
+from analytics.advice.comparison import MIN_RUNS, compare
+from analytics.advice.gains import Gain, suspect_gain
+from analytics.advice.job_history import JobHistory, Mask
+from analytics.advice.suspects import Cause, Suspect
+from engine.core.clock import HOUR_US, SECOND_US
+from engine.core.containment import contained
+from engine.core.durations import format_duration
+from engine.core.ids import JobId
+from engine.timing.shift import moved
 
-CHANCE_MAX: Final = 0.001 / 48
-"""P-value threshold. Two tests for each of 24 hours give at most one false alarm per 1,000 jobs."""
-MIN_SLOWDOWN: Final = 1.25
-"""Minimum slowdown factor for an hour to justify a schedule change."""
-MIN_FAILURE_RATE_INCREASE: Final = 0.05
-"""Minimum increase in the failure rate for an hour to justify a schedule change."""
-DENSE_SCHEDULE_HOURS: Final = 12
-"""A job that runs in at least this many hours of the day may skip a bad hour."""
+HOUR_S: Final = 3_600
+FEW_HOURS: Final = 6
+"""A job with more hours than this may just have more work to do in its slow ones."""
+REMAINING_OVERLAP_MAX: Final = 0.25
+"""The fraction of its overlap with another job that a move may leave."""
+_PROVEN_CHANCE_MAX: Final = 0.001
+_TRIED_RUNS: Final = 2
+_LISTED_TIMES_MAX: Final = 3
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class Comparison:
-    """How the runs in one hour of the day compare with runs in other hours.
+class ProposedMove:
+    """A schedule in which the fire times `times_s` of the day are `shift_s` seconds later.
 
-    Attributes:
-        slower: the ratio of the median turnaround times, or NaN if it is unknown.
-        failing: the hour's failure rate minus that of the other hours.
-        is_worse: whether the hour is slower or fails more, both significantly and by enough to
-            matter.
+    `backtest` is set if the job has already done better at the new times. Otherwise it takes a
+    trial to know.
     """
 
-    slower: float
-    failing: float
-    is_worse: bool
+    schedule: str
+    times_s: tuple[int, ...]
+    shift_s: int
+    backtest: BackTest | None
+
+    @property
+    def new_times_s(self) -> list[int]:
+        """The times of day that the runs move to, in seconds after midnight."""
+        return [time + self.shift_s for time in self.times_s]
+
+    @property
+    def summary(self) -> str:
+        """The move in words."""
+        if len(self.times_s) > _LISTED_TIMES_MAX:
+            direction = "later" if self.shift_s > 0 else "earlier"
+            return f"run {format_duration(abs(self.shift_s) * SECOND_US)} {direction}"
+        return f"run at {_clock(self.new_times_s)} instead of {_clock(self.times_s)}"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ScheduleAdvice:
-    """A recommended schedule, or the reason why no change is recommended.
+    """A job's suspect, what avoiding it would save, and the moves that would, the best first."""
 
-    Attributes:
-        schedule: the recommended schedule, or None to keep the current one.
-        moved: maps each hour to avoid to its replacement.
-        dropped: the hours to skip, for a job that runs in most hours of the day.
-        reason: a human-readable explanation.
+    suspect: Suspect
+    gain: Gain
+    moves: list[ProposedMove]
+
+
+def advise_schedules(suspects: Sequence[Suspect]) -> dict[JobId, ScheduleAdvice]:
+    """Return at most one piece of advice for each job.
+
+    Jobs with more to gain choose first. Of two jobs that slow each other down, only one moves,
+    and the jobs of one target are sent to different hours.
     """
-
-    schedule: str | None = None
-    moved: dict[int, int] = field(default_factory=dict)
-    dropped: tuple[int, ...] = ()
-    reason: str = ""
-
-
-def compare(
-    runs: Runs, chosen: NDArray[np.bool_], others: NDArray[np.bool_], chance_max: float = CHANCE_MAX
-) -> Comparison:
-    """Compare the turnaround time and failure rate of two groups of runs."""
-    took = turnaround_ms(runs)
-    chosen_times, other_times = (took[mask & np.isfinite(took)] for mask in (chosen, others))
-    counts = [int(mask.sum()) for mask in (chosen, others)]
-    failures = [int(runs.failed[mask].sum()) for mask in (chosen, others)]
-    has_both = len(chosen_times) > 0 and len(other_times) > 0
-    base = float(np.median(other_times)) if has_both else 0.0
-    slower = float(np.median(chosen_times)) / base if base > 0 else float("nan")
-    failing = failures[0] / max(1, counts[0]) - failures[1] / max(1, counts[1])
-    is_slow = slower >= MIN_SLOWDOWN and chance_of_larger(chosen_times, other_times) <= chance_max
-    is_failing = (
-        failing >= MIN_FAILURE_RATE_INCREASE
-        and chance_of_more(failures[0], counts[0], failures[1], counts[1]) <= chance_max
-    )
-    return Comparison(slower=slower, failing=failing, is_worse=bool(is_slow or is_failing))
+    bad_hours = defaultdict(set)
+    for suspect in suspects:
+        if suspect.cause in (Cause.HOUR, Cause.TARGET):
+            bad_hours[_target(suspect.history)].add(_utc_hour(suspect, 0))
+    current = [(suspect, suspect_gain(suspect)) for suspect in filter(_can_be_avoided, suspects)]
+    current.sort(key=lambda pair: (-pair[0].cause, pair[1]), reverse=True)
+    advice: dict[JobId, ScheduleAdvice] = {}
+    taken: dict[str, Counter[int]] = defaultdict(Counter)
+    for suspect, gain in current:
+        job, target = suspect.history.job, _target(suspect.history)
+        other = advice.get(suspect.neighbour.job.id) if suspect.neighbour else None
+        if job.id in advice or (other and other.suspect.neighbour is suspect.history):
+            continue
+        with contained("job", job.id):
+            if moves := _rank(suspect, list(_moves(suspect)), bad_hours[target], taken[target]):
+                advice[job.id] = ScheduleAdvice(suspect=suspect, gain=gain, moves=moves)
+                taken[target][_utc_hour(suspect, moves[0].shift_s)] += 1
+    return advice
 
 
-def suggest_schedule(runs: Runs, slots: Sequence[Slot], timing: Timing) -> ScheduleAdvice:
-    """Suggest a schedule that avoids the hours in which a job performs worse.
+def _target(history: JobHistory) -> str:
+    return history.job.target or history.job.id
 
-    A bad hour moves to the best unused hour for which the job has history. A job that runs in
-    twelve or more hours skips the bad hour instead. Hours without history are never suggested.
-    """
-    today = hours_of(timing)
-    if today is None:
-        return ScheduleAdvice(reason="the schedule does not specify hours that could be changed")
-    hours = hours_of_day(runs)
-    scored_hours = {slot.hour for slot in slots}
-    bad = [hour for hour in today if hour in scored_hours and _is_bad(runs, hours, hour)]
-    if not bad:
-        reason = (
-            f"no hour in the current schedule has at least {LEAST} runs"
-            if not scored_hours.intersection(today)
-            else "no hour is significantly worse than the others"
+
+def _utc_hour(suspect: Suspect, shift_s: int) -> int:
+    at_us = suspect.history.runs.at_us[suspect.affected][-1]
+    return int((at_us + shift_s * SECOND_US) // HOUR_US % 24)
+
+
+def _can_be_avoided(suspect: Suspect) -> bool:
+    """Return whether the trouble still occurs under the current schedule, and a move may help."""
+    history = suspect.history
+    if suspect.cause is Cause.EDIT or history.job.is_external or not history.schedule_times_s:
+        return False
+    affected = suspect.affected & history.ran_at(history.schedule_times_s)
+    is_recent = latest(np.ones(len(affected), dtype=bool))
+    if affected.sum() < MIN_RUNS or not (affected & is_recent).any():
+        return False
+    if history.job.is_balanced and (suspect.neighbour or history).job.is_balanced:
+        return False  # the balancer spreads these jobs out within their windows
+    is_only_slow = suspect.cause is not Cause.NEIGHBOUR and suspect.comparison.failing_chance >= 1
+    if is_only_slow and len(history.schedule_times_s) > FEW_HOURS:
+        return False
+    for witness, compared, chosen in suspect.evidence.selections[:1]:
+        others = compared & ~chosen
+        if others.any() and not compare(witness.runs, latest(chosen), latest(others)).looks_worse:
+            return False
+    return True
+
+
+def _moves(suspect: Suspect) -> Iterator[ProposedMove]:
+    """Yield the moves that avoid a suspect, except to times that have been no better."""
+    history = suspect.history
+    hours = _hours_to_move(suspect)
+    times = [time for time in history.schedule_times_s if time // HOUR_S in hours]
+    if not times:
+        return
+    current = history.ran_at(times)
+    for shift_s in _shifts(suspect, times):
+        timing = moved(history.job.timing, hours, shift_s)
+        if timing is None or _still_overlaps(suspect, current, shift_s):
+            continue
+        tried, test = history.ran_at([time + shift_s for time in times]) & ~current, None
+        if tried.sum() >= _TRIED_RUNS:
+            comparison = compare(history.runs, current, tried)
+            if comparison.chance <= _PROVEN_CHANCE_MAX:
+                test = backtest(history.runs, current, tried)
+            if not (test.holds if test else comparison.looks_worse):
+                continue
+        yield ProposedMove(
+            schedule=timing.text, times_s=tuple(times), shift_s=shift_s, backtest=test
         )
-        return ScheduleAdvice(reason=reason)
-    if len(today) >= DENSE_SCHEDULE_HOURS:
-        return _drop_hours(timing, today, bad[: len(today) // 4])
-    free = [slot.hour for slot in slots if slot.hour not in today]
-    moved: dict[int, int] = {}
-    for hour in bad:
-        better = [to for to in free if compare(runs, hours == hour, hours == to).is_worse]
-        if better:
-            moved[hour] = better[0]
-            free.remove(better[0])
-    if not moved:
-        names = _format_hours(bad)
-        reason = f"{names} is worse than the others, but no free hour is known to be better"
-        return ScheduleAdvice(reason=reason)
-    after = sorted(moved.get(hour, hour) for hour in today)
-    reason = ", ".join(
-        f"{_format_hours([old])} moves to {_format_hours([new])}" for old, new in moved.items()
+
+
+def _hours_to_move(suspect: Suspect) -> set[int]:
+    history = suspect.history
+    if history.gap_s < HOUR_S:
+        return set(range(24))
+    current = suspect.affected & history.ran_at(history.schedule_times_s)
+    counts = np.bincount(history.hours[current], minlength=24)
+    return set(np.flatnonzero(2 * counts > counts.max()).tolist())
+
+
+def _shifts(suspect: Suspect, times: list[int]) -> set[int]:
+    """Return the shifts in seconds to consider. Each leaves a run time to end before the next."""
+    history = suspect.history
+    gap_s = history.gap_s
+    if gap_s <= HOUR_S and suspect.cause is not Cause.NEIGHBOUR:
+        return {HOUR_S // 2} if gap_s == HOUR_S else set()
+    step_s = next(step for step in (HOUR_S, 300, 60, 1) if gap_s > step or step == 1)
+    shifts = {sign * shift for shift in range(step_s, gap_s, step_s) for sign in (1, -1)}
+    if len(times) == 1:  # also the times at which the job used to run
+        minutes, counts = np.unique(history.times_s // 60 * 60, return_counts=True)
+        shifts |= set((minutes[counts >= MIN_RUNS] - times[0]).tolist())
+    moves_all = len(times) == len(history.schedule_times_s)
+    room_s = gap_s - (1 if moves_all else history.usual_us // SECOND_US + 1)
+    return {shift for shift in shifts if step_s <= abs(shift) <= room_s}
+
+
+def _still_overlaps(suspect: Suspect, current: Mask, shift_s: int) -> bool:
+    if suspect.neighbour is None:
+        return False
+    history = suspect.history
+    starts_us = history.started_us[history.is_scheduled][current] + shift_s * SECOND_US
+    remaining = suspect.neighbour.is_running(starts_us, max(1, history.usual_us))
+    return bool(remaining.sum() > REMAINING_OVERLAP_MAX * (suspect.affected & current).sum())
+
+
+def _rank(
+    suspect: Suspect, moves: list[ProposedMove], bad_hours: set[int], taken: Counter[int]
+) -> list[ProposedMove]:
+    """Order moves: proven ones, then the nearest. A later time is safer, as inputs are ready."""
+
+    def cost(move: ProposedMove) -> tuple[bool, bool, float, bool]:
+        hour = _utc_hour(suspect, move.shift_s)
+        crowding_s = HOUR_S * taken[hour] if abs(move.shift_s) >= HOUR_S else 0
+        is_bad = hour in bad_hours and abs(move.shift_s) >= HOUR_S
+        return move.backtest is None, is_bad, abs(move.shift_s) + crowding_s, move.shift_s < 0
+
+    return sorted(moves, key=cost)
+
+
+def _clock(times_s: Sequence[int]) -> str:
+    return ", ".join(
+        f"{time // HOUR_S:02}:{time // 60 % 60:02}" + (f":{time % 60:02}" if time % 60 else "")
+        for time in times_s
     )
-    return ScheduleAdvice(schedule=with_hours(timing, after).text, moved=moved, reason=reason)
-
-
-def _is_bad(runs: Runs, hours: NDArray[np.int64], hour: int) -> bool:
-    return compare(runs, hours == hour, hours != hour).is_worse
-
-
-def _drop_hours(timing: Timing, today: list[int], bad: list[int]) -> ScheduleAdvice:
-    remaining = [hour for hour in today if hour not in bad]
-    reason = (
-        f"{_format_hours(bad)} is left out; "
-        f"the job would run at {len(remaining)} hours, not {len(today)}"
-    )
-    return ScheduleAdvice(
-        schedule=with_hours(timing, remaining).text, dropped=tuple(bad), reason=reason
-    )
-
-
-def _format_hours(hours: Sequence[int]) -> str:
-    return ", ".join(f"{hour:02}:00" for hour in hours)

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, time, timedelta
-from typing import Final
+from typing import Any, Final
 from zoneinfo import ZoneInfo
+
+from engine.core.english import counted
 
 _STEPS: Final = ((86_400_000, "d"), (3_600_000, "h"), (60_000, "min"), (1000, "s"))
 
@@ -37,6 +39,27 @@ def duration(nanoseconds: float | None) -> str:
 def milliseconds(value: float | None) -> str:
     """Format a duration in milliseconds with a suitable unit."""
     return "–" if value is None else duration(value * 1e6)
+
+
+def describe_gain(gain: Mapping[str, Any]) -> str:
+    """Describe what a recommendation saves and adds in a month.
+
+    >>> describe_gain({"failures": -1, "time_ms": 36_000_000, "retries": 0})
+    'saves 10.0 h of run time and adds 1 failed run a month'
+    """
+    time_ms = abs(gain["time_ms"])
+    time = f"{time_ms / 3_600_000:,.1f} h" if time_ms >= 7_200_000 else milliseconds(time_ms)
+    amounts = (
+        (gain["failures"], counted(abs(gain["failures"]), "failed run")),
+        (gain["time_ms"], f"{time} of run time"),
+        (gain["retries"], counted(abs(gain["retries"]), "retry", "retries")),
+    )
+    parts = [
+        f"{verb} {' and '.join(texts)}"
+        for verb, sign in (("saves", 1), ("adds", -1))
+        if (texts := [text for amount, text in amounts if sign * amount > 0])
+    ]
+    return f"{' and '.join(parts)} a month" if parts else "makes no measurable difference"
 
 
 def dollars(amount: float, *, signed: bool = False) -> str:

@@ -7,8 +7,10 @@ from typing import Final, NamedTuple
 
 import numpy as np
 
-from analytics.advice.backtest import suggest_and_backtest_schedule
+from analytics.advice.job_history import JobHistory, JobSettings
 from analytics.advice.retry import suggest_retry
+from analytics.advice.schedule import advise_schedules
+from analytics.advice.suspects import find_suspects
 from analytics.models.runs import Runs
 from engine.core.ids import JobId
 from engine.history.queries.costs import Charge, CostSums
@@ -100,18 +102,23 @@ def better_slot(
     runs: Runs,
     timing: Timing,
     cost: CostSums,
-    seed: int,
     charge: Charge | None = None,
 ) -> Saving | None:
     """Return the saving from moving a job out of the hours in which it runs slower."""
-    advice, test = suggest_and_backtest_schedule(runs, [0.0] * 24, timing, seed)
-    if advice.schedule is None or test is None or not test.holds or test.time_saved <= 0:
+    history = JobHistory.of_scheduled_runs(JobSettings(id=job_id, timing=timing), runs)
+    advice = advise_schedules(find_suspects([history])).get(job_id)
+    if advice is None or (test := advice.moves[0].backtest) is None or test.time_saved <= 0:
         return None
-    billed_saved = billed_share_saved(runs, test.time_saved, charge) if charge else test.time_saved
+    move = advice.moves[0]
+    current, moved = history.ran_at(history.schedule_times_s), history.ran_at([*move.times_s])
+    time_saved = test.time_saved * float(
+        np.nansum(runs.duration_ms[moved]) / np.nansum(runs.duration_ms[current])
+    )
+    billed_saved = billed_share_saved(runs, time_saved, charge) if charge else time_saved
     amount = (
-        cost.compute * round(billed_saved * 10_000) + cost.waiting * round(test.time_saved * 10_000)
+        cost.compute * round(billed_saved * 10_000) + cost.waiting * round(time_saved * 10_000)
     ) // 10_000
-    description = f"{advice.reason}; schedule {advice.schedule}"
+    description = f"{move.summary}; schedule {move.schedule}"
     tested = (
         f"on {test.judged:,} later runs the suggested hours took {test.time_saved:.0%} less time"
     )

@@ -178,4 +178,16 @@ COMMANDS: Final = (
 )
 """Jobs that are commands rather than HTTP requests. Their generated runs never fail."""
 
-COMPANY_JOBS: Final = (*JOBS, FAILING_HOUR, SLOW_HOUR, TRANSIENT, PERMANENT, *COMMANDS)
+NEIGHBOUR: Final = DemoJob(
+    name="search-reindex", schedule="50 21 * * 1,3,5", duration_s=280.0, fact="noise"
+)
+CONFLICT: Final = DemoJob(
+    name="margin-report", schedule="52 21 * * *", duration_s=80.0, fact="conflict"
+)
+CONFLICT_FACTOR: Final = 3.0
+"""How many times as long the job takes on the nights on which its neighbour is running."""
+
+COMPANY_JOBS: Final = (
+    *(*JOBS, FAILING_HOUR, SLOW_HOUR, TRANSIENT, PERMANENT, *COMMANDS),
+    *(NEIGHBOUR, CONFLICT),
+)

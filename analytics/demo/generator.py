@@ -105,7 +105,7 @@ def _runs_of(
             status_code=_status_code(errors[index]) if failed[index] else success_code,
             error=errors[index] if failed[index] else "",
         )
-        for index in np.flatnonzero(day >= skipped)
+        for index in np.flatnonzero((day >= skipped) & _runs_on(job, first_day + day))
     ]
 
 
@@ -118,6 +118,11 @@ def _fires(job: DemoJob) -> tuple[Ints, Ints]:
     daily = np.array([hour * 60 + minute for hour in hours for minute in minutes], dtype=np.int64)
     day = np.repeat(np.arange(facts.DAYS, dtype=np.int64), len(daily))
     return day, np.tile(daily, facts.DAYS)
+
+
+def _runs_on(job: DemoJob, epoch_day: Ints) -> Bools:
+    weekdays = _expand_cron_field(job.schedule.split()[-1], 7)
+    return np.isin((epoch_day + _EPOCH_WEEKDAY + 1) % 7, weekdays)
 
 
 def _expand_cron_field(text: str, size: int) -> list[int]:
@@ -156,6 +161,8 @@ def _planted_parameters(
         failing[hour == facts.FAILING_HOUR_AT] = facts.FAILING_HOUR_SHARE
     elif job is facts.SLOW_HOUR:
         median[hour == facts.SLOW_HOUR_AT] *= facts.SLOW_HOUR_FACTOR
+    elif job is facts.CONFLICT:
+        median[_runs_on(facts.NEIGHBOUR, first_day + day)] *= facts.CONFLICT_FACTOR
     elif job is facts.TRANSIENT:
         failing[:] = facts.TRANSIENT_SHARE
     elif job is facts.PERMANENT:

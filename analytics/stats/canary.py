@@ -11,9 +11,10 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from analytics.charts.units import milliseconds
-from analytics.stats.compare import wilson
+from analytics.stats.compare import chance_of_larger, chance_of_more, wilson
 from analytics.stats.evidence import evidence_of_more
 from engine.core.durations import format_duration
+from engine.core.english import counted
 from engine.core.ids import Instant
 from engine.model.jobs.canary import Canary
 
@@ -25,6 +26,11 @@ TOLERATED_SLOWDOWN_MS: Final = 100.0
 """Slowdown that is always tolerated in a canary, no matter how short the runs are."""
 _WARMUP_RUNS: Final = 8
 """Number of initial runs that establish normal durations before any run counts as slow."""
+TRIAL_CHANCE_MAX: Final = 0.05
+TRIAL_GAIN_MIN: Final = 1.1
+"""How many times as long the old time's runs must take for a trial to keep the new time."""
+TRIAL_SETBACK: Final = 2
+"""A trial stops once the new time has this many more failures, or takes this many times as long."""
 
 
 class Interval(NamedTuple):
@@ -121,6 +127,66 @@ def verdict(canary: Canary, comparison: Comparison, now: Instant) -> tuple[bool,
             "successful runs"
         )
     return None
+
+
+class _TrialSide(NamedTuple):
+    """The runs at one of a trial's two times, with the durations of the successful ones."""
+
+    runs: int
+    failed: int
+    took_ms: NDArray[np.float64]
+
+    @property
+    def median_ms(self) -> float:
+        return float(np.median(self.took_ms)) if len(self.took_ms) else math.nan
+
+    def __str__(self) -> str:
+        took = f", median {milliseconds(self.median_ms)}" if len(self.took_ms) else ""
+        return f"{counted(self.runs, 'run')}, {self.failed} failed{took}"
+
+
+def _trial_sides(table: pa.Table) -> list[_TrialSide]:
+    is_new, went_well, took_ms = (
+        np.array(table[name].to_pylist(), dtype=kind)
+        for name, kind in (("is_new", bool), ("went_well", bool), ("took_ms", float))
+    )
+    return [
+        _TrialSide(int(side.sum()), int((side & ~went_well).sum()), took_ms[side & went_well])
+        for side in (~is_new, is_new)
+    ]
+
+
+def trial_progress(canary: Canary, table: pa.Table) -> str:
+    """Describe a trial's results so far."""
+    old, new = _trial_sides(table)
+    return f"new time: {new}; old time: {old}; judged after {canary.rule.good_runs} runs at each"
+
+
+def trial_verdict(canary: Canary, table: pa.Table) -> tuple[bool, str] | None:
+    """Return whether a trial keeps the new time, and why, or None if it goes on.
+
+    Stopping by mistake only restores the old time, so that needs little evidence. A gain is tested
+    when both times have their runs, and again at twice as many if it was likely but not certain.
+    """
+    old, new = _trial_sides(table)
+    results = f"new time: {new}; old time: {old}"
+    extra_failures = new.failed - new.runs * old.failed / max(1, old.runs)
+    is_slower = len(new.took_ms) > 1 and (
+        new.median_ms > TRIAL_SETBACK * old.median_ms + TOLERATED_SLOWDOWN_MS
+    )
+    if extra_failures >= TRIAL_SETBACK or is_slower:
+        return False, f"the new time is worse ({results})"
+    rounds = min(old.runs, new.runs) // canary.rule.good_runs
+    if not rounds:
+        return None
+    chances = []
+    if extra_failures < 0:
+        chances.append(chance_of_more(old.failed, old.runs, new.failed, new.runs))
+    if extra_failures < 1 and old.median_ms >= TRIAL_GAIN_MIN * new.median_ms:
+        chances.append(chance_of_larger(old.took_ms, new.took_ms))
+    if min(chances, default=1.0) <= TRIAL_CHANCE_MAX:
+        return True, results
+    return None if chances and rounds == 1 else (False, f"the new time is no better ({results})")
 
 
 def _are_slow(took_ms: NDArray[np.float64], is_usual: NDArray[np.bool_]) -> NDArray[np.bool_]:

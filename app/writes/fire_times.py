@@ -68,6 +68,20 @@ class FireTimes:
         period_us = period_of(spec, schedule)
         return fire if fire is None or period_us is None else max(fire, now + period_us)
 
+    def handover(self, job: Job, spec: JobSpec) -> tuple[Instant, Instant] | None:
+        """Return a job's pending fire time, and the one of the same period in an edited spec.
+
+        Returns None unless the edit only moves fire times, and the cluster can do that.
+        """
+        from engine.timing.moves import find_move  # few edits get here
+
+        view, now = self._store.view, self._store.now_us()
+        pending, found = view.next_us(job.id), find_move(job.spec.timing, spec.timing, job.id, now)
+        if pending is None or found is None or spec.region_config or view.level() < 5:
+            return None
+        move = view.move_between(job.spec, spec, job.id, found.is_later)
+        return pending, move.handover(pending, move.new, now)
+
     def overdue(self, spec: JobSpec) -> Instant | None:
         """Return the past time of a new one-time job if it should still run, or else warn.
 

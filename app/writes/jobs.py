@@ -143,6 +143,7 @@ class Jobs:
         is_kept: bool = False,
         canary: CanaryRule | None = None,
         shared: ReplicatedJobData | None = None,
+        is_move: bool = False,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
@@ -150,7 +151,8 @@ class Jobs:
         part of the document that the user wrote, if the rest was filled in from the stored job. If
         `is_kept` is true, the job is essentially unchanged, and only new policy violations are
         rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
-        the job's data from other regions.
+        the job's data from other regions. With `is_move`, a schedule that only moves fire times
+        neither repeats nor skips the run of the current period.
 
         Raises:
             InvalidDocument: the document is invalid.
@@ -188,7 +190,7 @@ class Jobs:
             version = (if_version or present.version) + 1
             by_calendar = self._fires.calendar_version(spec)
             cause = f"version {version} by {actor}"
-            return UpdateJob(
+            command = UpdateJob(
                 id=job.id,
                 spec=spec,
                 enabled=enabled,
@@ -203,6 +205,7 @@ class Jobs:
                 ping_key=self._ping_key(spec, present.spec, shared),
                 review=review,
             )
+            return self._as_move(command, present) if is_move and enabled else command
 
         if dry_run:
             self._proposer.check(await asyncio.to_thread(edit), actor)
@@ -213,6 +216,17 @@ class Jobs:
         version = await self._proposer.decide(edit, actor, request_id)
         edited = structs.replace(job, spec=spec, enabled=enabled, version=version)
         return self._view.job(job.id) or edited  # the edit succeeded even if the job is now deleted
+
+    def _as_move(self, command: UpdateJob, job: Job) -> UpdateJob:
+        """Make an edit move the pending fire time. A trial begins with the period after that."""
+        handover = self._fires.handover(job, command.spec)
+        if handover is None:
+            return command
+        pending_us, next_us = handover
+        if (rule := command.canary) and rule.trial:
+            next_us, trial = pending_us, structs.replace(rule.trial, since_us=pending_us)
+            command = structs.replace(command, canary=structs.replace(rule, trial=trial))
+        return structs.replace(command, moved_us=pending_us, next_us=next_us, superseded=None)
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
         """Enable or disable a job. A user who enables it also approves its version.

@@ -252,11 +252,9 @@ class State:
     def version_for_next_run(self, job: Job, ahead: int = 0) -> Job:
         """Return the job version for its next run, or for the run after `ahead` more."""
         canary = self.canaries.get(job.id)
-        return (
-            job
-            if canary is None or canary.selects_run(canary.runs + ahead)
-            else self.stable_version(job)
-        )
+        if canary is None or canary.rule.trial or canary.selects_run(canary.runs + ahead):
+            return job  # in a trial, both versions do the same
+        return self.stable_version(job)
 
     def lineage(self, execution: Execution) -> list[Execution]:
         """Return a run and the workflow runs that contain it, with the outermost last."""

@@ -1,4 +1,4 @@
-"""Shifts a cron expression later by a number of minutes, in its own dialect.
+"""Shifts the fire times of a cron expression, in its own dialect.
 
 An expression is only shifted if its days do not change, so no fire time crosses midnight.
 `keeps_window` checks the effect of daylight saving changes for each fire time.
@@ -6,7 +6,9 @@ An expression is only shifted if its days do not change, so no fire time crosses
 
 from __future__ import annotations
 
+import math
 import re
+from collections.abc import Collection
 from itertools import pairwise
 from typing import Final, NamedTuple
 
@@ -16,7 +18,7 @@ from engine.core.ids import Instant
 from engine.timing import spread
 from engine.timing.cron import Cron
 from engine.timing.dialects import canonical, fields_of
-from engine.timing.fields import HOUR, MINUTE, Fields, Unit, parse_fields, values_of
+from engine.timing.fields import HOUR, MINUTE, SECOND, Fields, Unit, parse_fields, values_of
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.union import SEPARATOR
 
@@ -71,9 +73,9 @@ def shifted(timing: Timing, minutes: int) -> Timing | None:
     if carry:
         changes[HOUR] = [hour + carry for hour in hours]
     after = timing._replace(text=expression.text_with(changes))
-    moved = _expression_of(after)
+    result = _expression_of(after)
     # A leading star determines how daylight saving changes are handled, which must not change.
-    return after if moved and moved.fields.is_fixed == fields.is_fixed else None
+    return after if result and result.fields.is_fixed == fields.is_fixed else None
 
 
 def hours_of(timing: Timing) -> list[int] | None:
@@ -86,16 +88,58 @@ def hours_of(timing: Timing) -> list[int] | None:
     return values_of(expression.fields.hours) if expression else None
 
 
-def with_hours(timing: Timing, hours: list[int]) -> Timing:
-    """Return the schedule with its hour field replaced by `hours`, which must be ascending.
+def times_of_day(timing: Timing) -> list[int] | None:
+    """Return the seconds after midnight at which `hours_of`'s kind of schedule fires, or None.
 
-    >>> with_hours(Timing(text="0 2,14 * * 1-5"), [3, 14]).text
-    '0 3,14 * * 1-5'
+    >>> times_of_day(Timing(text="30 0,2 * * *"))
+    [1800, 9000]
     """
     expression = _expression_of(timing)
-    if expression is None or not hours:
-        raise ValueError(f"the schedule has no hour field that can be changed: {timing.text}")
-    return timing._replace(text=expression.text_with({HOUR: hours}))
+    if expression is None:
+        return None
+    fields = expression.fields
+    return [
+        hour * 3600 + minute * 60 + second
+        for hour in values_of(fields.hours)
+        for minute in values_of(fields.minutes)
+        for second in values_of(fields.seconds)
+    ]
+
+
+def moved(timing: Timing, hours: Collection[int], seconds: int) -> Timing | None:
+    """Return the schedule with its fire times in some hours moved by `seconds`, within the day.
+
+    >>> moved(Timing(text="0 2,14 * * 1-5"), [2], 3600).text
+    '0 3,14 * * 1-5'
+    >>> moved(Timing(text="0 * * * *"), [14], 1800).text
+    '0 0-13,15-23 * * *; 30 14 * * *'
+
+    Returns:
+        None if cron expressions cannot say that, or if two fire times would coincide.
+    """
+    expression, times = _expression_of(timing), times_of_day(timing)
+    if expression is None or times is None:
+        return None
+    kept = [time for time in times if time // 3600 not in hours]
+    changed = [time + seconds for time in times if time // 3600 in hours]
+    if not changed or changed[0] < 0 or changed[-1] >= 86_400 or not set(kept).isdisjoint(changed):
+        return None
+    for groups in ([kept + changed], [kept, changed]):
+        texts = [_text_with_times(expression, group) for group in groups]
+        if all(texts):
+            return timing._replace(text=f"{SEPARATOR} ".join(texts))
+    return None
+
+
+def _text_with_times(expression: _Expression, times: list[int]) -> str:
+    """Return the expression with other times of day, or "" if no one expression has them."""
+    fields = expression.fields
+    units = (HOUR, fields.hours, 3600), (MINUTE, fields.minutes, 60), (SECOND, fields.seconds, 1)
+    values = {unit: sorted({time // size % 60 for time in times}) for unit, _, size in units}
+    changes = {unit: values[unit] for unit, bits, _ in units if values[unit] != values_of(bits)}
+    is_possible = math.prod(map(len, values.values())) == len(times)
+    has_fields = changes.keys() <= {unit for unit, _ in expression.parts}
+    return expression.text_with(changes) if times and is_possible and has_fields else ""
 
 
 def _expression_of(timing: Timing) -> _Expression | None:
@@ -165,7 +209,7 @@ def _pairs_keep(old: Cron, new: Cron, start: Instant, end: Instant, window_us: i
     fires = old.between(first, end)
     if not fires:
         return True
-    moved = new.between(first, fires[-1] + window_us)
-    return len(moved) >= len(fires) and all(
-        0 <= later - fire <= window_us for fire, later in zip(fires, moved, strict=False)
+    delayed = new.between(first, fires[-1] + window_us)
+    return len(delayed) >= len(fires) and all(
+        0 <= later - fire <= window_us for fire, later in zip(fires, delayed, strict=False)
     )

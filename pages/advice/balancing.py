@@ -15,7 +15,7 @@ from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
 from engine.core.english import counted
-from pages.advice.actions import sentence
+from pages.advice.cards import sentence
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types

@@ -6,75 +6,72 @@ from typing import TYPE_CHECKING, Final
 
 from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR
 from analytics.charts.parts import Figure, category_figure, count_axis
-from analytics.charts.units import milliseconds, unit_of
+from analytics.charts.units import milliseconds
 from app.console.widgets.format import percent
+from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 HEIGHT_PX: Final = 230
-_TITLE: Final = {"xref": "paper", "yref": "paper", "x": 0, "yanchor": "bottom", "showarrow": False}
+_TITLE: Final = {
+    "xref": "paper",
+    "yref": "paper",
+    "y": 1,
+    "xanchor": "center",
+    "yanchor": "bottom",
+    "showarrow": False,
+}
 
 
-def hours_figure(change: types.RecommendedSchedule) -> Figure:
-    """Chart run time and failure rate by hour: removed hours in red, added hours in green."""
-    slots = change["hours"]
-    colors = dict.fromkeys(change["removed_hours"], STATUS_COLOR["failed"])
-    colors |= dict.fromkeys(change["added_hours"], STATUS_COLOR["success"])
-    size, unit = unit_of(max(map(_turnaround_ms, slots)))
+def groups_figure(evidence: types.RecommendationEvidence) -> Figure:
+    """Chart the median duration and the failure rate of the affected runs beside the others."""
+    groups = evidence["affected"], evidence["others"]
     bars = {
         "type": "bar",
-        "x": [slot["hour"] for slot in slots],
-        "marker": {"color": [colors.get(slot["hour"], GREY) for slot in slots]},
-        "hovertext": [_describe_hour(slot) for slot in slots],
-        "hoverinfo": "text",
-        "width": 0.7,
+        "x": [
+            f"{name}<br>{counted(group['runs'], 'run')}"
+            for name, group in zip(("affected", "others"), groups, strict=True)
+        ],
+        "marker": {"color": [STATUS_COLOR["failed"], GREY]},
+        "textposition": "outside",
+        "cliponaxis": False,
+        "hoverinfo": "skip",
+        "width": 0.5,
     }
-    failing = [1 - slot["success_rate"] for slot in slots]
+    medians = [group["median_ms"] for group in groups]
+    rates = [group["failed"] / group["runs"] for group in groups]
     figure = category_figure(
         [
-            bars | {"y": [_turnaround_ms(slot) / size for slot in slots], "yaxis": "y2"},
-            bars | {"y": failing},
+            bars | {"y": medians, "text": list(map(milliseconds, medians))},
+            bars | {"y": rates, "text": list(map(percent, rates)), "xaxis": "x2", "yaxis": "y2"},
         ],
         height=HEIGHT_PX,
     )
     frame = figure["layout"]
-    frame |= {"showlegend": False, "hovermode": "closest"}
-    frame["margin"]["t"] = 22
-    frame["xaxis"] |= {
-        "type": "linear",
-        "range": [-0.6, 23.6],
-        "tickvals": list(range(0, 24, 4)),
-        "ticktext": [f"{hour:02}:00" for hour in range(0, 24, 4)],
-    }
-    frame["yaxis2"] = frame["yaxis"] | {"domain": [0.6, 1], "ticksuffix": f" {unit}", "nticks": 3}
-    frame["yaxis"] |= {"domain": [0, 0.4], "tickformat": ".0%", "nticks": 3}
-    frame["yaxis"]["range"] = [0, max(0.05, *failing) * 1.05]
+    frame["showlegend"] = False
+    frame["margin"]["t"] = 26
+    frame["xaxis2"] = frame["xaxis"] | {"domain": [0.55, 1], "anchor": "y2"}
+    frame["xaxis"] |= {"domain": [0, 0.45]}
+    frame["yaxis"] = {"visible": False, "range": [0, 1.2 * max(median or 1 for median in medians)]}
+    frame["yaxis2"] = {"visible": False, "range": [0, 1.2 * max(0.1, *rates)], "anchor": "x2"}
     frame["annotations"] = [
-        _TITLE | {"y": 1, "text": f"Time to finish, by hour ({change['timezone']})"},
-        _TITLE | {"y": 0.4, "text": "Failure rate"},
+        _TITLE | {"x": 0.225, "text": "Median duration"},
+        _TITLE | {"x": 0.775, "text": "Failure rate"},
     ]
-    if not any(slot["failures"] for slot in slots):  # leave out the empty lower chart
-        figure["data"] = [figure["data"][0] | {"yaxis": "y"}]
-        frame["yaxis"] = frame.pop("yaxis2") | {"domain": [0, 1], "nticks": 5}
-        frame["annotations"].pop()
     return figure
 
 
-def describe_hours(change: types.RecommendedSchedule) -> str:
-    """Describe the chart of hours, for screen readers."""
-    changed = [*change["removed_hours"], *change["added_hours"]]
-    hours = "; ".join(_describe_hour(slot) for slot in change["hours"] if slot["hour"] in changed)
-    return f"Time to finish and failure rate by hour of the day in {change['timezone']}. {hours}"
-
-
-def _describe_hour(slot: types.TimeSlot) -> str:
-    took, failing = milliseconds(_turnaround_ms(slot)), percent(1 - slot["success_rate"])
-    return f"{slot['hour']:02}:00: {took}, {failing} failed, {slot['runs']:,} runs"
-
-
-def _turnaround_ms(slot: types.TimeSlot) -> float:
-    return (slot["lateness_ms"] or 0.0) + (slot["duration_ms"] or 0.0)
+def describe_groups(evidence: types.RecommendationEvidence) -> str:
+    """Describe the chart of affected and other runs, for screen readers."""
+    return "; ".join(
+        f"{counted(group['runs'], 'run')} {name}: {group['failed']:,} failed, median duration "
+        f"{milliseconds(group['median_ms'])}"
+        for name, group in (
+            (evidence["condition"], evidence["affected"]),
+            ("otherwise", evidence["others"]),
+        )
+    )
 
 
 def attempts_figure(change: types.RecommendedRetries) -> Figure:

@@ -16,9 +16,10 @@ from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, header
-from pages.advice.actions import apply_button, sentence, undo_button
 from pages.advice.balancing import crowded_minutes
+from pages.advice.cards import applied_card, recommendation_card, trial_button
 from pages.advice.ranked_list import ranked_list
+from pages.jobs.canaries import canary_card
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 PAGE = Page("Recommendations", ":material/schedule:", 0, "Insights", keywords="smart schedules")
 VIEWS = ["All jobs", "Crowded minutes"]
 JOBS_MAX = 1000
-ADVICE_COMMENT_PREFIX = "advice: "
-"""The prefix of the comment on a job version that applied a recommendation."""
 
 
 def render(console: Console) -> None:
@@ -87,10 +86,13 @@ def _job_advice(console: Console, ref: str) -> None:
     except ApiError as error:
         show_error(error)
         return
-    may_apply = console.may("job:update", job["namespace"])
     if links.button("Open job", icon=":material/work:"):
         console.go("job", id=job["id"])
-    _undo(console, job)
+    canary_card(console, job)
+    if advice["applied"]:
+        applied_card(console, advice["applied"])
+    for row in advice["recommendations"]:
+        recommendation_card(console, row, has_details=False)
     if not advice["enough"]:
         empty_state("Not enough data", plain(advice["why"]), key="no_data")
     left, right = st.columns([2, 1])
@@ -104,9 +106,8 @@ def _job_advice(console: Console, ref: str) -> None:
             )
     with right:
         if advice["enough"]:
-            _suggestion(console, advice, may_apply)
+            _schedule(console, job, advice)
             _insights(advice)
-            _retries(console, advice, may_apply)
 
 
 def _slots(advice: types.Recommendations) -> None:
@@ -123,14 +124,18 @@ def _slots(advice: types.Recommendations) -> None:
         )
 
 
-def _suggestion(console: Console, advice: types.Recommendations, may_apply: bool) -> None:
+def _schedule(console: Console, job: types.Job, advice: types.Recommendations) -> None:
+    """Show the job's schedule with the next fire times, or why no other is recommended."""
     with card("Schedule", key="suggestion"):
         st.markdown(f"Current &nbsp; `{advice['schedule']}`")
-        suggested = advice["suggested_schedule"]
-        st.markdown(f"Suggested &nbsp; `{suggested}`" if suggested else "No change is suggested")
-        st.caption(plain(sentence(advice["why"])))
-        _verdict(advice["backtest"])
-        if not suggested:
+        if ending := advice["last_trial"]:
+            st.caption(f"Last trial: {plain(ending)}.")
+        if not advice["suggested_schedule"]:
+            st.caption(plain(f"No change is suggested: {advice['why']}."))
+            if console.may("job:update", job["namespace"]) and not job.get("canary"):
+                trial_button(
+                    console, job["id"], job["version"], job["schedule"], "Try another time"
+                )
             return
         zone = advice["timezone"]
         times = {
@@ -138,30 +143,13 @@ def _suggestion(console: Console, advice: types.Recommendations, may_apply: bool
             "suggested schedule": [clock(fire["utc"], zone) for fire in advice["next_suggested"]],
         }
         st.dataframe(
-            pd.DataFrame(times),
+            pd.DataFrame({name: pd.Series(fires) for name, fires in times.items()}),
             hide_index=True,
             key="schedules_next",
             row_height=30,
             height=190,
             alt="The next fire times under the current schedule and under the suggested one",
         )
-        if may_apply:
-            apply_button(console, advice["job_id"], advice["version"], "schedule")
-
-
-def _verdict(test: types.AdviceBackTest | None) -> None:
-    if test is None:
-        return
-    if not test["holds"]:
-        st.markdown(":orange-badge[:material/rule: did not hold on later runs]")
-        return
-    st.markdown(":green-badge[:material/verified: held on later runs]")
-    st.caption(
-        f"Trained on {test['learned']} runs and tested on {test['judged']} later ones: "
-        f"{percent(test['time_saved'])} less time from fire time to end, and "
-        f"{percent(test['failures_saved'])} fewer failures. It beat the current schedule "
-        f"in {percent(test['agreement'])} of resamples."
-    )
 
 
 def _insights(advice: types.Recommendations) -> None:
@@ -169,21 +157,8 @@ def _insights(advice: types.Recommendations) -> None:
     with card("Insights", caption, key="insights"):
         for text in advice["insights"]:
             st.markdown(f"* {plain(text)}")
-
-
-def _retries(console: Console, advice: types.Recommendations, may_apply: bool) -> None:
-    retry = advice["retry"]
-    with card("Retries", key="retries"):
-        st.caption(plain(sentence(retry["why"])))
-        policy = retry["suggested"]
-        if not policy:
-            return
-        st.markdown(
-            f"{policy['max_attempts']} attempts, with an initial retry delay of "
-            f"{policy['initial_interval']}"
-        )
-        if may_apply:
-            apply_button(console, advice["job_id"], advice["version"], "retry")
+        if not advice["retry"]["suggested"]:
+            st.caption(f"Retries: {plain(advice['retry']['why'])}.")
 
 
 def _what_if(preview: types.WhatIf, zone: str) -> None:
@@ -229,15 +204,3 @@ def _what_if(preview: types.WhatIf, zone: str) -> None:
                 height=240,
                 alt="Fire times that would be removed and added, in time order",
             )
-
-
-def _undo(console: Console, job: types.Job) -> None:
-    """Offer to undo an applied recommendation while it is the job's newest version."""
-    versions = console.client.jobs.list_versions(job["id"])["versions"]
-    if len(versions) < 2 or not versions[0]["comment"].startswith(ADVICE_COMMENT_PREFIX):
-        return
-    newest = versions[0]["version"]
-    with st.container(horizontal=True, vertical_alignment="center", key="schedules_undo"):
-        st.markdown(f":material/check: Version {newest} applied the recommendation.")
-        if console.may("job:update", job["namespace"]):
-            undo_button(console, job["id"], newest)

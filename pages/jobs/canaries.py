@@ -32,10 +32,16 @@ def canary_card(console: Console, job: types.Job) -> None:
         st.rerun()  # the rollout ended while the page was open
     new, before = canary["new"], canary["before"]
     title = f"Version {new['version']} handles {canary['percent']} % of the runs"
-    with card(title, _describe_progress(canary, console.zone_of(job)), key="canary"):
+    progress, key = _describe_progress(canary, console.zone_of(job)), "canary"
+    labels: dict[str, list[object]] = {"version": [before["version"], new["version"]]}
+    if trial := canary["trial"]:
+        title, key = f"{plain(job['name'])} tries another time", f"trial_{job['id']}"
+        progress = f"since {clock(canary['started_at'], console.zone_of(job))}"
+        labels = {"schedule": [trial["old_schedule"], trial["new_schedule"]]}
+    with card(title, progress, key=key):
         sides = pd.DataFrame(
-            {
-                "version": [side["version"] for side in (before, new)],
+            labels
+            | {
                 "runs": [side["runs"] for side in (before, new)],
                 "failed": [side["failed"] for side in (before, new)],
                 "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
@@ -43,10 +49,10 @@ def canary_card(console: Console, job: types.Job) -> None:
             }
         )
         alt_text = f"The runs of versions {before['version']} and {new['version']}"
-        st.dataframe(sides, hide_index=True, key="canary_sides", alt=alt_text)
+        st.dataframe(sides, hide_index=True, key=f"{key}_sides", alt=alt_text)
         st.markdown(plain(canary["words"]))
         if console.may("job:update", job["namespace"]):
-            _action_buttons(console, job["id"], canary)
+            _action_buttons(console, job["id"], canary, key)
 
 
 def _describe_progress(canary: types.Canary, zone: str) -> str:
@@ -63,7 +69,7 @@ def _describe_progress(canary: types.Canary, zone: str) -> str:
     )
 
 
-def _action_buttons(console: Console, job_id: str, canary: types.Canary) -> None:
+def _action_buttons(console: Console, job_id: str, canary: types.Canary, key: str) -> None:
     """Show the buttons that advance, promote or roll back a canary rollout."""
     client, version, step = console.client, canary["new"]["version"], canary["step"]
     actions = {}
@@ -74,30 +80,35 @@ def _action_buttons(console: Console, job_id: str, canary: types.Canary) -> None
             ":material/trending_up:",
             f"Now {share}",
         )
-    actions["Promote"] = (
+    is_trial = canary["trial"] is not None
+    actions["Keep the new time" if is_trial else "Promote"] = (
         client.jobs.promote_canary,
         ":material/check:",
         "The new version now handles all runs",
     )
-    actions["Roll back"] = (client.jobs.roll_back_canary, ":material/undo:", "Rolled back")
+    actions["Stop the trial" if is_trial else "Roll back"] = (
+        client.jobs.roll_back_canary,
+        ":material/undo:",
+        "Rolled back",
+    )
     with st.container(horizontal=True, vertical_alignment="bottom"):
         reason = st.text_input(
             "Reason",
-            key="canary_reason",
+            key=f"{key}_reason",
             max_chars=500,
             placeholder="optional, saved with the change",
         )
         clicked = [
             name
             for name, (_, icon, _) in actions.items()
-            if st.button(name, icon=icon, key=f"canary_{name}")
+            if st.button(name, icon=icon, key=f"{key}_{name}")
         ]
     if not clicked:
         return
     act, _, message = actions[clicked[0]]
     done = console.carry_out(
         f"canary_{job_id}_{version}_{step}_{clicked[0]}_{reason}",
-        lambda key: act(job_id, {"reason": reason}, idempotency_key=key),
+        lambda request: act(job_id, {"reason": reason}, idempotency_key=request),
         message,
     )
     if done is not None:

@@ -46,6 +46,7 @@ from tests.bench.plugin_examples import plugin_examples
 from tests.bench.plugins import plugins
 from tests.bench.questions import questions
 from tests.bench.reads import reads
+from tests.bench.recommendations import recommendations
 from tests.bench.replay import replay
 from tests.bench.scale import scale
 from tests.bench.search import search
@@ -79,6 +80,8 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "guards": lambda quick: guards(300, 5, 1) if quick else guards(1_000, 4, 5),
     "anomalies": lambda _quick: anomalies(held_out=True),
     "anomalies-tuning": lambda _quick: anomalies(held_out=False),
+    "recommendations": lambda _quick: recommendations(held_out=True),
+    "recommendations-tuning": lambda _quick: recommendations(held_out=False),
     "import": lambda quick: history_import(20_000 if quick else 1_000_000),
     "baselines": lambda _quick: baselines(),
     "capacity": lambda _quick: capacity(),
@@ -146,6 +149,8 @@ SLOW = {
     "peers-steady",
     "plugin-examples",
     "policies",
+    "recommendations",
+    "recommendations-tuning",
     "replay",
     "scale",
     "console",
@@ -170,6 +175,9 @@ def main(arguments: list[str]) -> int:
     unavailable = dict.fromkeys(("peers", "peers-steady"), harness() is None)
     unavailable["airflow"] = airflow_executable() is None
     unavailable |= dict.fromkeys(("anomalies", "anomalies-tuning"), not JOB_HISTORIES.exists())
+    unavailable |= dict.fromkeys(
+        ("recommendations", "recommendations-tuning"), not JOB_HISTORIES.exists()
+    )
     able = [name for name in BENCHES if not unavailable.get(name)]
     names = options.names or [n for n in able if not (options.quick and n in SLOW)]
     sys.stdout.write("| what | figure | command |\n| --- | ---: | --- |\n")

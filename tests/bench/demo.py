@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
-from analytics.advice.advisor import advise
+from analytics.advice.advisor import recommend
 from analytics.advice.balance import balance
+from analytics.advice.insights import weekend_insights
+from analytics.advice.slots import score_slots
 from analytics.anomaly_detection import watch
 from analytics.demo import facts
 from analytics.shared_failures import shared_failures
 from engine.core.clock import DAY_US
-from engine.model.jobs.job import RetryPolicy
-from engine.timing.parse import Timing
 from tests.bench.table import Row
 from tests.kit.demo import demo_failures, demo_runs, planned
-from tests.kit.past import demo_job_runs
+from tests.kit.past import demo_job_runs, history_of
 from tests.kit.runs import noise
 
 END: Final = 20_783 * DAY_US
@@ -36,12 +36,11 @@ def demo() -> Iterator[Row]:
 
 def _best_hour() -> Row:
     job = facts.BEST_HOUR
-    advice = advise(demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy())
-    best, worst = advice.slots[0].hour, advice.slots[-1].hour
-    dropped = ", ".join(f"{hour:02}:00" for hour in advice.schedule.dropped)
+    runs = demo_job_runs(job.name, END)
+    slots, found = score_slots(runs), recommend([history_of(job.name, job.schedule, runs)])
     return Row(
-        f"`{job.name}`: best / worst hour; left out by the suggestion",
-        f"{best:02}:00 / {worst:02}:00; {dropped or 'none'}",
+        f"`{job.name}`: best / worst hour; recommendation",
+        f"{slots[0].hour:02}:00 / {slots[-1].hour:02}:00; {found[0].title if found else 'none'}",
     )
 
 
@@ -87,9 +86,7 @@ def _dependency() -> Row:
 
 def _weekend() -> Row:
     job = facts.WEEKEND
-    insights = advise(
-        demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy()
-    ).insights
+    insights = weekend_insights(demo_job_runs(job.name, END))
     insight = next((text for text in insights if "Saturdays" in text), "not told")
     return Row(f"`{job.name}`: told of its weekends", insight)
 
@@ -97,13 +94,8 @@ def _weekend() -> Row:
 def _noise_of_the_demo() -> Row:
     anomaly_count = sum(len(watch(job.name, demo_runs(job.name, END), END)) for job in facts.NOISE)
     runs = sum(len(demo_runs(job.name, END)) for job in facts.NOISE)
-    claims = sum(
-        advise(
-            demo_job_runs(job.name, END), Timing(text=job.schedule), RetryPolicy()
-        ).schedule.schedule
-        is not None
-        for job in facts.NOISE
-    )
+    jobs = [history_of(job.name, job.schedule, demo_job_runs(job.name, END)) for job in facts.NOISE]
+    claims = sum(each.part == "schedule" for each in recommend(jobs))
     return Row(
         f"the six jobs of noise: findings of the last week; schedules suggested; runs {runs:,}",
         f"{anomaly_count}; {claims}",

@@ -62,7 +62,11 @@ insights/forecasts:
   setup: job etl/load
   replace: {JOB: etl/load}
 insights/recommendations:
-  skip: {insight recommend job: the tutorial runs the same commands, insight recommend balance --undo: needs a crowded schedule}
+  skip:
+    insight recommend job: the tutorial runs the same commands
+    insight recommend try: needs the demo company
+    job canary get: needs a trial
+    insight recommend balance --undo: needs a crowded schedule
 
 integrations/collaboration:
   setup: job etl/nightly

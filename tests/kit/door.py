@@ -269,6 +269,7 @@ class Door:
         execution_id: str,
         outcome: AttemptOutcome = AttemptOutcome.SUCCESS,
         response: str = "",
+        took_us: int = 1500,
     ) -> None:
         """Report the running attempt of an execution."""
         execution = self.store.view.execution(execution_id)
@@ -278,7 +279,7 @@ class Door:
             attempt=execution.attempt,
             outcome=outcome,
             started_us=execution.attempt_started_us,
-            finished_us=execution.attempt_started_us + 1500,
+            finished_us=execution.attempt_started_us + took_us,
             status_code=200 if outcome is AttemptOutcome.SUCCESS else 500,
             response=response,
             trace='[["request",10,{"url":"http://x"}],["complete",1400,{}]]',

@@ -5,9 +5,11 @@ from __future__ import annotations
 import numpy as np
 from numpy.typing import NDArray
 
+from analytics.advice.job_history import JobHistory, JobSettings
 from analytics.demo.generator import synthetic_history
 from analytics.models.runs import Runs
 from engine.core.ids import Instant
+from engine.timing.parse import Timing
 
 DAY_US = 86_400_000_000
 HOUR_US = 3_600_000_000
@@ -57,3 +59,9 @@ def make_runs(
         attempts=np.ones(size, dtype=np.int64) if attempts is None else attempts.astype(np.int64),
         version=np.ones(size, dtype=np.int64),
     )
+
+
+def history_of(name: str, schedule: str, runs: Runs, **settings) -> JobHistory:
+    """Return the history of a job whose runs were all scheduled."""
+    job = JobSettings(id=name, name=name, timing=Timing(schedule, runs.timezone), **settings)
+    return JobHistory.of_scheduled_runs(job, runs)

@@ -1,16 +1,19 @@
-"""Recommendations for schedules and retries, and balancing of crowded start times."""
+"""Recommendations for schedules, retries and timeouts, and balancing of crowded start times."""
 
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("executions", "jobs"),
+    requires=("canaries", "executions", "jobs"),
     routes=(
         Routes("api:router", under=("/api/v1/jobs/*/recommendations",)),
+        Routes("trial_api:router", under=("/api/v1/jobs/*/recommendations",)),
         Routes("ranking_api:router", under=("/api/v1/recommendations",)),
         Routes("balance_api:router", under=("/api/v1/balance",)),
     ),
     commands=(
         Command("insight recommend job", "cli:advice", aliases=("advice",)),
+        Command("insight recommend list", "cli:list_all"),
+        Command("insight recommend try", "cli:trial"),
         Command("insight recommend balance", "cli:balance", aliases=("balance",)),
     ),
     pages=("schedules",),

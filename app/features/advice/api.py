@@ -1,20 +1,20 @@
-"""REST routes to view, preview and apply schedule and retry recommendations for a job.
-
-Recommendations are based on the job's run history.
-"""
+"""REST routes to view, preview, apply and dismiss the recommendations for a job."""
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal
+from typing import Annotated, Final, Literal, cast
 
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.advice.advisor import RUNS_MAX, Advice, advise
+from analytics.advice.backtest import agreement_on_best
+from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend_insights
 from analytics.advice.preview import DAYS, what_if
 from analytics.advice.preview import Outlook as SimulatedOutlook
-from analytics.anomaly_detection import seed_of
+from analytics.advice.retry import recoveries_by_attempt
+from analytics.advice.slots import hours_of_day, score_slots
+from analytics.advice.suspects import MIN_HISTORY
 from analytics.models.runs import Runs
 from app.api.deps import (
     IfVersion,
@@ -27,22 +27,43 @@ from app.api.deps import (
 from app.api.envelope import errors
 from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
+from app.features.advice.analysis import scheduled_runs
 from app.features.advice.documents import (
-    COMMENT_PREFIX,
     finite_or_none,
     hourly_load,
-    policy_document,
     recovery_documents,
     slot_document,
 )
-from app.features.advice.schemas import AppliedAdvice, Outlook, Recommendations, WhatIf
+from app.features.advice.outcomes import applied, last_trial, version_comment
+from app.features.advice.ranking import (
+    RELEASED_PARTS,
+    JobAdvice,
+    advice_for,
+    dismissal_key,
+    repository_of,
+)
+from app.features.advice.schemas import (
+    AdviceBackTest,
+    AppliedAdvice,
+    Outlook,
+    Part,
+    RankedRecommendation,
+    Recommendations,
+    WhatIf,
+)
+from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339
+from engine.core.errors import NotReady
+from engine.core.extras import missing_extra
 from engine.history.queries.job_patterns import hourly_starts
+from engine.model.jobs.canary import ADVICE_PREFIX
 from engine.model.jobs.document import job_document
-from engine.model.jobs.job import Document, Job
+from engine.model.jobs.job import Job
+from engine.state.messages.jobs import DismissRecommendation
 from engine.timing.parse import Timing, schedule_of
+from engine.timing.shift import hours_of
 
 router = ApiRouter(
     prefix="/api/v1/jobs",
@@ -52,18 +73,19 @@ router = ApiRouter(
 )
 
 NEXT_FIRE_COUNT: Final = 5
+STILL_RUNNING: Final = "the analysis of all jobs is still running; try again in a minute"
 
 
 @router.get("/{ref:jobref}/recommendations", responses=errors(404))
 async def job_recommendations(request: Request, ref: str) -> Reply[Recommendations]:
-    """Recommend a schedule and retry policy for a job, based on its run history.
+    """Return the recommendations for a job, and its results by hour of the day.
 
     If the job has too few runs for a recommendation, the response says so.
     """
     services = services_of(request)
     job = find_job(services, ref)
-    _, advice = await run_in_threadpool(_advice, services, job)
-    return fetched(request, _document(services, job, advice))
+    await catch_up(services)
+    return fetched(request, await run_in_threadpool(_document, services, job))
 
 
 @router.get("/{ref:jobref}/recommendations/preview", responses=errors(404))
@@ -74,7 +96,8 @@ async def preview_recommendations(request: Request, ref: str) -> Reply[WhatIf]:
     """
     services = services_of(request)
     job = find_job(services, ref)
-    runs, advice = await run_in_threadpool(_advice, services, job)
+    advice = await run_in_threadpool(advice_for, services, job)
+    runs = await run_in_threadpool(scheduled_runs, services, job)
     today, after = job.spec.timing, _suggested_timing(job, advice)
     until = services.clock.now_us() // DAY_US * DAY_US
     comparison = await run_in_threadpool(what_if, runs, today, after or today, job.id, until)
@@ -84,7 +107,7 @@ async def preview_recommendations(request: Request, ref: str) -> Reply[WhatIf]:
             "job_id": job.id,
             "since": rfc3339(comparison.since_us),
             "until": rfc3339(comparison.until_us),
-            "why": advice.schedule.reason,
+            "why": _explain_schedule(services, job, advice, runs),
             "today": _outlook(today, comparison.today),
             "suggested": _outlook(after, comparison.after) if after else None,
             "gone": [rfc3339(fire) for fire in comparison.removed],
@@ -104,8 +127,8 @@ async def apply_recommendations(
     key: Key,
     if_version: IfVersion,
     part: Annotated[
-        Literal["all", "schedule", "retry"],
-        Query(description="Which part of the recommendation to apply."),
+        Literal["all", "schedule", "retry", "timeout"],
+        Query(description="Which recommendation to apply. `all` means schedule and retry."),
     ] = "all",
     note: Annotated[
         str,
@@ -116,23 +139,30 @@ async def apply_recommendations(
 ) -> Reply[AppliedAdvice]:
     """Apply the recommendations as a new version of the job.
 
-    Roll back to the previous version to undo the change.
+    Roll back to the previous version to undo the change. Neither repeats or skips a run.
     """
     services = services_of(request)
     job = find_job(services, ref)
-    _, advice = await run_in_threadpool(_advice, services, job)
-    changes, reasons = _changes(advice, part)
-    if not changes:
-        reason = advice.retry.reason if part == "retry" else advice.schedule.reason
+    repository = repository_of(services.context.view, job)
+    if repository and repository.body.get("drift", "heal") == "heal":
+        message = f"{job.name} is managed in Git, which would undo the change; make it in its file"
+        raise Refusal("CONFLICT", message)
+    advice = await _analyzed(services, job)
+    rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
+    if not rows:
+        runs = await run_in_threadpool(scheduled_runs, services, job)
+        reasons = {"retry": _explain_retries(advice), "timeout": "the timeout fits the job's runs"}
+        reason = reasons.get(part) or _explain_schedule(services, job, advice, runs)
         raise Refusal("CONFLICT", f"there is no recommendation to apply: {reason}")
-    comment = COMMENT_PREFIX + "; ".join([*reasons, *([note] if note else [])])
+    texts = [*map(_describe, rows), note]
     changed = await services.gate.jobs.update(
         job.id,
-        job_document(job) | changes,
+        job_document(job) | {name: value for row in rows for name, value in row["change"].items()},
         actor=actor_of(request),
         request_id=key,
         if_version=job.version if if_version is None else if_version,
-        comment=comment,
+        comment=version_comment(ADVICE_PREFIX, texts, [row["gain"] for row in rows]),
+        is_move=True,
     )
     return answer(
         {
@@ -144,70 +174,120 @@ async def apply_recommendations(
     )
 
 
-def _changes(advice: Advice, part: str) -> tuple[Document, list[str]]:
-    changes: Document = {}
-    reasons = []
-    if part != "retry" and advice.schedule.schedule:
-        changes["schedule"] = advice.schedule.schedule
-        reasons.append(advice.schedule.reason)
-    if part != "schedule" and advice.retry.policy:
-        changes["retry_policy"] = policy_document(advice.retry.policy)
-        reasons.append(advice.retry.reason)
-    return changes, reasons
-
-
-def _advice(services: Services, job: Job) -> tuple[Runs, Advice]:
-    runs = Runs.of_table(services.queries.job_runs(job.id, RUNS_MAX), job.spec.timezone)
-    now = services.clock.now_us()
-    starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
-    advice = advise(
-        runs,
-        job.spec.timing,
-        job.spec.retry_policy,
-        load=hourly_load(starts, job.spec.timezone),
-        seed=seed_of(job.id),
+@router.post("/{ref:jobref}/recommendations/dismiss", responses=errors(400, 404, 409, 503))
+@needs("job:update")
+async def dismiss_recommendation(
+    request: Request,
+    ref: str,
+    key: Key,
+    part: Annotated[Part, Query(description="Which recommendation to dismiss.")],
+    undo: Annotated[bool, Query(description="Show the recommendation again.")] = False,
+) -> Reply[RankedRecommendation]:
+    """Hide a recommendation for all users, until the setting that it concerns changes."""
+    services = services_of(request)
+    job = find_job(services, ref)
+    advice = await _analyzed(services, job)
+    row = next((row for row in advice.recommendations if row["part"] == part), None)
+    if row is None:
+        raise Refusal("CONFLICT", f"{job.name} has no {part} recommendation")
+    command = DismissRecommendation(
+        id=job.id, key=dismissal_key(job, part, row["title"]), is_dismissed=not undo
     )
-    return runs, advice
+    await services.gate.proposer.propose(command, actor_of(request), key)
+    row["dismissed"] = not undo
+    return answer(row)
 
 
-def _document(services: Services, job: Job, advice: Advice) -> Recommendations:
+async def _analyzed(services: Services, job: Job) -> JobAdvice:
+    advice = await run_in_threadpool(advice_for, services, job)
+    if not advice.is_analyzed:
+        raise NotReady(STILL_RUNNING)
+    return advice
+
+
+def _document(services: Services, job: Job) -> Recommendations:
     now, spec = services.clock.now_us(), job.spec
-    suggested, test = _suggested_timing(job, advice), advice.backtest
+    advice, runs = advice_for(services, job), scheduled_runs(services, job)
+    starts = hourly_starts(services.history, now - DAYS * DAY_US, now)
+    slots = score_slots(runs, hourly_load(starts, spec.timezone))
+    suggested, retry = _suggested_timing(job, advice), advice.find("retry")
+    moves = advice.result.moves if advice.result and suggested else []
+    test = next(
+        (move.backtest for move in moves if suggested and move.schedule == suggested.text), None
+    )
+    why, is_enough = _explain_schedule(services, job, advice, runs), len(runs) >= MIN_HISTORY
+    insights = hour_insights(runs, slots) if is_enough else [f"{why[0].upper()}{why[1:]}."]
+    stands_out = is_enough and insights != [NO_HOUR_STANDS_OUT]
+    confidence = agreement_on_best(runs, slots[0].hour) if stands_out and not test else 0.0
+    insights += weekend_insights(runs)
+    if retry:
+        insights.append(f"Retries: {retry['reason']}.")
+    if hint := missing_extra("analytics"):
+        insights.append(f"Conflicts with other jobs were not examined: {hint}.")
     return {
         "job_id": job.id,
         "version": job.version,
-        "runs": advice.runs,
-        "enough": advice.has_enough_runs,
+        "runs": len(runs),
+        "enough": is_enough,
         "schedule": spec.schedule,
         "timezone": spec.timezone,
-        "optimal_time_slots": [slot_document(slot) for slot in advice.slots],
+        "optimal_time_slots": list(map(slot_document, slots)),
         "suggested_schedule": suggested.text if suggested else None,
-        "why": advice.schedule.reason,
-        "insights": list(advice.insights),
-        "confidence": advice.confidence,
+        "why": why,
+        "insights": insights,
+        "confidence": test["agreement"] if test else confidence,
         "retry": {
-            "suggested": policy_document(advice.retry.policy) if advice.retry.policy else None,
-            "why": advice.retry.reason,
-            "cures": recovery_documents(advice.retry),
+            "suggested": retry["change"]["retry_policy"] if retry else None,
+            "why": _explain_retries(advice),
+            "cures": recovery_documents(
+                recoveries_by_attempt(runs, spec.retry_policy.max_attempts)
+            ),
         },
-        "backtest": {
-            "learned": test.learned,
-            "judged": test.judged,
-            "holds": test.holds,
-            "time_saved": test.time_saved,
-            "failures_saved": test.failures_saved,
-            "agreement": test.agreement,
-        }
-        if test
-        else None,
+        "backtest": cast("AdviceBackTest | None", test),
         "next_today": _next_fire_times(job, spec.timing, now),
         "next_suggested": _next_fire_times(job, suggested, now) if suggested else [],
+        "recommendations": advice.recommendations,
+        "applied": next(iter(applied(services, job_id=job.id)), None),
+        "last_trial": last_trial(services, job),
     }
 
 
-def _suggested_timing(job: Job, advice: Advice) -> Timing | None:
-    text = advice.schedule.schedule
-    return job.spec.timing._replace(text=text) if text else None
+def _describe(row: RankedRecommendation) -> str:
+    return f"{row['title']}: {row['reason']}"
+
+
+def _explain_retries(advice: JobAdvice) -> str:
+    return (
+        advice.result.retry_reason
+        if advice.result
+        else "not enough data: the job has no results yet"
+    )
+
+
+def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Runs) -> str:
+    """Return why another schedule is recommended for a job, or why none is."""
+    if row := advice.find("schedule"):
+        return _describe(row)
+    hours = set(hours_of_day(runs).tolist())
+    reasons = {
+        f"not enough data: {len(runs)} runs, and {MIN_HISTORY} are needed": len(runs) < MIN_HISTORY,
+        STILL_RUNNING: not advice.is_analyzed,
+        "a canary or trial is in progress": services.view.canary(job.id),
+        "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
+        "its dependencies, calendar or deadlines rule out every time that might be better": (
+            advice.result and advice.result.moves
+        ),
+        "the schedule has no times of day that could be moved": hours_of(job.spec.timing) is None,
+        "it has only run at one hour, and no other job shows a problem then; a trial can compare "
+        "another time": len(hours) == 1,
+    }
+    otherwise = "no move is expected to make its runs faster or more reliable"
+    return next((reason for reason, holds in reasons.items() if holds), otherwise)
+
+
+def _suggested_timing(job: Job, advice: JobAdvice) -> Timing | None:
+    row = advice.find("schedule")
+    return job.spec.timing._replace(text=row["change"]["schedule"]) if row else None
 
 
 def _next_fire_times(job: Job, timing: Timing, now_us: int) -> list[dict[str, str]]:

@@ -1,12 +1,14 @@
-"""The `chronosctl insight recommend job` and `chronosctl insight recommend balance` commands."""
+"""The `chronosctl insight recommend` commands."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, cast
+import json
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
+from analytics.charts.units import describe_gain
 from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
@@ -33,25 +35,41 @@ def advice(
         typer.Option("--apply", help="Apply the recommendation as a new version of the job."),
     ] = False,
     part: Annotated[
-        str, typer.Option(help="With --apply, the part to apply: all, schedule or retry.")
+        str,
+        typer.Option(
+            help="With --apply, the part to apply: schedule, retry, all for both, or timeout."
+        ),
     ] = "all",
+    dismiss: Annotated[
+        str, typer.Option(metavar="PART", help="Hide the recommendation for this part of the job.")
+    ] = "",
+    restore: Annotated[
+        str, typer.Option(metavar="PART", help="Show a dismissed recommendation again.")
+    ] = "",
     note: Annotated[
         str, typer.Option(help="With --apply, a comment to store with the new job version.")
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Recommend a schedule and retry policy for a job, based on its run history."""
-    if preview and apply:
+    """Recommend a schedule, retry policy and timeout for a job, based on past runs."""
+    if sum(map(bool, (preview, apply, dismiss, restore))) > 1:
         raise typer.BadParameter(
-            "these options cannot be combined; use only one", param_hint="--preview or --apply"
+            "these options cannot be combined; use only one",
+            param_hint="--preview or --apply"
+            + (" or --dismiss or --restore" if dismiss or restore else ""),
         )
     with connected(context) as client:
         if apply:
-            selected = cast("Literal['all', 'schedule', 'retry']", part)  # the node validates it
+            selected = cast(Any, part)  # the node validates it
             done = client.jobs.apply_recommendations(job, part=selected, note=note)
             summary = f"version {done['new_version']}: {done['job']['schedule']}"
             undo = f"chronosctl job rollback {done['job']['id']} {done['previous_version']}"
             show(done, output, [summary, f"undo it with: {undo}"])
+        elif dismiss or restore:
+            row = client.jobs.dismiss_recommendation(
+                job, part=cast(Any, dismiss or restore), undo=bool(restore)
+            )
+            show(row, output, [f"{'dismissed' if dismiss else 'restored'}: {row['title']}"])
         elif preview:
             comparison = client.jobs.preview_recommendations(job)
             show(comparison, output, _preview_lines(comparison))
@@ -74,8 +92,66 @@ def _advice_lines(result: types.Recommendations) -> list[str]:
             f"back-test:  {held} on {test['judged']} later runs: time {test['time_saved']:+.1%}, "
             f"failures {test['failures_saved']:+.1%} saved"
         )
+    for row in result.get("recommendations", ()):
+        lines += _recommendation_lines(row)
+    if done := result.get("applied"):
+        lines += _applied_lines(done)
+    elif ending := result.get("last_trial"):
+        lines.append(f"last trial: {ending}")
     lines += [f"* {text}" for text in result["insights"]]
     return lines + rows(_rounded(result["optimal_time_slots"][:_SLOTS_SHOWN]), SLOTS)
+
+
+def _recommendation_lines(row: types.RankedRecommendation) -> Iterator[str]:
+    job = f"{row['namespace']}/{row['job_name']}"
+    yield f"{job}, {row['part']}: {row['title']}" + (" (dismissed)" if row["dismissed"] else "")
+    yield f"  {row['reason']}"
+    if any(row["gain"].values()):
+        yield f"  predicted: {describe_gain(row['gain'])}"
+    if row["managed_in_git"] and row["change"]:
+        yield f"  patch for its file in Git: {json.dumps(row['change'])}"
+    elif row["schedule"] and row["schedule"]["needs_trial"]:
+        yield f"  try it with: chronosctl insight recommend try {job}"
+
+
+def _applied_lines(row: types.AppliedRecommendation) -> Iterator[str]:
+    yield f"{row['namespace']}/{row['job_name']}, applied: {row['reason']}"
+    if predicted := row["predicted_gain"]:
+        yield f"  predicted: {describe_gain(predicted)}"
+    measured = row["measured_gain"]
+    yield f"  measured:  {describe_gain(measured) if measured else 'not enough runs yet'}"
+
+
+def list_all(
+    context: typer.Context, namespace: JobsInNamespace = None, output: OutputOption = Output.TABLE
+) -> None:
+    """List the recommendations for all jobs, and the results of those that were applied."""
+    with connected(context) as client:
+        ranking = client.list_recommendations(namespace=namespace, all_parts=True)
+    lines = [line for row in ranking["recommendations"] for line in _recommendation_lines(row)]
+    lines += [line for row in ranking["applied"] for line in _applied_lines(row)]
+    show(ranking, output, lines or [f"no recommendations for {ranking['analyzed']} analyzed jobs"])
+    if ranking["truncated"]:
+        print_notice("the list is incomplete; choose a namespace, or try again in a minute")
+
+
+def trial(
+    context: typer.Context,
+    job: JobArgument,
+    schedule: Annotated[
+        str, typer.Option(help="The schedule to try. By default, the recommended one.")
+    ] = "",
+    hours: Annotated[
+        str, typer.Option(help="The hours in which the moved runs may start, such as 01:00-06:00.")
+    ] = "",
+    runs: Annotated[int, typer.Option(help="Judge after this many runs at each time.")] = 7,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Try another time for half of a job's runs, then keep it if it is better or undo it."""
+    with connected(context) as client:
+        changed = client.jobs.start_trial(job, {"schedule": schedule, "hours": hours, "runs": runs})
+    follow = f"follow it with: chronosctl job canary get {job}"
+    show(changed, output, [f"half of the runs now try {changed['schedule']}", follow])
 
 
 def _rounded(slots: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:

@@ -3,23 +3,16 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
-from typing import Final, cast
+from collections.abc import Iterable, Mapping
 
 import numpy as np
 
 from analytics.advice.preview import DAYS
-from analytics.advice.retry import RetryAdvice
+from analytics.advice.retry import AttemptRecovery
 from analytics.advice.slots import Slot
 from analytics.stats.hours import hours_of_week
 from app.features.advice.schemas import TimeSlot
-from app.features.jobs.schemas import RetryPolicy as RetryPolicyShape
 from engine.core.clock import HOUR_US
-from engine.model.jobs.document import retry_policy_document
-from engine.model.jobs.job import RetryPolicy
-
-COMMENT_PREFIX: Final = "advice: "
-"""The prefix of the comment on a job version that applied a recommendation."""
 
 
 def hourly_load(starts: Mapping[int, int], timezone: str) -> list[float]:
@@ -46,15 +39,11 @@ def slot_document(slot: Slot) -> TimeSlot:
     }
 
 
-def recovery_documents(advice: RetryAdvice) -> list[dict[str, int]]:
+def recovery_documents(recoveries: Iterable[AttemptRecovery]) -> list[dict[str, int]]:
     return [
         {"attempt": recovery.attempt, "tried": recovery.attempted, "cured": recovery.recovered}
-        for recovery in advice.recoveries
+        for recovery in recoveries
     ]
-
-
-def policy_document(policy: RetryPolicy) -> RetryPolicyShape:
-    return cast(RetryPolicyShape, retry_policy_document(policy))
 
 
 def finite_or_none(value: float) -> float | None:

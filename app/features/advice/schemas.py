@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Final, Literal
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.jobs.schemas import Job, RetryPolicy
+
+TRIAL_RUNS: Final = 7
+TRIAL_RUNS_MIN: Final = 4
+TRIAL_RUNS_MAX: Final = 100
+
+Part = Literal["schedule", "retry", "timeout", "overlap", "version"]
 
 
 class TimeSlot(ResponseModel):
@@ -53,6 +59,110 @@ class RetrySuggestion(ResponseModel):
     """For each `attempt` number, how often it was `tried` and how often it succeeded (`cured`)."""
 
 
+class RecommendationGain(ResponseModel):
+    """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
+
+    `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
+    negative value is a cost of the change.
+    """
+
+    failures: int
+    time_ms: int
+    retries: int
+
+
+class RecommendedSchedule(ResponseModel):
+    """A recommended schedule, with the job's results in each hour of the day as evidence.
+
+    Hours are in `timezone`. `tested_runs` is the number of later runs on which it was verified.
+    """
+
+    current: str
+    suggested: str
+    timezone: str
+    removed_hours: list[int]
+    added_hours: list[int]
+    hours: list[TimeSlot]
+    tested_runs: int
+    needs_trial: bool
+    """Whether the job's history does not show how it does at the suggested time."""
+
+
+class RecommendedRetries(ResponseModel):
+    """A recommended retry policy, with the results of each attempt as evidence.
+
+    `attempts` counts how often each retry was `tried`, and how often it succeeded (`cured`).
+    """
+
+    current: RetryPolicy
+    suggested: RetryPolicy
+    attempts: list[dict[str, int]]
+
+
+class RunGroup(ResponseModel):
+    """A number of runs, how many of them failed, and the median duration of the others."""
+
+    runs: int
+    failed: int
+    median_ms: float | None
+
+
+class RecommendationEvidence(ResponseModel):
+    """The runs behind a recommendation: those that meet a condition, and the others.
+
+    `sql` is a query for the same runs, whose column `affected` splits them.
+    """
+
+    condition: str
+    affected: RunGroup
+    others: RunGroup
+    sql: str
+
+
+class RankedRecommendation(ResponseModel):
+    """One recommended change to a version of a job.
+
+    `part` is the `part` with which the recommendation is applied or dismissed.
+    """
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    enabled: bool
+    runs: int
+    part: Part
+    title: str
+    reason: str
+    change: dict[str, Any]
+    """A merge patch for the job. Empty if no single setting fixes the problem."""
+    managed_in_git: bool
+    """Whether the job comes from a Git repository, so that `change` belongs in its file."""
+    dismissed: bool
+    evidence: RecommendationEvidence | None
+    gain: RecommendationGain
+    schedule: RecommendedSchedule | None
+    retry: RecommendedRetries | None
+
+
+class AppliedRecommendation(ResponseModel):
+    """An applied recommendation that is still the newest version of its job."""
+
+    job_id: str
+    job_name: str
+    namespace: str
+    version: int
+    previous_version: int
+    """The version to roll back to in order to undo the change."""
+    at: str
+    by: str
+    reason: str
+    predicted_gain: RecommendationGain | None
+    measured_gain: RecommendationGain | None
+    """The real gain, once there are three runs before and after the change."""
+    measured_runs: int
+
+
 class Recommendations(ResponseModel):
     """All recommendations derived from a job's run history.
 
@@ -75,6 +185,27 @@ class Recommendations(ResponseModel):
     backtest: AdviceBackTest | None
     next_today: list[dict[str, str]]
     next_suggested: list[dict[str, str]]
+    recommendations: list[RankedRecommendation]
+    """The job's recommendations of every kind, including dismissed ones."""
+    applied: AppliedRecommendation | None
+    last_trial: str
+    """How the job's latest trial ended. Empty if none has."""
+
+
+class TrialRequest(ApiModel):
+    """A request to try another time for half of a job's runs."""
+
+    schedule: str = Field("", description="The schedule to try. By default, the recommended one.")
+    hours: str = Field(
+        "",
+        description="The hours in which the moved runs may start, such as 01:00-06:00.",
+    )
+    runs: int = Field(
+        TRIAL_RUNS,
+        ge=TRIAL_RUNS_MIN,
+        le=TRIAL_RUNS_MAX,
+        description="The number of runs at each time after which the trial is judged.",
+    )
 
 
 class Outlook(ResponseModel):
@@ -119,85 +250,18 @@ class AppliedAdvice(ResponseModel):
     rolled_back_by: str
 
 
-class RecommendationGain(ResponseModel):
-    """The estimated failed runs, milliseconds and retries that a change saves in 30 days.
-
-    `time_ms` is the time from the scheduled time to the end of a run, summed over all runs. A
-    negative value is a cost of the change.
-    """
-
-    failures: int
-    time_ms: int
-    retries: int
-
-
-class RecommendedSchedule(ResponseModel):
-    """A recommended schedule, with the job's results in each hour of the day as evidence.
-
-    Hours are in `timezone`. `tested_runs` is the number of later runs on which it was verified.
-    """
-
-    current: str
-    suggested: str
-    timezone: str
-    removed_hours: list[int]
-    added_hours: list[int]
-    hours: list[TimeSlot]
-    tested_runs: int
-
-
-class RecommendedRetries(ResponseModel):
-    """A recommended retry policy, with the results of each attempt as evidence.
-
-    `attempts` counts how often each retry was `tried`, and how often it succeeded (`cured`).
-    """
-
-    current: RetryPolicy
-    suggested: RetryPolicy
-    attempts: list[dict[str, int]]
-
-
-class RankedRecommendation(ResponseModel):
-    """One recommended change to a version of a job.
-
-    `part` names the field that is set, and is the `part` with which the change is applied.
-    """
-
-    job_id: str
-    job_name: str
-    namespace: str
-    version: int
-    enabled: bool
-    runs: int
-    part: Literal["schedule", "retry"]
-    reason: str
-    gain: RecommendationGain
-    schedule: RecommendedSchedule | None
-    retry: RecommendedRetries | None
-
-
-class AppliedRecommendation(ResponseModel):
-    """An applied recommendation that is still the newest version of its job."""
-
-    job_id: str
-    job_name: str
-    namespace: str
-    version: int
-    at: str
-    by: str
-    reason: str
-
-
 class RankedRecommendations(ResponseModel):
     """Recommendations across jobs, ranked by the failed runs, then the time and retries saved."""
 
     recommendations: list[RankedRecommendation]
     analyzed: int
-    """Number of jobs that were analyzed in full."""
+    """Number of jobs that were analyzed."""
     truncated: bool
-    """Whether more jobs may have a recommendation than were analyzed."""
+    """Whether the first analysis is still running, or there are more than 500 recommendations."""
     applied: list[AppliedRecommendation]
     """The latest 25 applied recommendations that can still be undone."""
+    trials: list[str]
+    """The IDs of the jobs that have a trial in progress."""
 
 
 class BalancePeak(ResponseModel):

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
-    requires=("jobs",),
+    requires=("jobs", "notifications"),
     routes=(Routes("api:router", under=("/api/v1/jobs/*/canary",)),),
     commands=(Command("job canary", "cli:app", aliases=("canary",)),),
     services=(Service("canaries", "wiring:controller"),),

@@ -6,7 +6,7 @@ from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from analytics.stats.canary import Interval, VersionStatistics, compare
+from analytics.stats.canary import Interval, VersionStatistics, compare, trial_progress
 from app.api.body import body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
 from app.api.envelope import errors, json_body, optional_body
@@ -74,7 +74,8 @@ async def read_canary(request: Request, ref: str) -> Reply[Canary]:
         reason = f"{job.name} has no canary in progress"
         raise Refusal("CONFLICT", reason, [Problem("canary", reason, hint)])
     await catch_up(request)
-    runs = await run_in_threadpool(canary_version_runs, services.history, job.id, canary)
+    view = services.context.view
+    runs = await run_in_threadpool(canary_version_runs, services.history, view, job.id, canary)
     comparison = await run_in_threadpool(compare, canary, runs)
     rule = canary.rule
     return fetched(
@@ -92,7 +93,13 @@ async def read_canary(request: Request, ref: str) -> Reply[Canary]:
             "before": _version_document(canary.base, comparison.before),
             "new": _version_document(canary.version, comparison.new),
             "is_worse": bool(comparison.regression),
-            "words": comparison.summary,
+            "words": trial_progress(canary, runs) if rule.trial else comparison.summary,
+            "trial": {
+                "old_schedule": view.requested_version(job).spec.schedule,
+                "new_schedule": job.spec.schedule,
+            }
+            if rule.trial
+            else None,
         },
     )
 

@@ -120,6 +120,10 @@ def get(context: typer.Context, ref: Ref, output: OutputOption = Output.TABLE) -
 
 
 def _comparison_lines(data: types.Canary) -> Iterator[str]:
+    if trial := data.get("trial"):
+        yield f"trying {trial['new_schedule']} instead of {trial['old_schedule']}"
+        yield data["words"]
+        return
     yield (
         f"version {data['new']['version']} takes {data['percent']} %, "
         f"step {data['step']} of {len(data['steps'])}, tried since {data['started_at']}"

@@ -15,7 +15,7 @@ from engine.core.ids import JobId
 from engine.history.readable import Readable
 from engine.model.jobs.canary import Canary
 from engine.raft.store import Store
-from engine.state.messages.canaries import EndCanary, RaiseCanary
+from engine.state.messages.canaries import RaiseCanary
 
 POLL_INTERVAL_S: Final = 2.0
 log = structlog.get_logger(__name__)
@@ -53,18 +53,26 @@ class CanaryController:
                 decision = await asyncio.to_thread(self._evaluate, job_id, canary)
             if decision is None:
                 continue
+            from app.features.canaries.writes import end_command  # not needed at start-up
+
             goes_on, reason = decision
+            view, now_us = self._store.view, self._store.now_us()
             version, step = canary.version, len(canary.begun_us)
             # The command is refused if a user has already ended this step.
             command = (
                 RaiseCanary(job_id=job_id, version=version, step=step, reason=reason)
                 if goes_on and not canary.is_last_step
-                else EndCanary(job_id=job_id, version=version, is_promoted=goes_on, reason=reason)
+                else end_command(view, job_id, canary, goes_on, reason, now_us)
             )
             await self._store.propose(command, actor=self._node)
 
     def _evaluate(self, job_id: JobId, canary: Canary) -> tuple[bool, str] | None:
-        from analytics.stats.canary import compare, verdict  # imports NumPy and SciPy
+        from analytics.stats.canary import compare, trial_verdict, verdict  # imports NumPy
+        from app.features.canaries.trials import trial_obstacle
 
-        comparison = compare(canary, canary_version_runs(self._history, job_id, canary))
-        return verdict(canary, comparison, self._clock.now_us())
+        view, now_us = self._store.view, self._clock.now_us()
+        runs = canary_version_runs(self._history, view, job_id, canary)
+        if not canary.rule.trial:
+            return verdict(canary, compare(canary, runs), now_us)
+        obstacle = trial_obstacle(view, job_id, runs, now_us)
+        return (False, obstacle) if obstacle else trial_verdict(canary, runs)

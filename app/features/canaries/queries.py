@@ -8,6 +8,7 @@ from engine.core.ids import JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.canary import Canary
+from engine.state.view import View
 
 if TYPE_CHECKING:
     import pyarrow as pa
@@ -16,8 +17,11 @@ RUNS_MAX: Final = 100_000
 """Maximum runs read for both versions. That gives 1,000 runs of a version with a 1% share."""
 
 
-def canary_version_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.Table:
-    """Return a canary's runs so far: `is_new`, `went_well`, `started_us` and `took_ms`."""
+def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Canary) -> pa.Table:
+    """Return a canary's runs so far: `is_new`, `went_well`, `started_us` and `took_ms`.
+
+    For a trial, these are the runs at the times in which its two schedules differ.
+    """
     parameters = {
         "job_id": job_id,
         "since": canary.begun_us[0],
@@ -26,4 +30,13 @@ def canary_version_runs(history: Readable, job_id: JobId, canary: Canary) -> pa.
         "most": RUNS_MAX,
     }
     with history.cursor() as db:
-        return db.sql(sql("canary_runs"), params=parameters).to_arrow_table()
+        runs = db.sql(sql("canary_runs"), params=parameters).to_arrow_table()
+    if (move := view.trial_move(job_id)) is None or not len(runs):
+        return runs
+    times = runs["at_us"].to_pylist()
+    is_old, is_new = (
+        [schedule.next_after(at_us - 1) == at_us for at_us in times]
+        for schedule in (move.old, move.new)
+    )
+    runs = runs.drop_columns("is_new").append_column("is_new", [is_new])
+    return runs.filter([old != new for old, new in zip(is_old, is_new, strict=True)])

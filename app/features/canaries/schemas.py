@@ -81,6 +81,13 @@ class CanarySide(ResponseModel):
     """Median duration of successful runs. Null if there are fewer than 6."""
 
 
+class TrialSchedules(ResponseModel):
+    """The two schedules that a trial compares."""
+
+    old_schedule: str
+    new_schedule: str
+
+
 @renamed(words="summary")
 class Canary(ResponseModel):
     """A canary in progress, comparing the old and new versions of a job."""
@@ -101,3 +108,5 @@ class Canary(ResponseModel):
     is_worse: bool
     words: str
     """A plain-language summary of the comparison so far."""
+    trial: TrialSchedules | None
+    """Set if the canary tries another time. `before` and `new` are then the runs at each time."""

@@ -6,9 +6,28 @@ from collections.abc import Callable
 
 from app.writes.gate import Gate
 from app.writes.refused import Refused, known_job
+from engine.core.ids import Instant, JobId
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import Job
 from engine.state.messages.canaries import EndCanary, RaiseCanary
+from engine.state.view import View
+
+
+def end_command(
+    view: View, job_id: JobId, canary: Canary, is_promoted: bool, reason: str, now_us: Instant
+) -> EndCanary:
+    """Return the command that ends a canary. A trial's pending run moves to the remaining time."""
+    move, pending_us, next_us = view.trial_move(job_id), None, None
+    if move and (pending_us := view.next_us(job_id)) is not None:
+        next_us = move.handover(pending_us, move.new if is_promoted else move.old, now_us)
+    return EndCanary(
+        job_id=job_id,
+        version=canary.version,
+        is_promoted=is_promoted,
+        reason=reason,
+        moved_us=pending_us,
+        next_us=next_us,
+    )
 
 
 class CanaryWrites:
@@ -17,6 +36,7 @@ class CanaryWrites:
     def __init__(self, gate: Gate):
         self._proposer = gate.proposer
         self._view = gate.view
+        self._now_us = gate.store.now_us
 
     async def end(
         self, ref: str, *, is_promoted: bool, reason: str, actor: str, request_id: str
@@ -28,9 +48,7 @@ class CanaryWrites:
         """
 
         def end(job: Job, canary: Canary) -> EndCanary:
-            return EndCanary(
-                job_id=job.id, version=canary.version, is_promoted=is_promoted, reason=reason
-            )
+            return end_command(self._view, job.id, canary, is_promoted, reason, self._now_us())
 
         return await self._propose(ref, end, actor, request_id)
 
@@ -60,5 +78,5 @@ class CanaryWrites:
             canary = self._view.canary(job.id)
             if canary is None:
                 raise Refused("CONFLICT", f"{job.name} has no canary rollout in progress")
-            await self._proposer.propose(command(job, canary), actor, request_id)
+            await self._proposer.decide(lambda: command(job, canary), actor, request_id)
         return self._view.job(job.id) or job

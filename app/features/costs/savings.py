@@ -6,7 +6,6 @@ from collections import defaultdict
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final
 
-from analytics.anomaly_detection import seed_of
 from analytics.cost.ledger import Ledger, total_of
 from analytics.cost.money import in_dollars, rounding_unit
 from analytics.cost.periods import format_day
@@ -98,9 +97,7 @@ def _savings_for_costliest_jobs(
         if cost.retries and (saving := fewer_retries(job_id, runs, job.spec.retry_policy, cost)):
             yield saving
         if rank < RESCHEDULE_JOBS_MAX and job.spec.schedule:
-            slot = better_slot(
-                job_id, runs, job.spec.timing, cost, seed_of(job_id), latest_charges[job_id]
-            )
+            slot = better_slot(job_id, runs, job.spec.timing, cost, latest_charges[job_id])
             if slot is not None:
                 yield slot
 

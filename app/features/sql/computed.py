@@ -96,13 +96,13 @@ def _costs(
 
 
 def _recommendations(services: Services) -> Iterator[Document]:
-    from app.features.advice.ranking import Ranker
+    from app.features.advice.ranking import rank
 
-    for row in services.context.get(Ranker).rank(services, None).recommendations:
+    for row in rank(services, None).recommendations:
         yield {
             **_job(row["job_id"], row["namespace"], row["job_name"]),
             "part": row["part"],
-            "reason": row["reason"],
+            "reason": f"{row['title']}: {row['reason']}",
             "failures_saved": row["gain"]["failures"],
             "time_saved_ms": row["gain"]["time_ms"],
             "retries_saved": row["gain"]["retries"],

@@ -123,6 +123,14 @@ name: fraud-scoring
 namespace: demo-finance
 description: Scores the last hour's orders for signs of fraud.
 ---
+name: search-reindex
+namespace: demo-data
+description: Rebuilds the product search index on three evenings a week.
+---
+name: margin-report
+namespace: demo-data
+description: Computes the day's margins every evening.
+---
 name: database-backup
 namespace: demo-data
 description: Dumps the shop's database on the host db1, which reports each run and its log.

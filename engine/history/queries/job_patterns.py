@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection
 from dataclasses import dataclass
-from typing import Final, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 import orjson
 
@@ -14,6 +14,9 @@ from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document
+
+if TYPE_CHECKING:
+    import pyarrow as pa
 
 COMMENTED_VERSIONS_MAX: Final = 20_000
 
@@ -38,32 +41,10 @@ class ImportedVersion(NamedTuple):
     is_import: bool
 
 
-class Candidate(NamedTuple):
-    """A job whose recent runs suggest a better schedule or retry policy.
-
-    Attributes:
-        rated_us: one fire time for each hour of the day that has enough runs to be rated.
-        worse_us: those of them whose hour is slower or fails more often than the others.
-        has_retries: whether enough runs were retried to judge the retry policy.
-    """
-
-    job_id: JobId
-    rated_us: list[Instant]
-    worse_us: list[Instant]
-    has_retries: bool
-
-
-def recommendation_candidates(
-    history: Readable, since_us: Instant, *, job_runs: int, hour_runs: int, retried_runs: int
-) -> list[Candidate]:
-    """Return the jobs that may have a recommendation, the most promising first.
-
-    The keyword arguments are the runs that a job, an hour of the day and a retry policy need.
-    """
-    least = {"job_runs": job_runs, "hour_runs": hour_runs, "retried_runs": retried_runs}
+def advice_runs(history: Readable, since_us: Instant, most: int) -> pa.Table:
+    """Return each job's latest `most` runs since `since_us`, sorted by job and fire time."""
     with history.cursor() as db:
-        rows = db.execute(sql("recommendation_candidates"), {"since": since_us, **least}).fetchall()
-    return [Candidate(*row) for row in rows]
+        return db.sql(sql("advice_runs"), params={"since": since_us, "most": most}).to_arrow_table()
 
 
 def count_runs(history: Readable) -> int:

@@ -5,6 +5,7 @@ SELECT * FROM (
         raft_pos,
         job_version >= $version AS is_new,
         status = 'success' AS went_well,
+        epoch_us(scheduled_time) AS at_us,
         epoch_us(started_at) AS started_us,
         coalesce(duration_ms, 'nan') AS took_ms
     FROM executions

@@ -139,10 +139,10 @@ COSTS: Final = Table(
 )
 RECOMMENDATIONS: Final = Table(
     "recommendations",
-    "One row per recommended change, for the 25 most promising jobs",
+    "One row per recommendation, for the 500 with the largest gain",
     (
         *_JOB,
-        Column("part", "VARCHAR", "What to change: schedule or retry"),
+        Column("part", "VARCHAR", "What to change: schedule, retry, timeout, overlap or version"),
         Column("reason", "VARCHAR", "The recommendation and its evidence, in words"),
         Column("failures_saved", "BIGINT", "Estimated number of failed runs avoided in 30 days"),
         Column("time_saved_ms", "BIGINT", "Estimated time saved in 30 days, in ms"),

@@ -15,9 +15,28 @@ CANARY_FIELDS: Final = frozenset(
     }
 )
 """Job fields in which a canary's two versions may differ: those that define what a run does."""
+TRIAL_FIELDS: Final = frozenset({"schedule", "written"})
+ADVICE_PREFIX: Final = "advice: "
+"""The prefix of the comment on a job version that applied a recommendation."""
+KEPT_PREFIX: Final = f"{ADVICE_PREFIX}kept after a trial"
+"""The prefix of the comment on the job version that ends a successful trial."""
 _GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
 _WHOLE: Final = 1 << 64
 _PUBLIC_FIELD_NAMES: Final = {"timeout_us": "timeout", "target": "dispatch"}
+
+
+class TimeTrial(Value, frozen=True, kw_only=True):
+    """Makes a canary a trial: its versions differ in their schedule, and take turns by period.
+
+    Attributes:
+        is_later: whether the new schedule's fire times are later than the old ones.
+        period_us: the shortest time between two fire times, by which periods are numbered.
+        since_us: periods that begin up to this time use the old schedule.
+    """
+
+    is_later: bool
+    period_us: int
+    since_us: Instant = 0
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):
@@ -29,6 +48,8 @@ class CanaryRule(Value, frozen=True, kw_only=True):
 
     With `rolls_back`, the new version is rolled back if it clearly fails more often, or takes more
     than `may_take` times as long (0 means no limit).
+
+    A `trial` has one step, and is judged after `good_runs` runs at each of its two times.
     """
 
     steps: tuple[int, ...]
@@ -36,6 +57,7 @@ class CanaryRule(Value, frozen=True, kw_only=True):
     after_us: int = 0
     rolls_back: bool = True
     may_take: float = 1.2
+    trial: TimeTrial | None = None
 
 
 class Canary(Value, frozen=True, kw_only=True):
@@ -64,6 +86,8 @@ class Canary(Value, frozen=True, kw_only=True):
     @property
     def summary(self) -> str:
         """A sentence that describes how the runs are split between the two versions."""
+        if self.rule.trial:
+            return f"half of the runs try the schedule of version {self.version}"
         return f"version {self.version} takes {self.percent} % of the runs, {self.base} the rest"
 
     def selects_run(self, run: int) -> bool:
@@ -78,11 +102,18 @@ class Canary(Value, frozen=True, kw_only=True):
         """
         return run * _GOLDEN_RATIO_STEP % _WHOLE * 100 < self.percent * _WHOLE
 
+    def selects_period(self, start_us: Instant) -> bool:
+        """Return whether a trial's period with this start uses the new schedule."""
+        trial = self.rule.trial
+        assert trial is not None
+        return start_us > trial.since_us and self.selects_run(start_us // trial.period_us)
 
-def first_unsupported_difference(before: JobSpec, after: JobSpec) -> str:
+
+def first_unsupported_difference(before: JobSpec, after: JobSpec, rule: CanaryRule) -> str:
     """Return the public name of the first changed field that a canary cannot vary, or ""."""
+    varied = TRIAL_FIELDS if rule.trial else CANARY_FIELDS
     for field in JobSpec.__struct_fields__:
-        if field not in CANARY_FIELDS and getattr(before, field) != getattr(after, field):
+        if field not in varied and getattr(before, field) != getattr(after, field):
             return _PUBLIC_FIELD_NAMES.get(field, field.removesuffix("_us"))
     kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
     return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""

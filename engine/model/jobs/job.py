@@ -443,6 +443,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The users whose changes wait for that approval."""
     approved_by: str = ""
     """The user who approved the job's current definition, if any."""
+    dismissed: tuple[str, ...] = ()
+    """The keys of the recommendations that users dismissed."""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

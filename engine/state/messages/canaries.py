@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.core.ids import JobId
+from engine.core.ids import Instant, JobId
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import Document, Job
@@ -19,7 +19,7 @@ class EndCanary(Command, frozen=True, kw_only=True):
     """End a canary by promoting the new version or by rolling back to the previous one.
 
     Refused if `version` is not the canary's version, because a decision about one version must not
-    apply to another.
+    apply to another. The end of a trial replaces the pending fire time `moved_us` with `next_us`.
     """
 
     ABOUT = "job_id"
@@ -30,6 +30,8 @@ class EndCanary(Command, frozen=True, kw_only=True):
     version: int
     is_promoted: bool
     reason: str = ""
+    moved_us: Instant | None = None
+    next_us: Instant | None = None
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         job = known.job(self.job_id)

@@ -116,6 +116,8 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         generation: the schedule generation of the same job in other regions. If 0, the edit
             determines the generation itself.
         ping_key: if set, replaces the job's ping key.
+        moved_us: if set, the pending fire time that `next_us` replaces, so that its period still
+            gets one run. The command is refused if another one is pending.
     """
 
     ABOUT = "id"
@@ -135,9 +137,12 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     generation: int = 0
     ping_key: str = ""
     review: Review | None = None
+    moved_us: Instant | None = None
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
+        if self.moved_us is not None or (self.canary and self.canary.trial):
+            return 5, "trials of another time"
         level = _level_of_write(self, is_shared=bool(self.generation))
         return max(level, (3, "canaries")) if self.canary else level
 
@@ -238,6 +243,21 @@ class ApproveJob(Command, frozen=True, kw_only=True):
         return approval_needs(known.job(self.id))
 
 
+class DismissRecommendation(Command, frozen=True, kw_only=True):
+    """Hide one of a job's recommendations, or show it again."""
+
+    ABOUT = "id"
+    LEVEL = 5
+    FEATURE = "dismissing recommendations"
+
+    id: JobId
+    key: str
+    is_dismissed: bool = True
+
+    def required_permissions(self, known: StateLookup) -> Iterable[Need]:
+        return needs_on_job("job:update", known.job(self.id))
+
+
 class DisableJob(Command, frozen=True, kw_only=True):
     """Disable a job. An attempt in progress continues, but is not retried.
 
@@ -309,6 +329,12 @@ class JobSwitched(Event, frozen=True, kw_only=True):
 
     def to_document(self, reading: EventContext) -> Document:
         return reading.with_actor(f"job_{self.change}", "") | job_identity(self.job)
+
+
+class DismissalsChanged(Event, frozen=True, kw_only=True):
+    """A job's recommendation was dismissed or restored. This does not create a new version."""
+
+    job: Job
 
 
 class JobDeleted(Event, frozen=True, kw_only=True):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import structs
 
 from engine.core.ids import JobId
-from engine.model.jobs.canary import Canary
+from engine.model.jobs.canary import KEPT_PREFIX, Canary
 from engine.model.jobs.job import Job
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.canaries import (
@@ -16,7 +16,12 @@ from engine.state.messages.canaries import (
     RaiseCanary,
 )
 from engine.state.messages.jobs import JobUpdated
-from engine.state.rules.endings import prune_former_versions
+from engine.state.rules.endings import (
+    backfill_cancellation,
+    prune_former_versions,
+    reject_stale_move,
+    running_backfills,
+)
 from engine.state.rules.jobs import is_version_in_use, job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
@@ -72,31 +77,38 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
     """Promote a canary or roll it back.
 
     A promoted version is already the newest. A rollback saves the previous spec as a new version.
+    A trial always ends with a new version and schedule generation, because the fire times change.
     """
     lookup = _find_canary(state, command)
     if isinstance(lookup, Rejected):
         return lookup
     job, canary = lookup
+    is_trial = canary.rule.trial is not None
+    if is_trial and (refusal := reject_stale_move(state, job, command.moved_us)):
+        return refusal
     before = state.stable_version(job)
     yield _ended(job, canary, command)
-    if command.is_promoted:
+    if command.is_promoted and not is_trial:
         return Accepted(value=job.version)
     changed = structs.replace(
         job,
-        spec=before.spec,
+        spec=job.spec if command.is_promoted else before.spec,
         version=job.version + 1,
+        generation=job.generation + is_trial,
         updated_at=context.at,
         updated_by=context.actor,
-        approved_by="",
+        approved_by=job.approved_by if command.is_promoted else "",
     )
-    suffix = f": {command.reason}" if command.reason else ""
+    comment = KEPT_PREFIX if command.is_promoted else f"rollback to version {canary.base}"
     yield JobUpdated(
         job=changed,
-        next_us=state.next_us.get(job.id),
-        comment=f"rollback to version {canary.base}{suffix}",
+        next_us=command.next_us if is_trial else state.next_us.get(job.id),
+        comment=f"{comment}: {command.reason}" if command.reason else comment,
         former=job if is_version_in_use(state, job) else None,
         before=job,
     )
+    for backfill in running_backfills(state, job.id) if is_trial else ():
+        yield backfill_cancellation(backfill, "the schedule was edited", context.at)
     return Accepted(value=changed.version)
 
 

@@ -79,6 +79,14 @@ def reject_undecided_fire(
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
+def reject_stale_move(state: State, job: Job, moved_us: Instant | None) -> Rejected | None:
+    """Reject a command that moves a fire time other than the job's pending one."""
+    if state.next_us.get(job.id) == moved_us:
+        return None
+    message = "a fire time was decided meanwhile"
+    return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
+
+
 def reject_past_next_fire(next_us: Instant | None, at: Instant) -> Rejected | None:
     """Reject a job edit whose next fire time is past, and may have run or been skipped."""
     if next_us is None or next_us > at:

@@ -17,6 +17,8 @@ from engine.state.messages.jobs import (
     CreateJobs,
     DeleteJob,
     DisableJob,
+    DismissalsChanged,
+    DismissRecommendation,
     EnableJob,
     JobCreated,
     JobDeleted,
@@ -41,6 +43,7 @@ from engine.state.rules.endings import (
     backfill_cancellation,
     cancel_pending_scheduled_runs,
     reject_past_next_fire,
+    reject_stale_move,
     reject_undecided_fire,
     running_backfills,
     stop_now,
@@ -54,6 +57,9 @@ from engine.state.rules.slots import reject_over_job_quota
 from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.spent import is_spent
 from engine.state.state import State, full_name
+
+DISMISSED_MAX = 20
+"""The most dismissed recommendations that a job remembers."""
 
 
 def job_not_found(job_id: JobId) -> Rejected:
@@ -221,7 +227,10 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         return refusal
     # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
     keeps = same and job.enabled and command.enabled
-    if command.is_exact and not keeps:
+    if command.moved_us is not None:
+        if refusal := reject_stale_move(state, job, command.moved_us):
+            return refusal
+    elif command.is_exact and not keeps:
         refusal = reject_undecided_fire(state, job, command.superseded, context.at)
         refusal = (
             refusal
@@ -279,7 +288,7 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
         message = f"version {job.version} of {job.name} needs approval"
         hint = "have it approved before you start a canary"
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
-    if field := first_unsupported_difference(job.spec, command.spec):
+    if field := first_unsupported_difference(job.spec, command.spec, command.canary):
         message = f"both versions share the job's {field}; only what a run does can be tried"
         return Rejected(
             code="CONFLICT",
@@ -353,6 +362,24 @@ def approve(state: State, command: ApproveJob, context: Context) -> Decision:
         approved = with_review(job, review, context.actor)
         yield JobSwitched(job=approved, next_us=state.next_us.get(job.id), is_approval=True)
     return Accepted(value=job.version)
+
+
+@decides(DismissRecommendation)
+def dismiss(state: State, command: DismissRecommendation, _context: Context) -> Decision:
+    """Add a key to a job's dismissed recommendations, or remove it."""
+    job = state.jobs.get(command.id)
+    if job is None:
+        return job_not_found(command.id)
+    keys = [key for key in job.dismissed if key != command.key]
+    keys += [command.key] if command.is_dismissed else []
+    yield DismissalsChanged(job=structs.replace(job, dismissed=tuple(keys[-DISMISSED_MAX:])))
+    return Accepted(value=job.version)
+
+
+@evolves(DismissalsChanged)
+def dismissals_changed(state: State, event: DismissalsChanged) -> None:
+    """Store a job with its dismissed recommendations."""
+    state.jobs[event.job.id] = event.job
 
 
 @decides(DisableJob)

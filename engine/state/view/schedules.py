@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from heapq import nsmallest
 from itertools import islice
 from operator import itemgetter
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
@@ -23,6 +23,9 @@ from engine.state.view.regions import RegionView
 from engine.state.view.runs import RunView
 from engine.timing.closures import Closures
 from engine.timing.schedule import Schedule, excluding_spans
+
+if TYPE_CHECKING:
+    from engine.timing.moves import Move
 
 BLOCKED_FIRES_MAX: Final = 14
 """Number of consecutive blocked fire times after which the search for a next run stops.
@@ -91,11 +94,36 @@ class ScheduleView(RegionView, RunView):
         if closures is None and spec.calendar:
             closures = self._closures_of(spec.calendar)
         schedule = spec.fires(key, closures)
-        ran = self._state.ran.get(key)
-        # A changed schedule or calendar starts a new generation, so `ran` does not apply to it.
-        if ran and not is_edited and self._state.jobs[key].spec.has_same_fire_times(spec):
-            return excluding_spans(schedule, ran)
-        return schedule
+        state = self._state
+        ran, canary = state.ran.get(key), state.canaries.get(key)
+        if not (ran or canary) or not state.jobs[key].spec.has_same_fire_times(spec):
+            return schedule
+        if canary and (move := self.trial_move(key, closures)):
+            from engine.timing.moves import AlternatingSchedule  # few jobs have a trial
+
+            schedule = AlternatingSchedule(move, canary.selects_period)
+        # A changed calendar starts a new generation, so `ran` does not apply to it.
+        return excluding_spans(schedule, ran) if ran and not is_edited else schedule
+
+    def move_between(
+        self, old: JobSpec, new: JobSpec, key: str, is_later: bool, closures: Closures | None = None
+    ) -> Move:
+        """Return the move between the schedules of two specs of a job, with its calendar."""
+        from engine.timing.moves import Move
+
+        if closures is None and new.calendar:
+            closures = self._closures_of(new.calendar)
+        return Move(old.fires(key, closures), new.fires(key, closures), is_later)
+
+    def trial_move(self, job_id: JobId, closures: Closures | None = None) -> Move | None:
+        """Return the move that a job is trying, or None if it has no trial."""
+        with self._lock:
+            canary = self._state.canaries.get(job_id)
+            if canary is None or canary.rule.trial is None:
+                return None
+            job = self._state.jobs[job_id]
+            old = self._state.stable_version(job)
+        return self.move_between(old.spec, job.spec, job_id, canary.rule.trial.is_later, closures)
 
     def _closures_of(self, name: str) -> Closures | None:
         calendar = self._state.calendars.get(name)

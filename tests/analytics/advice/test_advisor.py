@@ -1,113 +1,207 @@
-"""Tests that the advisor finds planted patterns and suggests nothing for noise."""
+"""Tests that recommendations find planted causes, and that noise gets none."""
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 import numpy as np
 import pytest
 
-from analytics.advice.advisor import advise
-from analytics.advice.insights import NO_HOUR_STANDS_OUT
+from analytics.advice.advisor import recommend
+from analytics.advice.insights import NO_HOUR_STANDS_OUT, hour_insights, weekend_insights
 from analytics.advice.preview import what_if
 from analytics.advice.retry import suggest_retry
+from analytics.advice.slots import score_slots
 from analytics.demo import facts
-from analytics.models.runs import Runs
 from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
-from tests.kit.past import DAY_US, HOUR_US, START, demo_job_runs, make_runs, noise
+from tests.kit.past import DAY_US, HOUR_US, START, demo_job_runs, history_of, make_runs, noise
+
+pytestmark = pytest.mark.slow
 
 POLICY = RetryPolicy()
+MINUTE_US = 60_000_000
+NIGHTS = np.arange(90)
+BUSY = np.random.default_rng(0).random(90) < 0.45
 
 
-def test_best_demo_hour_is_found_and_worst_hour_is_dropped() -> None:
-    advice = advise(
-        demo_job_runs(facts.BEST_HOUR.name), Timing(text=facts.BEST_HOUR.schedule), POLICY
+def runs_at(hours, minutes=10.0, failing=0.0, days=NIGHTS, seed=1):
+    """Return runs at some hours of each day. `minutes` and `failing` may vary by day and hour."""
+    random = np.random.default_rng(seed)
+    at_us = START + days[:, None] * DAY_US + np.rint(np.atleast_2d(hours) * HOUR_US).astype(int)
+    took_ms = 60_000 * minutes * random.lognormal(0, 0.08, at_us.shape)
+    return make_runs(at_us.ravel(), took_ms.ravel(), (random.random(at_us.shape) < failing).ravel())
+
+
+def advice(*histories, part="schedule"):
+    return {each.history.job.name: each for each in recommend(histories) if each.part == part}
+
+
+def reindex(**settings):
+    return history_of("reindex", "50 1 * * *", runs_at([11 / 6], 40, days=NIGHTS[BUSY]), **settings)
+
+
+def test_a_nightly_job_is_moved_away_from_the_job_that_slows_it():
+    backup = history_of("backup", "0 2 * * *", runs_at([2], np.where(BUSY, 31, 10)[:, None]))
+    found = advice(backup, reindex())["backup"]
+    assert found.reason.startswith("it takes 3.")
+    assert found.reason.endswith(f"as long when reindex is running, on {BUSY.sum()} of 90 runs")
+    assert (found.title, found.moves[0].backtest) == ("run at 03:00 instead of 02:00", None)
+    assert found.gain.time_ms == pytest.approx(BUSY.sum() / 3 * 21 * 60_000, rel=0.1)
+
+
+def test_a_job_that_starts_during_slow_runs_only_is_not_blamed():
+    backup = history_of("backup", "0 2 * * *", runs_at([2], np.where(BUSY, 40, 10)[:, None]))
+    assert advice(backup, history_of("later", "20 2 * * *", runs_at([7 / 3]))) == {}
+
+
+def test_a_shared_weekday_is_no_evidence_between_jobs_of_different_targets():
+    mondays = NIGHTS % 7 == 0
+    runs = runs_at([2], np.where(mondays, 30, 10)[:, None])
+    weekly = history_of("weekly", "0 2 * * 1", runs_at([2], days=NIGHTS[mondays]), target="db")
+    assert advice(history_of("backup", "0 2 * * *", runs, target="api"), weekly) == {}
+    assert "backup" in advice(history_of("backup", "0 2 * * *", runs, target="db"), weekly)
+
+
+def test_a_conflict_that_is_over_gets_no_advice():
+    slow = BUSY & (NIGHTS < 55)
+    backup = history_of("backup", "0 2 * * *", runs_at([2], np.where(slow, 31, 10)[:, None]))
+    assert advice(backup, reindex()) == {}
+
+
+def test_other_jobs_of_a_target_show_that_a_nightly_jobs_hour_is_bad():
+    syncs = [
+        history_of(name, "0 2,10,18 * * *", runs_at([2, 10, 18], np.array([9, 3, 3])), target="db")
+        for name in ("a", "b")
+    ]
+    nightly, elsewhere = (
+        history_of(target, "30 2 * * *", runs_at([2.5]), target=target) for target in ("db", "api")
     )
-    assert advice.slots[0].hour == facts.GOOD_HOUR
-    assert advice.slots[-1].hour == facts.BAD_HOUR
-    assert advice.schedule.dropped == (facts.BAD_HOUR,)
-    assert advice.schedule.schedule == "0 0-13,15-23 * * *"
-    assert advice.backtest is not None
-    assert advice.backtest.holds
-    assert advice.backtest.time_saved > 0.05
-    assert advice.confidence > 0.9
-    assert any("05:00 is better" in text for text in advice.insights)
+    found = advice(*syncs, nightly, elsewhere)
+    assert found.keys() == {"a", "b", "db"}
+    assert found["db"].reason.startswith("2 of 2 jobs that use db do worse at this hour")
 
 
-def test_demo_weekend_pattern_is_reported() -> None:
-    job = facts.WEEKEND
-    advice = advise(demo_job_runs(job.name), Timing(text=job.schedule), POLICY)
-    (insight,) = [text for text in advice.insights if "Saturdays and Sundays" in text]
-    assert "0.34 times as long as on working days (624 runs)" in insight
+def test_nightly_jobs_that_fail_at_one_hour_of_their_target_are_spread_over_others():
+    jobs = [
+        history_of(
+            str(n), f"0 {hour} * * *", runs_at([hour], 10, 0.3 * (hour == 2), seed=n), target="db"
+        )
+        for n, hour in enumerate([2, 2, 2, 2, 9, 9, 10, 11, 12, 13])
+    ]
+    found = advice(*jobs)
+    assert found.keys() == set("0123")
+    assert len({each.change["schedule"] for each in found.values()}) > 2
 
 
-@pytest.mark.parametrize("first", range(0, 40, 10))
-def test_noise_produces_no_advice(first: int) -> None:
-    for seed in range(first, first + 10):
-        advice = advise(noise(seed), Timing(text="0 * * * *"), POLICY)
-        assert advice.schedule.schedule is None, seed
-        assert advice.retry.policy is None, seed
-        assert advice.insights == (NO_HOUR_STANDS_OUT,), seed
-        assert advice.confidence == 0, seed
+def test_a_job_returns_to_the_hour_at_which_it_never_failed():
+    is_moved = (np.arange(180) >= 80)[:, None]
+    runs = runs_at(np.where(is_moved, 2, 5), failing=0.5 * is_moved, days=np.arange(180))
+    found = advice(history_of("moved", "0 2 * * *", runs))["moved"]
+    assert found.change == {"schedule": "0 5 * * *"}
+    assert found.moves[0].backtest.holds
+    assert found.gain.failures == pytest.approx(15, abs=3)
+    assert advice(history_of("moved", "0 5 * * *", runs)) == {}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("job", facts.NOISE, ids=lambda job: job.name)
-def test_demo_noise_jobs_produce_no_advice(job: facts.DemoJob) -> None:
-    advice = advise(demo_job_runs(job.name), Timing(text=job.schedule), POLICY)
-    assert (advice.schedule.schedule, advice.insights) == (None, (NO_HOUR_STANDS_OUT,))
+def test_a_failing_hour_of_a_six_hourly_job_moves_by_an_hour():
+    runs = runs_at([0, 6, 12, 18], failing=np.array([0, 0.7, 0, 0]))
+    moves = advice(history_of("four", "0 */6 * * *", runs))["four"].moves
+    assert [move.schedule for move in moves[:2]] == ["0 0,7,12,18 * * *", "0 0,5,12,18 * * *"]
 
 
-def half_a_year(bad: slice) -> Runs:
-    """An hourly job whose 14:00 takes three times as long on some of 180 days."""
-    days, hours = np.repeat(np.arange(180), 24), np.tile(np.arange(24), 180)
-    random = np.random.default_rng(3)
-    slow = (hours == 14) & np.isin(days, np.arange(180)[bad])
-    took = np.where(slow, 90_000.0, 30_000.0) * np.exp(0.2 * random.standard_normal(len(days)))
-    return make_runs(START + days * DAY_US + hours * HOUR_US, took, np.zeros(len(days)))
+def test_a_time_that_was_tried_and_no_better_is_not_proposed_again():
+    hours = np.tile([0, 6, 12, 18], (90, 1))
+    hours[-8::2, 1] = 7
+    runs = runs_at(hours, np.array([10, 30, 10, 10]))
+    assert advice(history_of("four", "0 */6 * * *", runs))["four"].moves[0].shift_s == -3600
 
 
-@pytest.mark.slow
-def test_old_bad_hour_has_little_weight_and_is_reported_with_dates() -> None:
-    past, now = half_a_year(slice(0, 90)), half_a_year(slice(90, 180))
-    timing = Timing(text="0 * * * *")
-    before, is_now = (advise(runs, timing, POLICY) for runs in (past, now))
-    assert before.schedule.schedule is None
-    (insight,) = before.insights
-    assert insight.startswith("14:00 was worse than the other hours until 2")
-    assert is_now.slots[-1].hour == 14
-    (insight,) = (text for text in is_now.insights if "14:00" in text)
-    assert insight.startswith("14:00 is worse than the other hours since 2")
-    scores = {slot.hour: slot.score for slot in before.slots}
-    assert scores[14] > 0.9 * np.median(list(scores.values()))
+def test_the_busy_hours_of_a_healthy_hourly_job_are_left_alone():
+    hours = np.arange(24)
+    runs = runs_at(hours, np.where((hours >= 9) & (hours <= 13), 5, 1.7))
+    assert advice(history_of("ingest", "0 * * * *", runs)) == {}
 
 
-def test_too_few_runs_are_reported() -> None:
-    advice = advise(noise(1, days=2), Timing(text="0 * * * *"), POLICY)
-    assert not advice.has_enough_runs
-    assert advice.insights == ("Not enough data: 48 runs, and 60 are needed.",)
+def test_the_demos_failing_hour_moves_and_no_run_is_dropped():
+    job = facts.BEST_HOUR
+    runs = demo_job_runs(job.name)
+    schedule = advice(history_of("a", job.schedule, runs))["a"].change["schedule"]
+    assert schedule == "0 0-13,15-23 * * *; 30 14 * * *"
+    preview = what_if(runs, Timing(job.schedule), Timing(schedule), "job", START)
+    assert (preview.today.fires, preview.after.fires, len(preview.removed)) == (720, 720, 30)
+    slots = score_slots(runs)
+    assert (slots[0].hour, slots[-1].hour) == (facts.GOOD_HOUR, facts.BAD_HOUR)
+    assert any("05:00 is better" in text for text in hour_insights(runs, slots))
 
 
-def moved_job(later_is_slow: bool) -> Runs:
-    """Return daily runs at 02:00, 05:00 and 14:00, of which 14:00 is slow at first."""
-    days = np.repeat(np.arange(60), 3)
-    hours = np.tile([2, 5, 14], 60)
-    random = np.random.default_rng(7)
-    slow = (hours == 14) & (later_is_slow | (days < 42))
-    took = np.where(slow, 90_000.0, 30_000.0) * np.exp(0.1 * random.standard_normal(len(days)))
-    return make_runs(START + days * DAY_US + hours * HOUR_US, took, np.zeros(len(days)))
+@pytest.mark.parametrize(("slow_from", "is_blamed"), [(60, True), (75, False), (40, False)])
+def test_an_edit_is_blamed_if_the_trouble_began_with_it(slow_from, is_blamed):
+    runs = runs_at([2], np.where(slow_from <= NIGHTS, 25, 10)[:, None])
+    runs = replace(runs, version=np.where(NIGHTS >= 60, 4, 3))
+    found = advice(history_of("a", "0 2 * * *", runs), part="version")
+    assert [each.title for each in found.values()] == [
+        "review version 4, or roll it back"
+    ] * is_blamed
 
 
-def test_bad_hour_moves_to_a_free_hour_with_history() -> None:
-    advice = advise(moved_job(True), Timing(text="0 2,14 * * *"), POLICY)
-    assert advice.schedule.schedule == "0 2,5 * * *"
+@pytest.mark.parametrize(
+    ("minutes", "timeout_min", "title"),
+    [
+        (10, 12, "raise the timeout to 25m"),
+        (np.linspace(5, 20, 90)[:, None], 25, "raise the timeout to 55m"),
+        (10, 1440, "lower the timeout to 50m"),
+        (10, 30, None),
+    ],
+)
+def test_a_timeout_fits_the_runs(minutes, timeout_min, title):
+    limits = {"timeout_us": timeout_min * MINUTE_US, "timeout_us_max": 2 * DAY_US}
+    found = advice(history_of("a", "0 2 * * *", runs_at([2], minutes), **limits), part="timeout")
+    assert (found["a"].title if found else None) == title
 
 
-def test_suggestion_that_fails_the_backtest_is_dropped() -> None:
-    advice = advise(moved_job(False), Timing(text="0 2,14 * * *"), POLICY)
-    assert advice.backtest is not None
-    assert not advice.backtest.holds
-    assert advice.schedule.schedule is None
-    assert "did not hold" in advice.schedule.reason
+def test_a_growing_job_is_warned_before_it_overlaps_itself():
+    growing = runs_at(np.arange(0, 24, 6), np.linspace(60, 270, 90)[:, None])
+    steady = runs_at(np.arange(0, 24, 6), 200)
+    jobs = history_of("a", "0 */6 * * *", growing), history_of("b", "0 */6 * * *", steady)
+    assert advice(*jobs, part="overlap").keys() == {"a"}
+
+
+def test_retries_are_recommended_if_reruns_succeed_and_the_guarantee_allows_them():
+    runs = runs_at([2], failing=0.1)
+    jobs = [
+        history_of(
+            str(may), "0 2 * * *", runs, retry_policy=RetryPolicy(max_attempts=1), may_repeat=may
+        )
+        for may in (True, False)
+    ]
+    found = advice(*(replace(job, is_repaired=runs.failed) for job in jobs), part="retry")
+    assert {name: each.title for name, each in found.items()} == {
+        "True": "make 3 attempts instead of 1"
+    }
+
+
+def test_noise_produces_no_advice():
+    runs = [noise(seed) for seed in range(40)]
+    jobs = [history_of(str(n), "0 * * * *", past, target="db") for n, past in enumerate(runs)]
+    assert recommend(jobs) == []
+    assert all(hour_insights(past, score_slots(past)) == [NO_HOUR_STANDS_OUT] for past in runs)
+
+
+def test_demo_weekend_pattern_is_reported():
+    (insight,) = weekend_insights(demo_job_runs(facts.WEEKEND.name))
+    assert "0.33 times as long as on working days (624 runs)" in insight
+
+
+@pytest.mark.parametrize(("first", "text"), [(0, "was worse"), (90, "is worse")])
+def test_a_bad_hour_is_reported_with_its_dates(first, text):
+    days = np.arange(180)
+    is_slow = ((days >= first) & (days < first + 90))[:, None] & (np.arange(24) == 14)
+    runs = runs_at(np.arange(24), np.where(is_slow, 3, 1), days=days)
+    (insight,) = (line for line in hour_insights(runs, score_slots(runs)) if "14:00" in line)
+    assert insight.startswith(
+        f"14:00 {text} than the other hours {'since' if first else 'until'} 2"
+    )
 
 
 @pytest.mark.parametrize(
@@ -131,15 +225,3 @@ def test_retry_advice_depends_on_which_attempts_succeeded(cured_at: int, attempt
     advice = suggest_retry(runs, POLICY)
     assert advice.policy is not None, advice.reason
     assert advice.policy.max_attempts == attempts
-
-
-def test_preview_counts_removed_fire_times_and_keeps_the_rest() -> None:
-    runs = demo_job_runs(facts.BEST_HOUR.name)
-    preview = what_if(
-        runs, Timing(text="0 * * * *"), Timing(text="0 0-13,15-23 * * *"), "job", START
-    )
-    assert (preview.today.fires, preview.after.fires) == (720, 690)
-    assert len(preview.removed) == 30
-    assert not preview.added
-    assert preview.after.failing < preview.today.failing
-    assert preview.after.turnaround_ms < preview.today.turnaround_ms

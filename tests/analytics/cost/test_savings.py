@@ -14,7 +14,7 @@ from analytics.demo import facts
 from engine.history.queries.costs import CostSums
 from engine.model.jobs.job import RetryPolicy
 from engine.timing.parse import Timing
-from tests.kit.past import HOUR_US, START, demo_job_runs, make_runs
+from tests.kit.past import DAY_US, HOUR_US, START, demo_job_runs, make_runs
 
 POLICY = RetryPolicy(max_attempts=3)
 COST = CostSums(runs=400, compute=900, retries=600)
@@ -42,13 +42,15 @@ def test_retries_that_never_help_are_reported_as_a_saving() -> None:
     assert fewer_retries("a", cured, POLICY, COST) is None
 
 
-def test_dropping_a_slow_hour_is_reported_as_a_saving() -> None:
+def test_returning_to_a_faster_hour_is_a_saving_but_dropping_runs_is_not() -> None:
+    days = np.arange(120)
+    at_us = START + days * DAY_US + np.where(days < 60, 5, 2) * HOUR_US
+    runs = make_runs(at_us, np.where(days < 60, 1000, 4000) + days, days < 0)
+    saving = better_slot("a", runs, Timing(text="0 2 * * *"), COST)
+    assert "run at 05:00 instead of 02:00" in saving.summary
+    assert COST.compute / 2 < saving.amount < COST.total
     job = facts.BEST_HOUR
-    timing = Timing(text=job.schedule, timezone="UTC")
-    saving = better_slot("a", demo_job_runs(job.name), timing, COST, seed=1)
-    assert saving is not None
-    assert "14:00 is left out" in saving.summary
-    assert 0 < saving.amount < COST.compute / 4
+    assert better_slot("a", demo_job_runs(job.name), Timing(text=job.schedule), COST) is None
 
 
 def test_always_failing_jobs_are_a_saving_unless_most_recover() -> None:

@@ -105,9 +105,9 @@ def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> Non
 
 
 def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> None:
-    assert "scheduled runs" not in texts(node.pages.open("jobs.job", id=JOB))
+    assert "** runs, " not in texts(node.pages.open("jobs.job", id=JOB))
     app = node.pages.open("jobs.job", id=JOB, job_tab="Statistics", job_week_show="Lateness")
-    assert f"**{40 * 24}** scheduled runs" in texts(app)
+    assert f"**{40 * 24}** runs" in texts(app)
     assert app.get("echarts_chart")[0].proto.alt.startswith("Lateness by hour of the week")
 
 
@@ -217,10 +217,10 @@ def test_advice_lists_the_changed_fire_times_and_is_undone_in_a_later_session(
 
 def test_ranked_recommendation_is_applied_and_undone_in_its_row(node: PageNode) -> None:
     app = node.pages.open("advice.schedules")
-    assert f"Skip the runs at {facts.BAD_HOUR + 9}:00" in texts(app)
+    assert f"Run at {facts.BAD_HOUR + 9}:30 instead of" in unescaped_texts(app)
     press(app, "Apply")
     assert node.client.jobs.read(JOB)["schedule"] != facts.BEST_HOUR.schedule
-    assert "Skip the runs" in texts(app)
+    assert "Predicted: saves" in texts(app)
     assert "Applied recommendations" in texts(node.pages.open("advice.schedules"))
     press(app, "Undo")
     assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule

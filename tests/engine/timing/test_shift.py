@@ -5,9 +5,10 @@ from __future__ import annotations
 import pytest
 
 from engine.core.clock import DAY_US, MINUTE_US
+from engine.timing import shift
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
-from engine.timing.shift import hours_of, keeps_window, shifted, with_hours
+from engine.timing.shift import hours_of, keeps_window, shifted
 
 WINTER = 20_820 * DAY_US  # 2027-01-02
 
@@ -61,7 +62,7 @@ def test_shifted_schedule_keeps_its_dialect(dialect: str, text: str, moved: str)
 def test_the_hours_of_an_eventbridge_expression_can_be_changed() -> None:
     timing = Timing(text="cron(0 2 * * ? *)", dialect=Dialect.AWS)
     assert hours_of(timing) == [2]
-    assert with_hours(timing, [3]).text == "cron(0 3 * * ? *)"
+    assert shift.moved(timing, range(24), 3600).text == "cron(0 3 * * ? *)"
 
 
 @pytest.mark.parametrize("dialect", Dialect)

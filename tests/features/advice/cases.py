@@ -17,9 +17,17 @@ CASES = {
     "job_recommendations": Case("jobs/$job/recommendations"),
     "preview_recommendations": Case("jobs/$job/recommendations/preview"),
     "apply_recommendations": Case("jobs/$job/recommendations/apply", status=409),
+    "dismiss_recommendation": Case("jobs/$job/recommendations/dismiss?part=retry", status=409),
+    "start_trial": Case("jobs/$new_nightly_job/recommendations/trial", {"schedule": "0 3 * * *"}),
 }
 
 WITHOUT_INPUT = ("read_balance", "list_recommendations")
+
+
+async def new_nightly_job(data: Data) -> str:
+    job = await data.new_enabled_job()
+    await data.call(f"jobs/{job}", {"schedule": "0 2 * * *"}, "PATCH")
+    return job
 
 
 async def new_batch(data: Data) -> str:

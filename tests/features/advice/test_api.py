@@ -18,6 +18,7 @@ pytestmark = pytest.mark.slow
 JOB = "/api/v1/jobs/demo/report-build"
 ADVICE = f"{JOB}/recommendations"
 RANKED = "/api/v1/recommendations"
+MOVED = "0 0-13,15-23 * * *; 30 14 * * *"
 OFF = "/api/v1/balance?switched_off=true"
 
 
@@ -33,11 +34,11 @@ async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
 ) -> None:
     advice = (await client.get(ADVICE)).json()["data"]
     assert advice["optimal_time_slots"][0]["hour"] == facts.GOOD_HOUR
-    assert advice["suggested_schedule"] == "0 0-13,15-23 * * *"
-    assert advice["backtest"]["holds"]
+    assert advice["suggested_schedule"] == MOVED
+    assert advice["backtest"] is None
     assert 0 < advice["confidence"] <= 1
     preview = (await client.get(f"{ADVICE}/preview")).json()["data"]
-    assert len(preview["gone"]) == 30
+    assert len(preview["gone"]) == len(preview["added"]) == 30
     done = (await client.post(f"{ADVICE}/apply?note=agreed")).json()["data"]
     assert done["job"]["schedule"] == advice["suggested_schedule"]
     assert done["new_version"] == 2
@@ -59,16 +60,16 @@ async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
     assert door.history.wait_for(door.store.index, 60)
     (row,) = (await ranked())["recommendations"]
     assert row["job_name"] == facts.BEST_HOUR.name
-    assert row["schedule"]["suggested"] == "0 0-13,15-23 * * *"
+    assert row["schedule"]["suggested"] == MOVED
     assert row["schedule"]["removed_hours"] == [facts.BAD_HOUR]
     assert row["gain"]["failures"] > 0 < row["gain"]["time_ms"]
     assert (await ranked("?namespace=default"))["recommendations"] == []
     with monkeypatch.context() as patch:
-        patch.setattr(ranking, "JOBS_MAX", 0)
+        patch.setattr(ranking, "LISTED_MAX", 0)
         assert (await ranked())["truncated"]
     done = (await client.post(f"{ADVICE}/apply")).json()["data"]
     after = await ranked()
-    assert (after["recommendations"], after["analyzed"], after["truncated"]) == ([], 0, False)
+    assert (after["recommendations"], after["truncated"]) == ([], False)
     assert [(job["job_id"], job["version"]) for job in after["applied"]] == [(row["job_id"], 2)]
     await client.post(done["rolled_back_by"].removeprefix("POST "))
     undone = await ranked()
@@ -84,7 +85,8 @@ async def test_cached_ranking_is_limited_to_the_callers_namespaces(tmp_path: Pat
         outsider = await issue_key(client, "eve", ["viewer"], "red")
         for headers, count in ((root, 1), (outsider, 0), (insider, 1)):
             data = (await client.get(RANKED, headers=headers)).json()["data"]
-            assert len(data["recommendations"]) == data["analyzed"] == count
+            assert len(data["recommendations"]) == count
+            assert data["analyzed"] == count * len(facts.JOBS)
 
 
 async def test_recommendation_without_enough_runs_cannot_be_applied(

@@ -85,7 +85,7 @@ def test_the_history_reaches_the_present_and_yields_recommendations(node: Node) 
     assert loaded_at - due < timedelta(minutes=16)
     recommended = get(node, "recommendations")["recommendations"]
     assert {(row["job_name"], row["part"]) for row in recommended} == {
-        *((name, "schedule") for name in ("report-build", "price-feed", "fraud-scoring")),
+        *((name, "schedule") for name in ("report-build", "price-feed", "margin-report")),
         *((name, "retry") for name in ("parcel-tracking", "address-check")),
     }
 

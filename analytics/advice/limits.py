@@ -1,0 +1,105 @@
+"""Compares a job's durations with its timeout and with the time between its runs."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any, Final, Literal, NamedTuple
+
+import numpy as np
+import scipy  # its submodules are loaded on first use
+
+from analytics.advice.gains import MONTH_US, Gain, months
+from analytics.advice.job_history import JobHistory
+from analytics.charts.units import milliseconds
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US, SECOND_US
+from engine.core.durations import format_duration
+from engine.timing.interval import shortest_interval
+from engine.timing.parse import schedule_of
+
+MIN_RUNS: Final = 10
+RECENT_RUNS: Final = 60
+NEAR_FRACTION: Final = 0.8
+"""A limit is about to be reached once slow runs use this fraction of it."""
+FAR_FACTOR: Final = 20
+"""A timeout of an hour or more is far too long at this multiple of the longest run."""
+_FAR_HISTORY_US: Final = 35 * DAY_US
+"""A shorter timeout needs a history that includes a month end."""
+_SAFETY_FACTOR: Final = 4
+
+
+class LimitAdvice(NamedTuple):
+    """A recommendation about a limit. `change` is empty if no setting can fix the problem."""
+
+    part: Literal["timeout", "overlap"]
+    title: str
+    reason: str
+    change: dict[str, Any]
+    gain: Gain = Gain()
+
+
+def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
+    """Yield advice on a timeout that is too short or too long, and on runs that will overlap."""
+    job, runs = history.job, history.all_runs
+    good = runs.only(runs.succeeded & (runs.attempts <= 1))
+    if len(good) < MIN_RUNS or job.is_external:
+        return
+    recent = good.only(slice(-RECENT_RUNS, None))
+    slow_us = 1000 * float(np.quantile(recent.duration_ms[-2 * MIN_RUNS :], 0.9))
+    growth_us = _monthly_growth_us(recent.at_us, recent.duration_ms)
+    state = f"slow runs take {milliseconds(slow_us / 1000)}"
+    if growth_us:
+        state += f", and about {milliseconds(growth_us / 1000)} more each month"
+
+    def is_near(limit_us: int) -> bool:
+        return slow_us >= NEAR_FRACTION * limit_us or slow_us + growth_us >= limit_us
+
+    limit = f"the timeout is {format_duration(job.timeout_us)}"
+    longest_us = 1000 * float(runs.duration_ms[runs.succeeded].max())
+    if 0 < job.timeout_us < job.timeout_us_max and is_near(job.timeout_us):
+        needed_us = _round_up(2 * max(slow_us + growth_us, NEAR_FRACTION * job.timeout_us))
+        timeout = format_duration(min(needed_us, job.timeout_us_max))
+        latest = runs.only(runs.at_us >= recent.at_us[0])
+        cut_off = int((latest.failed & (1000 * latest.duration_ms >= job.timeout_us)).sum())
+        yield LimitAdvice(
+            "timeout",
+            f"raise the timeout to {timeout}",
+            f"{limit}, but {state}",
+            {"timeout": timeout},
+            Gain(failures=round(cut_off / months(latest))),
+        )
+    elif (
+        job.timeout_us >= max(HOUR_US, FAR_FACTOR * (longest_us + growth_us))
+        and good.at_us[-1] - good.at_us[0] >= _FAR_HISTORY_US
+    ):
+        needed_us = _round_up(max(5 * MINUTE_US, _SAFETY_FACTOR * (longest_us + growth_us)))
+        timeout = format_duration(needed_us)
+        yield LimitAdvice(
+            "timeout",
+            f"lower the timeout to {timeout}",
+            f"{limit}, but the longest successful run took {milliseconds(longest_us / 1000)}, so "
+            "a run that hangs is noticed late",
+            {"timeout": timeout},
+        )
+    gap_us = shortest_interval(schedule_of(job.timing, job.id))
+    if gap_us and is_near(gap_us):
+        yield LimitAdvice(
+            "overlap",
+            "make it faster, or run it less often",
+            f"the next run is due after {format_duration(gap_us)}, but {state}",
+            {},
+        )
+
+
+def _monthly_growth_us(at_us: np.ndarray, took_ms: np.ndarray) -> float:
+    """Return how much durations grow in a month, or 0 unless they clearly do for a week or more."""
+    if at_us[-1] - at_us[0] < 7 * DAY_US:
+        return 0.0
+    slope, _, low, _ = scipy.stats.theilslopes(took_ms, (at_us - at_us[0]) / MONTH_US, 0.999)
+    return 1000 * float(slope) if low > 0 else 0.0
+
+
+def _round_up(duration_us: float) -> int:
+    """Round a duration up to whole hours, five minutes, minutes or seconds, as suits its size."""
+    units = (HOUR_US, 5 * MINUTE_US, MINUTE_US, SECOND_US)
+    unit = next((unit for unit in units if duration_us >= 2 * unit), SECOND_US)
+    return int(-(-duration_us // unit)) * unit

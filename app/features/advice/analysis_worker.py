@@ -1,0 +1,120 @@
+"""The subprocess task that derives the recommendations of many jobs from a file of their runs."""
+
+from __future__ import annotations
+
+import sys
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import asdict
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+import pyarrow.compute as pc
+import pyarrow.parquet as pq
+import structlog
+
+from analytics.advice.advisor import Recommendation, advise_retries, recommend
+from analytics.advice.job_history import JobHistory
+from analytics.advice.slots import score_slots
+from analytics.models.runs import Runs, to_float_array
+from app.features.advice.analysis_messages import RUNS_FILE, AnalysisRequest, JobResult, MoveOption
+from app.features.advice.documents import hourly_load, recovery_documents, slot_document
+from engine.model.jobs.document import retry_policy_document
+
+
+def analyze(folder: Path, request: AnalysisRequest) -> Iterator[JobResult]:
+    """Yield a result for each job that has runs."""
+    structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
+    histories = list(_histories(folder / RUNS_FILE, request))
+    by_job = defaultdict(list)
+    for recommendation in recommend(histories):
+        by_job[recommendation.history.job.id].append(recommendation)
+    for history in histories:
+        found = by_job[history.job.id]
+        yield JobResult(
+            job_id=history.job.id,
+            documents=[_document(recommendation, request) for recommendation in found],
+            moves=[
+                MoveOption(
+                    schedule=move.schedule,
+                    title=move.summary,
+                    old_times_s=list(move.times_s),
+                    new_times_s=move.new_times_s,
+                    backtest=asdict(move.backtest) if move.backtest else None,
+                )
+                for recommendation in found
+                for move in recommendation.moves
+            ],
+            usual_us=history.usual_us,
+            retry_reason=advise_retries(history)[0].reason,
+        )
+
+
+def _histories(path: Path, request: AnalysisRequest) -> Iterator[JobHistory]:
+    table = pq.ParquetFile(path).read()
+    columns = {name: _array(table[name]) for name in table.column_names if name != "job_id"}
+    jobs, end = {job.id: job for job in request.jobs}, 0
+    for job_rows in pc.value_counts(table["job_id"]).to_pylist():  # in the order of the rows
+        start, end = end, end + job_rows["counts"]
+        if (job := jobs.get(job_rows["values"])) is None:
+            continue
+        own = {name: values[start:end] for name, values in columns.items()}
+        runs = Runs(
+            ids=np.full(end - start, ""),
+            at_us=own["at_us"].astype(np.int64),
+            duration_ms=own["duration_ms"],
+            lateness_ms=own["lateness_ms"],
+            failed=own["failed"] > 0,
+            attempts=own["attempts"].astype(np.int64),
+            version=own["job_version"].astype(np.int64),
+            timezone=job.timing.timezone,
+        )
+        yield JobHistory(
+            job=job,
+            all_runs=runs,
+            started_us=own["started_us"].astype(np.int64),
+            is_scheduled=own["is_scheduled"] > 0,
+            is_repaired=own["is_repaired"] > 0,
+            complete_since_us=int(runs.at_us[0]) if len(runs) >= request.runs_max else 0,
+        )
+
+
+def _array(column: Any) -> np.ndarray:
+    """Convert an Arrow column to floats without `to_numpy`, which imports pandas."""
+    return np.nan_to_num(to_float_array(column.combine_chunks().cast("float64")))
+
+
+def _document(recommendation: Recommendation, request: AnalysisRequest) -> dict[str, Any]:
+    """Return the part of a recommendation's API document that depends only on the runs."""
+    history, evidence, retry = recommendation.history, recommendation.evidence, recommendation.retry
+    job = history.job
+    document: dict[str, Any] = {
+        "runs": len(history.all_runs),
+        "part": recommendation.part,
+        "title": recommendation.title,
+        "reason": recommendation.reason,
+        "gain": recommendation.gain._asdict(),
+        "change": recommendation.change,
+        "evidence": None,
+        "schedule": None,
+        "retry": None,
+    }
+    if evidence:
+        affected, others = evidence.groups
+        document["evidence"] = {
+            "condition": evidence.condition,
+            "affected": affected._asdict(),
+            "others": others._asdict(),
+            "sql": evidence.sql,
+        }
+    if recommendation.moves:
+        slots = score_slots(history.runs, hourly_load(request.starts, job.timing.timezone))
+        document["schedule"] = {"hours": list(map(slot_document, slots))}
+    if retry:
+        document["retry"] = {
+            "current": retry_policy_document(job.retry_policy),
+            "suggested": recommendation.change["retry_policy"],
+            "attempts": recovery_documents(retry.recoveries),
+        }
+    return document

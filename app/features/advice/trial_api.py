@@ -1,0 +1,122 @@
+"""The route that starts a trial of another time for a job. The canary routes follow and end it."""
+
+from __future__ import annotations
+
+from fastapi import Depends
+from msgspec import structs
+from starlette.concurrency import run_in_threadpool
+from starlette.requests import Request
+
+from app.api.body import body_of, read_object
+from app.api.deps import IfVersion, Key, actor_of, confirm_read, find_job, services_of
+from app.api.envelope import errors, optional_body
+from app.api.problems import Refusal, Reply, answer, invalid
+from app.api.routing import ApiRouter, needs
+from app.features.advice.outcomes import TRIAL_PREFIX, version_comment
+from app.features.advice.ranking import advice_for, allowed_moves, repository_of
+from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
+from app.features.canaries.trials import move_obstacle
+from app.features.jobs.documents import job_model
+from app.features.jobs.schemas import Job as JobShape
+from app.node.services import Services
+from engine.core.clock import DAY_US, MINUTE_US
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.jobs.canary import CanaryRule, TimeTrial
+from engine.model.jobs.document import job_document
+from engine.model.jobs.job import Job
+from engine.model.kinds.rule import is_within, span_of
+from engine.model.validation.reader import Reader
+from engine.timing.interval import shortest_interval
+from engine.timing.local_days import wall_at
+from engine.timing.moves import Move, find_move
+from engine.timing.zones import find_zone
+
+router = ApiRouter(
+    prefix="/api/v1/jobs",
+    needs="execution:read",
+    tags=["recommendations"],
+    dependencies=[Depends(confirm_read)],
+)
+
+
+@router.post(
+    "/{ref:jobref}/recommendations/trial",
+    status_code=201,
+    responses=errors(400, 404, 409, 503),
+    openapi_extra=optional_body(TrialRequest),
+)
+@needs("job:update")
+async def start_trial(
+    request: Request, ref: str, key: Key, if_version: IfVersion
+) -> Reply[JobShape]:
+    """Try another time for half of a job's runs, then keep it if it is better or undo it.
+
+    A trial is a canary. Follow it, or end it early, under `/api/v1/jobs/{ref}/canary`.
+    """
+    services = services_of(request)
+    problems: list[Problem] = []
+    reader = Reader(await read_object(request) if await body_of(request) else {}, "", problems)
+    schedule, hours = reader.text("schedule"), reader.text("hours")
+    runs = reader.number("runs", TRIAL_RUNS, TRIAL_RUNS_MIN, TRIAL_RUNS_MAX, int)
+    reader.close()
+    if problems:
+        raise InvalidDocument(problems)
+    job = find_job(services, ref)
+    if services.gate.proposer.earlier_result(key) is not None:
+        return answer(job_model(services, job), 201)
+    schedule, move, comment = await run_in_threadpool(_plan, services, job, schedule, hours)
+    trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.early) or DAY_US)
+    changed = await services.gate.jobs.update(
+        job.id,
+        job_document(job) | {"schedule": schedule},
+        actor=actor_of(request),
+        request_id=key,
+        if_version=job.version if if_version is None else if_version,
+        comment=comment,
+        said={"schedule": schedule},
+        canary=CanaryRule(steps=(50,), good_runs=runs, trial=trial),
+        is_move=True,
+    )
+    return answer(job_model(services, changed), 201)
+
+
+def _plan(services: Services, job: Job, schedule: str, hours: str) -> tuple[str, Move, str]:
+    """Return the schedule to try, the move to it, and the comment of the trial's version."""
+    if reason := _why_no_trial(services, job):
+        raise Refusal("CONFLICT", f"{job.name} cannot have a trial: {reason}")
+    try:
+        span = span_of(hours) if hours else (0, 24 * 60)
+    except ValueError:
+        raise invalid("hours", f"{hours!r} is not a span of the day", "write 01:00-06:00") from None
+    advice, now_us = advice_for(services, job), services.clock.now_us()
+    row, result = advice.find("schedule"), advice.result
+    moves = list(allowed_moves(services, job, result)) if row and result else []
+    titles = {move.schedule: move.title for move in moves}
+    zone = find_zone(job.spec.timezone)
+    for text in [schedule] if schedule else titles:
+        spec = structs.replace(job.spec, schedule=text)
+        usual_us = result.usual_us if result else 0
+        if obstacle := move_obstacle(services.context.view, job, spec, usual_us, now_us):
+            raise Refusal("CONFLICT", f"{job.name} cannot try {text}: {obstacle}")
+        move = find_move(job.spec.timing, spec.timing, job.id, now_us)
+        assert move is not None
+        times = [new for old, new in move.pairs(now_us) or () if new != old]
+        if all(is_within(wall_at(zone, at) // MINUTE_US % (24 * 60), span) for at in times):
+            reason = f"{titles[text]}: {row['reason']}" if row and text in titles else text
+            gains = [row["gain"]] if row and text in titles else []
+            return text, move, version_comment(TRIAL_PREFIX, [reason], gains)
+    if schedule or titles:
+        raise invalid("hours", f"no time to try is within {hours}", "allow other hours")
+    raise invalid("schedule", "no other time is recommended for this job", "give a schedule to try")
+
+
+def _why_no_trial(services: Services, job: Job) -> str:
+    if services.view.canary(job.id):
+        return "a canary or trial is already in progress; promote it or roll it back first"
+    if not job.enabled:
+        return "it is disabled; enable it first"
+    if repository_of(services.context.view, job):
+        return "it is managed in Git; change its schedule there"
+    if job.spec.runs_elsewhere or job.spec.region_config:
+        return "this cluster alone does not decide when it runs"
+    return "its inputs belong to its schedule's expressions" if job.spec.schedule_inputs else ""

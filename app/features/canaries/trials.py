@@ -1,0 +1,73 @@
+"""Decides whether a job's runs may move to other times, for recommendations and for trials."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from statistics import median
+from typing import TYPE_CHECKING
+
+from app.features.notifications.rules import deadlines, rules_of
+from engine.core.ids import Instant, JobId
+from engine.model.jobs.job import Job, JobSpec
+from engine.state.view import View
+from engine.timing.moves import find_move
+
+if TYPE_CHECKING:
+    import pyarrow as pa
+
+
+def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: Instant) -> str:
+    """Return why a job must not move to the schedule of another spec, or "" if it may.
+
+    Args:
+        view: the whole state, because other teams' jobs and rules may rely on the job.
+        job: the job with its old schedule.
+        new: the spec with the new schedule.
+        duration_us: how long a run is expected to take.
+        now_us: the current time.
+    """
+    found = find_move(job.spec.timing, new.timing, job.id, now_us)
+    if found is None:
+        return "each run must move to another time of the same day, without passing the next run"
+    pairs = view.move_between(job.spec, new, job.id, found.is_later).pairs(now_us)
+    if pairs is None:
+        return f"the calendar {new.calendar} allows only one of the two times on some days"
+    moved = [(old_us, new_us) for old_us, new_us in pairs if old_us != new_us]
+    if not moved:
+        return "both schedules have the same fire times"
+    return next(_conflicts(view, job, moved, duration_us), "")
+
+
+def _conflicts(
+    view: View, job: Job, moved: list[tuple[Instant, Instant]], duration_us: int
+) -> Iterator[str]:
+    for name in job.spec.depends_on:
+        upstream = view.job(name)
+        if upstream and any(view.fires(upstream).count(*sorted(pair)) for pair in moved):
+            yield f"it would wait for a different run of {name}"
+    for dependent in view.waited_for_by(job.id):
+        fires = view.fires(dependent)
+        if any(
+            fires.count(min(old, new) - 1, (old if new < old else new + duration_us) - 1)
+            for old, new in moved
+        ):
+            name = dependent.name if dependent.namespace == job.namespace else "another team's job"
+            yield f"{name} depends on it, and would start late or use a different run"
+    for rule in rules_of(view):
+        if rule.spec.done_by and rule.covers(job):
+            for old, new in moved:
+                _, since_us, until_us = deadlines(rule.spec, old)
+                if new < since_us or (new > old and new + duration_us >= until_us):
+                    yield f"it would not meet its deadline of {rule.spec.done_by}"
+    if any(view.denial_at(job, new) and not view.denial_at(job, old) for old, new in moved):
+        yield "a policy forbids runs at the new time"
+
+
+def trial_obstacle(view: View, job_id: JobId, runs: pa.Table, now_us: Instant) -> str:
+    """Return why a trial must stop, such as a deadline that was added meanwhile, or ""."""
+    job = view.job(job_id)
+    if job is None:
+        return ""
+    took_ms = [row["took_ms"] for row in runs.to_pylist() if row["is_new"] and row["went_well"]]
+    duration_us = int(1000 * median(took_ms or [0]))
+    return move_obstacle(view, view.requested_version(job), job.spec, duration_us, now_us)

@@ -1,0 +1,26 @@
+-- The latest $most runs of each job since $since that started and then succeeded or failed.
+-- `analytics/advice/evidence.py` selects the same runs for users.
+WITH repaired AS (
+    SELECT DISTINCT replay_of AS id, job_version FROM executions
+    WHERE replay_of <> '' AND status = 'success'
+),
+recent AS (
+    SELECT
+        job_id,
+        id,
+        epoch_us(scheduled_time) AS at_us,
+        epoch_us(started_at) AS started_us,
+        duration_ms,
+        coalesce(delay_ms, 0) AS lateness_ms,
+        is_failure AS failed,
+        attempts,
+        job_version,
+        trigger = 'schedule' AS is_scheduled
+    FROM {runs}
+    WHERE scheduled_time >= make_timestamp($since) AND (is_success OR is_failure)
+        AND started_at IS NOT NULL AND id NOT IN (SELECT execution_id FROM injections)
+    QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
+)
+SELECT recent.* EXCLUDE (id), repaired.id IS NOT NULL AS is_repaired
+FROM recent LEFT JOIN repaired USING (id, job_version)
+ORDER BY job_id, at_us

@@ -1,0 +1,179 @@
+"""The cards of a recommendation and of an applied one, with their buttons."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import TYPE_CHECKING, Any, Final, cast
+
+import streamlit as st
+import yaml
+
+from analytics.charts.units import describe_gain
+from app.console.session import Console
+from app.console.widgets.explore import explore
+from app.console.widgets.format import clock, plain
+from engine.core.english import counted
+from pages.advice import evidence
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+COLUMNS: Final = (1, 1)
+JUST_APPLIED: Final = "schedules_just_applied"
+"""Session state key of the job whose recommendation was applied last."""
+
+
+def recommendation_card(
+    console: Console, row: types.RankedRecommendation, *, has_details: bool
+) -> None:
+    """Show one recommendation: the change, its gain and its buttons beside the evidence."""
+    name = f"{row['job_id']}_{row['part']}_{row['version']}"
+    with st.container(border=True, key=f"card_recommendation_{name}"):
+        if found := row["evidence"]:
+            chart = evidence.groups_figure(found), evidence.describe_groups(found)
+        elif (retry := row["retry"]) and retry["attempts"]:
+            chart = evidence.attempts_figure(retry), evidence.describe_attempts(retry)
+        else:
+            chart = None
+        columns = st.columns(COLUMNS if chart else 1, gap="medium")
+        with columns[0], st.container(gap="xsmall"):
+            _summary(row)
+            with st.container(horizontal=True, vertical_alignment="center"):
+                if console.may("job:update", row["namespace"]):
+                    _buttons(console, row, name)
+                if found and st.button("Show the runs", type="tertiary", key=f"runs_{name}"):
+                    console.go("sql", sql=found["sql"])
+                if has_details and st.button("Show details", type="tertiary", key=f"more_{name}"):
+                    console.go("schedules", job=row["job_id"])
+        if chart:
+            with columns[1]:
+                explore(chart[0], key=f"evidence_{name}", alt=chart[1])
+
+
+def _summary(row: types.RankedRecommendation) -> None:
+    state = "" if row["enabled"] else " :gray-badge[disabled]"
+    state += " :gray-badge[dismissed]" if row["dismissed"] else ""
+    st.markdown(f"**{plain(row['job_name'])}** :gray[{plain(row['namespace'])}]{state}")
+    st.markdown(f"#### {plain(sentence(row['title'])[:-1])}", anchors=False)
+    st.markdown(plain(sentence(row["reason"])))
+    if any(row["gain"].values()):
+        st.markdown(f"Predicted: **{describe_gain(row['gain'])}**.")
+    if schedule := row["schedule"]:
+        basis = (
+            "The job has not run at that time yet, so try it first."
+            if schedule["needs_trial"]
+            else f"Verified on the latest {counted(schedule['tested_runs'], 'run')} at both times."
+        )
+        st.caption(f"`{schedule['current']}` → `{schedule['suggested']}` &nbsp; {basis}")
+    if row["managed_in_git"] and row["change"]:
+        st.caption("This job is managed in Git. Set these fields in its file:")
+        st.code(yaml.safe_dump(row["change"]), language="yaml")
+
+
+def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> None:
+    jobs, job_id, part, schedule = console.client.jobs, row["job_id"], row["part"], row["schedule"]
+    if row["change"] and not (row["managed_in_git"] or row["dismissed"]):
+        may_try = schedule is not None and row["enabled"]
+        if schedule and may_try:
+            is_primary = schedule["needs_trial"]
+            trial_button(
+                console, job_id, row["version"], schedule["suggested"], "Try it", is_primary
+            )
+        if st.button(
+            "Apply",
+            icon=":material/check:",
+            type="secondary" if schedule and may_try and schedule["needs_trial"] else "primary",
+            key=f"apply_{name}",
+            help="Saves a new version of the job. You can undo it.",
+        ):
+            st.session_state[JUST_APPLIED] = job_id
+            _carry_out(
+                console,
+                f"apply_{name}",
+                lambda key: jobs.apply_recommendations(
+                    job_id, part=cast(Any, part), if_match=row["version"], idempotency_key=key
+                ),
+                "Recommendation applied",
+            )
+    label = "Restore" if row["dismissed"] else "Dismiss"
+    if st.button(label, type="tertiary", key=f"{label}_{name}"):
+        _carry_out(
+            console,
+            f"{label}_{name}",
+            lambda key: jobs.dismiss_recommendation(
+                job_id, part=part, undo=row["dismissed"], idempotency_key=key
+            ),
+            f"Recommendation {'restored' if row['dismissed'] else 'dismissed'}",
+        )
+
+
+def trial_button(
+    console: Console, job_id: str, version: int, schedule: str, label: str, is_primary: bool = False
+) -> None:
+    """Show the button that opens the form for a trial of another time, starting from a schedule."""
+    name = f"trial_{job_id}_{version}"
+    kind: Any = "primary" if is_primary else "secondary"
+    with st.popover(label, icon=":material/science:", type=kind), st.form(name, border=False):
+        st.caption(
+            "Half of the runs use the new time. Chronos keeps it if it is clearly better, and "
+            "stops early if it is worse."
+        )
+        written = st.text_input("Schedule to try", schedule, key=f"{name}_schedule")
+        hours = st.text_input(
+            "Allowed hours",
+            placeholder="such as 01:00-06:00",
+            key=f"{name}_hours",
+            help="If the recommended time is outside them, the best time within them is tried.",
+        )
+        if st.form_submit_button("Start trial", type="primary"):
+            request: types.TrialRequest = {
+                "schedule": "" if hours and written == schedule else written,
+                "hours": hours,
+            }
+            _carry_out(
+                console,
+                f"{name}_{request}",
+                lambda key: console.client.jobs.start_trial(
+                    job_id, request, if_match=version, idempotency_key=key
+                ),
+                "The trial begins after the next run",
+            )
+
+
+def applied_card(console: Console, row: types.AppliedRecommendation) -> None:
+    """Show an applied recommendation with its predicted and its measured gain, and offer Undo."""
+    job_id, before = row["job_id"], row["previous_version"]
+    with st.container(border=True, gap="xsmall", key=f"card_applied_{job_id}"):
+        st.markdown(
+            f"**{plain(row['job_name'])}** :gray[{plain(row['namespace'])}] "
+            ":green-badge[:material/check: applied] "
+            f":gray[{plain(row['by'])}, {clock(row['at'], console.zone)}]"
+        )
+        st.markdown(plain(sentence(row["reason"])))
+        if predicted := row["predicted_gain"]:
+            st.markdown(f"Predicted: {describe_gain(predicted)}.")
+        runs, measured = counted(row["measured_runs"], "run"), row["measured_gain"]
+        st.markdown(
+            f"Measured on {runs}: **{describe_gain(measured)}**."
+            if measured
+            else ":gray[The real gain appears after three runs.]"
+        )
+        name = f"advice_undo_{job_id}_{row['version']}"
+        may_undo = console.may("job:update", row["namespace"])
+        if may_undo and st.button("Undo", icon=":material/undo:", key=name):
+            _carry_out(
+                console,
+                name,
+                lambda key: console.client.jobs.roll_back(job_id, before, idempotency_key=key),
+                f"Rolled back to version {before}",
+            )
+
+
+def _carry_out(console: Console, name: str, call: Callable[[str], object], message: str) -> None:
+    if console.carry_out(name, call, message) is not None:
+        st.rerun()
+
+
+def sentence(text: str) -> str:
+    """Turn a reason from the API into a sentence."""
+    return text[:1].upper() + text[1:] + "."

@@ -1,0 +1,230 @@
+"""Tests for trials of another time, with the real planner on a clock that the test sets."""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+import httpx
+import numpy as np
+import pytest
+
+from app.features.canaries.controller import CanaryController
+from engine.core.clock import DAY_US, HOUR_US, rfc3339
+from engine.model.runs.execution import AttemptOutcome
+from engine.scheduler.planner import plan
+from tests.kit.clocks import SetClock
+from tests.kit.door import Door, open_door
+
+pytestmark = pytest.mark.slow
+
+JOB = "/api/v1/jobs/default/backup"
+ADVICE = f"{JOB}/recommendations"
+MINUTE_US = 60_000_000
+BUSY = np.random.default_rng(0).random(90) < 0.45
+
+
+@dataclass
+class Nights:
+    """A node on which `backup` is slow at 02:00 on the nights on which `reindex` runs."""
+
+    door: Door
+    client: httpx.AsyncClient
+    clock: SetClock
+
+    def __post_init__(self):
+        self.fires = []
+
+    async def call(self, method, path, body=None, status=200):
+        response = await self.client.request(method, path, json=body)
+        assert response.status_code == status, response.text
+        return response.json()["data" if response.is_success else "error"]
+
+    async def create(self, name, schedule, **fields):
+        document = {"name": name, "schedule": schedule, "webhook": {"url": "http://127.0.0.1:9/"}}
+        fields = {"enabled": True, "timeout": "2h", "retry_policy": {"max_attempts": 1}} | fields
+        await self.call("POST", "/api/v1/jobs", document | fields, 201)
+
+    async def run_for(self, hours, minutes_at, failing_hours=()):
+        """Let `backup` run for a time. `minutes_at` gives its duration by hour, or else 10."""
+        door, view = self.door, self.door.store.view
+        job, until = view.job("default/backup").id, self.clock.now_us() + int(hours * HOUR_US)
+        while (due := view.next_us(job)) <= until:
+            self.clock.pass_(due - self.clock.now_us())
+            times = {"now": due, "log_now": due, "since": 0}
+            planned = plan(view, epoch=view.epoch, jobs=[job], executions=[], **times)
+            (run,) = door.store.apply(planned.command).value
+            self.fires.append(due)
+            hour = due // HOUR_US % 24
+            took_us = minutes_at.get(hour, 10) * MINUTE_US + 1000 * len(self.fires)
+            self.clock.pass_(took_us)
+            outcome = AttemptOutcome.FAILED if hour in failing_hours else AttemptOutcome.SUCCESS
+            door.finish(run, outcome, took_us=took_us)
+            await self.evaluate()
+        self.clock.pass_(max(0, until - self.clock.now_us()))
+
+    async def evaluate(self):
+        door = self.door
+        assert door.history.wait_for(door.store.index, 60)
+        await CanaryController("node", door.store, door.history, self.clock).evaluate_canaries()
+
+    def hours(self):
+        """Return the hour of each run, having checked that each day had exactly one."""
+        days = [fire // DAY_US for fire in self.fires]
+        assert days == list(range(days[0], days[0] + len(days)))
+        return [fire // HOUR_US % 24 for fire in self.fires]
+
+
+@pytest.fixture
+async def nights(tmp_path):
+    clock = SetClock()
+    clock.pass_(-clock.now_us() % DAY_US + 12 * HOUR_US)
+    async with open_door(tmp_path, clock=clock) as (door, client):
+        node = Nights(door, client, clock)
+        await node.create("backup", "0 2 * * *")
+        await node.create("reindex", "50 1 * * *", enabled=False)
+        first = (clock.now_us() // DAY_US - 89) * DAY_US
+        runs = [("backup", day, 120, 30 if busy else 10) for day, busy in enumerate(BUSY)]
+        runs += [("reindex", day, 110, 40) for day in np.flatnonzero(BUSY).tolist()]
+        rows = [
+            {
+                "job_name": name,
+                "status": "success",
+                "started_at": rfc3339(start := first + day * DAY_US + minute * MINUTE_US),
+                "completed_at": rfc3339(start + minutes * MINUTE_US + day * 1000),
+            }
+            for name, day, minute, minutes in runs
+        ]
+        response = await client.post(
+            "/api/v1/history/import", json={"label": "a", "executions": rows}
+        )
+        assert response.is_success, response.text
+        await node.evaluate()
+        yield node
+
+
+@pytest.mark.parametrize(("hours", "hour"), [("", 3), ("00:00-02:00", 1)])
+async def test_a_better_time_is_kept_measured_and_undone(nights, hours, hour):
+    await nights.call("POST", f"{ADVICE}/trial", {"hours": hours}, 201)
+    await nights.run_for(5 * 24, {2: 20})
+    assert (await nights.call("GET", f"{JOB}/canary"))["trial"]["old_schedule"] == "0 2 * * *"
+    assert len((await nights.call("GET", "/api/v1/recommendations"))["trials"]) == 1
+    await nights.run_for(15 * 24, {2: 20})
+    assert nights.hours()[0] == 2
+    assert nights.hours()[-4:] == [hour] * 4
+    assert 7 <= Counter(nights.hours())[2] <= 9
+    applied = (await nights.call("GET", ADVICE))["applied"]
+    assert "kept after a trial" in applied["reason"]
+    expected = pytest.approx(30 * 9 * 60_000, rel=0.15)
+    assert applied["predicted_gain"]["time_ms"] == expected
+    assert applied["measured_gain"]["time_ms"] == expected
+    await nights.run_for(13.5, {})  # until 01:30, between the times of the earlier move
+    await nights.call("POST", f"{JOB}/rollback/{applied['previous_version']}")
+    await nights.run_for(48, {})
+    assert nights.hours()[-1] == 2
+
+
+@pytest.mark.parametrize(
+    ("minutes_at", "failing", "days", "ending"),
+    [({}, (3,), 7, "is worse"), ({3: 30}, (), 7, "is worse"), ({}, (), 18, "is no better")],
+)
+async def test_a_time_that_is_no_better_is_undone(nights, minutes_at, failing, days, ending):
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_for(days * 24, minutes_at, failing)
+    advice = await nights.call("GET", ADVICE)
+    assert (advice["schedule"], nights.hours()[-1]) == ("0 2 * * *", 2)
+    assert f"the new time {ending}" in advice["last_trial"]
+
+
+@pytest.mark.parametrize("action", ["promote", "rollback"])
+@pytest.mark.parametrize("hour", [1, 3])
+async def test_ending_a_trial_between_its_two_times_leaves_one_run_a_day(nights, hour, action):
+    for days in (1, 2, 3):
+        await nights.call("PATCH", JOB, {"schedule": "0 2 * * *"})
+        await nights.call("POST", f"{ADVICE}/trial", {"schedule": f"0 {hour} * * *"}, 201)
+        await nights.run_for(24 * days + 12 + (2 + hour) / 2, {})
+        await nights.call("POST", f"{JOB}/canary/{action}")
+        await nights.run_for(36 - (2 + hour) / 2, {})
+        assert nights.hours()[-1] == (hour if action == "promote" else 2)
+
+
+async def test_applying_a_move_after_the_days_run_does_not_repeat_it(nights):
+    await nights.run_for(14.5, {})
+    await nights.call("POST", f"{ADVICE}/apply")
+    await nights.run_for(48, {})
+    assert nights.hours() == [2, 3]
+
+
+async def test_a_deadline_or_a_dependent_job_rules_out_later_times(nights):
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    rule = {"name": "early", "jobs": ["default/backup"], "done_by": "03:00"}
+    await nights.call("POST", "/api/v1/rules", rule, 201)
+    await nights.evaluate()
+    await nights.evaluate()
+    advice = await nights.call("GET", ADVICE)
+    assert "deadline of 03:00" in advice["last_trial"]
+    assert advice["suggested_schedule"] == "0 1 * * *"
+    await nights.call("DELETE", "/api/v1/rules/default/early")
+    await nights.create("report", "30 2 * * *", dependencies=["backup"])
+    assert (await nights.call("GET", ADVICE))["suggested_schedule"] == "0 1 * * *"
+    await nights.create("extract", "30 1 * * *")
+    await nights.call("PATCH", JOB, {"dependencies": ["extract"]})
+    assert "rule out every time" in (await nights.call("GET", ADVICE))["why"]
+    refused = await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 409)
+    assert "a different run of default/extract" in refused["message"]
+
+
+async def test_a_trial_runs_on_no_closed_day(nights):
+    calendar = {"name": "office", "weekend": ["sat", "sun"]}
+    assert (await nights.client.post("/api/v1/calendars", json=calendar)).is_success
+    await nights.call("PATCH", JOB, {"calendar": "office"})
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_for(14 * 24, {})
+    weekdays = Counter(datetime.fromtimestamp(fire / 1e6, UTC).weekday() for fire in nights.fires)
+    assert weekdays == dict.fromkeys(range(5), 2)
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "text"),
+    [
+        ({"schedule": "0 3 * * 1"}, 409, "another time of the same day"),
+        ({"schedule": "soon"}, 400, "schedule"),
+        ({"hours": "night"}, 400, "01:00-06:00"),
+        ({"hours": "02:00-02:30"}, 400, "no time to try"),
+        ({"days": 3}, 400, "days"),
+    ],
+)
+async def test_a_trial_that_cannot_work_is_refused(nights, body, status, text):
+    assert text in str(await nights.call("POST", f"{ADVICE}/trial", body, status))
+
+
+async def test_the_claim_the_chart_and_the_query_describe_the_same_runs(nights):
+    (row,) = (await nights.call("GET", "/api/v1/recommendations"))["recommendations"]
+    evidence = row["evidence"]
+    assert row["reason"].endswith(f"when reindex is running, on {BUSY.sum()} of 90 runs")
+    nights.door.export()
+    sql = (
+        "SELECT count(*), count(*) FILTER (status <> 'success'), median(duration_ms) "
+        f"FROM ({evidence['sql']}) GROUP BY affected ORDER BY affected DESC"
+    )
+    rows = (await nights.call("POST", "/api/v1/sql", {"sql": sql}))["rows"]
+    assert rows == [list(evidence[group].values()) for group in ("affected", "others")]
+
+
+async def test_a_dismissed_recommendation_is_hidden_until_it_is_restored(nights):
+    await nights.call("POST", f"{ADVICE}/dismiss?part=schedule")
+    await nights.call("PATCH", JOB, {"description": "edited"})
+    assert (await nights.call("GET", "/api/v1/recommendations"))["recommendations"] == []
+    assert "dismissed" in (await nights.call("POST", f"{ADVICE}/apply", None, 409))["message"]
+    await nights.call("POST", f"{ADVICE}/dismiss?part=schedule&undo=true")
+    assert (await nights.call("GET", ADVICE))["suggested_schedule"] == "0 3 * * *"
+
+
+async def test_a_timeout_is_listed_and_applied_only_on_request(nights):
+    await nights.call("PATCH", JOB, {"timeout": "32m"})
+    for query, parts in (("", ["schedule"]), ("?all_parts=true", ["schedule", "timeout"])):
+        rows = (await nights.call("GET", f"/api/v1/recommendations{query}"))["recommendations"]
+        assert [row["part"] for row in rows] == parts
+    job = (await nights.call("POST", f"{ADVICE}/apply?part=timeout"))["job"]
+    assert (job["schedule"], job["timeout"]) == ("0 2 * * *", "1h5m")
