@@ -149,16 +149,20 @@ class AnomalyMonitor:
         return now_us - self._last_new_run_us >= IDLE_US
 
     async def _round(self, worker: WorkerProcess[Finding]) -> None:
-        from app.features.anomalies.reporting import select_reported  # not needed at startup
+        from app.features.anomalies import reporting  # not needed at startup
 
         now_us = self._clock.now_us()
         jobs, job_changes = None, self._store.view.job_changes
         if job_changes != self._sent_job_changes:
             # In a thread: with many jobs, this would block the scheduler's loop and delay runs.
             jobs = await asyncio.to_thread(_job_directory, self._store.view.jobs)
+            if ended := await asyncio.to_thread(reporting.resolve_orphaned, self._store.view):
+                await self._store.propose(RecordFindings(findings=tuple(ended)), actor=self._node)
             self._sent_job_changes = job_changes
         async for detected in worker.request(AnomalyRequest(now_us, jobs)):
-            findings = await asyncio.to_thread(select_reported, detected, self._store.view)
+            findings = await asyncio.to_thread(
+                reporting.select_reported, detected, self._store.view
+            )
             # Propose only the anomalies that are new or have changed.
             if news := self._within_limit(
                 [finding for finding in findings if self._proposed.get(finding.id) != finding]

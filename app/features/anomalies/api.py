@@ -38,6 +38,7 @@ from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.anomalies.affected_runs import affected_runs
 from app.features.anomalies.progress import AnalysisProgress
+from app.features.anomalies.reporting import is_orphaned
 from app.features.anomalies.schemas import (
     Anomalies,
     AnomalyAnalysis,
@@ -122,6 +123,7 @@ async def list_findings(
         finding
         for finding in services.view.findings()
         if (states is None or finding.state.value in states)
+        and not is_orphaned(finding, services.view)
         and (only is None or finding.job_id == only)
         and (not namespace or (services.view.job(finding.job_id) or finding).namespace == namespace)
         and (only_type is None or anomaly_type(finding) == only_type)

@@ -9,13 +9,30 @@ from zoneinfo import ZoneInfo
 
 from analytics.feedback import apply_feedback, is_same_episode
 from engine.core.ids import JobId
-from engine.model.finding import Finding
+from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Sensitivity
 from engine.model.workflows.workflow import is_step, workflow_id
 from engine.state.view import View
 
 SEVERAL_JOBS_UNIT = "jobs"
 """The unit of an anomaly that several jobs share. It is recorded for only one of them."""
+
+
+def is_orphaned(finding: Finding, view: View) -> bool:
+    """Return whether an anomaly belongs to a workflow step that no longer exists.
+
+    Deleting a job deletes its own anomalies, but not those of its steps.
+    """
+    return is_step(finding.job_id) and view.job(finding.job_id) is None
+
+
+def resolve_orphaned(view: View) -> list[Finding]:
+    """Return the open anomalies of deleted steps as resolved, so that they expire."""
+    return [
+        replace(finding, state=FindingState.RESOLVED, by="analyst", note="the step was deleted")
+        for finding in view.findings()
+        if finding.state is not FindingState.RESOLVED and is_orphaned(finding, view)
+    ]
 
 
 def select_reported(detected: Sequence[Finding], view: View) -> list[Finding]:

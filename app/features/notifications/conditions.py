@@ -81,8 +81,9 @@ def ongoing_alerts(
                 yield from open_alerts(view, now, kind, f":{rule.key}:")
     is_wanted = any(AlertKind.FINDING in rule.spec.on for rule in rules)
     for finding in view.findings() if is_wanted else ():
-        is_imported = finding.job_name and not is_step(finding.job_id)
-        if finding.state is FindingState.OPEN and not is_imported:
+        # The anomalies of imported jobs and of workflow steps store the name of their job.
+        has_job = not finding.job_name or (is_step(finding.job_id) and view.job(finding.job_id))
+        if finding.state is FindingState.OPEN and has_job:
             kind, job = AlertKind.FINDING, view.job(finding.job_id)
             title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
             key, first_us = f"finding:{finding.id}", finding.first_us

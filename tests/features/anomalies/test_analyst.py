@@ -56,7 +56,7 @@ async def test_jobs_are_sent_only_after_they_change(tmp_path: Path) -> None:
         has_jobs.append(sent.jobs is not None)
         yield []
 
-    store = Mock(view=Mock(jobs=Mock(return_value=())))
+    store = Mock(view=Mock(jobs=Mock(return_value=()), findings=list))
     monitor = AnomalyMonitor("n1", store, SystemClock(), export_dir=tmp_path, interval_us=1)
     for job_changes in (0, 0, 1, 1):
         store.view.job_changes = job_changes

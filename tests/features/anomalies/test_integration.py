@@ -139,3 +139,8 @@ def test_a_failing_workflow_step_gets_an_anomaly(
         [anomaly] = of_step()
         assert (anomaly["type"], anomaly["imported"]) == ("failures", False)
         assert node.request("GET", f"/api/v1/findings/{anomaly['id']}/runs")["total"] >= 20
+
+        node.request("DELETE", "/api/v1/jobs/default/etl")
+        assert list_anomalies(node) == []
+        path = f"/api/v1/findings/{anomaly['id']}"
+        wait_for(lambda: node.request("GET", path)["state"] == "resolved", what="it is resolved")
