@@ -59,14 +59,14 @@ def compare(runs: Runs, chosen: NDArray[np.bool_], others: NDArray[np.bool_]) ->
     """Compare two groups of runs, with a rank-sum test and Fisher's exact test."""
     succeeded = runs.succeeded
     took, other_took = (runs.duration_ms[mask & succeeded] for mask in (chosen, others))
-    count, other_count = (np.count_nonzero(mask) for mask in (chosen, others))
-    failed, other_failed = (np.count_nonzero(runs.failed & mask) for mask in (chosen, others))
+    count, other_count = (int(np.count_nonzero(mask)) for mask in (chosen, others))
+    failed, other_failed = (int((runs.failed & mask).sum()) for mask in (chosen, others))
     base = float(np.median(other_took)) if len(took) and len(other_took) else 0.0
     slower = float(np.median(took)) / base if base > 0 else math.nan
-    failing = float(failed / max(1, count) - other_failed / max(1, other_count))
+    failing = failed / max(1, count) - other_failed / max(1, other_count)
     is_slow = slower >= MIN_SLOWDOWN and min(len(took), len(other_took)) >= MIN_RUNS
     is_failing = failing >= MIN_FAILURE_RATE_INCREASE and failed >= MIN_FAILURES
-    counts = int(failed), int(count), int(other_failed), int(other_count)
+    counts = failed, count, other_failed, other_count
     return Comparison(
         slower=slower,
         failing=failing,

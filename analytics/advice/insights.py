@@ -30,6 +30,8 @@ def hour_insights(runs: Runs, slots: Sequence[Slot]) -> list[str]:
     A current difference is reported with the day it began, and a past difference with the day it
     ended.
     """
+    if len(slots) == 1:
+        return [f"Only {slots[0].hour:02}:00 has enough runs, so hours cannot be compared."]
     hours = hours_of_day(runs)
     late = runs.at_us > runs.at_us.max(initial=0) - _RECENT_DAYS * DAY_US
     good, bad, over = [], [], []

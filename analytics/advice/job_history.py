@@ -95,7 +95,7 @@ class JobHistory:
     def times_s(self) -> NDArray[np.int64]:
         """The local time of each scheduled run, in seconds after midnight."""
         zone, seconds = find_zone(self.runs.timezone), self.runs.at_us // SECOND_US
-        return (seconds + np.array([zone.offset_at(at) for at in seconds.tolist()])) % DAY_S
+        return np.array([(at + zone.offset_at(at)) % DAY_S for at in seconds.tolist()])
 
     @cached_property
     def schedule_times_s(self) -> list[int]:

@@ -82,7 +82,7 @@ def _choose_policy(runs: Runs, policy: RetryPolicy, least: int) -> tuple[RetryPo
         return None, "failed runs are not retried, so there is no data on second attempts"
     tried = cures[0].attempted
     if tried < least:
-        return None, f"only {tried} runs reached a second attempt; {least} are needed"
+        return None, f"{least} retried runs are needed, and there are {tried}"
     useless = [cure.attempt for cure in cures if _rarely_recovers(cures, cure.attempt, least)]
     if useless and useless[0] <= most:
         useful_attempts = useless[0] - 1

@@ -22,7 +22,7 @@ from engine.timing.shift import moved
 
 HOUR_S: Final = 3_600
 FEW_HOURS: Final = 6
-"""A job with more hours than this may just have more work to do in its slow ones."""
+"""A job with more runs a day may just have more work at some hours, so only failures count."""
 REMAINING_OVERLAP_MAX: Final = 0.25
 """The fraction of its overlap with another job that a move may leave."""
 _PROVEN_CHANCE_MAX: Final = 0.001
@@ -112,9 +112,10 @@ def _can_be_avoided(suspect: Suspect) -> bool:
         return False
     if history.job.is_balanced and (suspect.neighbour or history).job.is_balanced:
         return False  # the balancer spreads these jobs out within their windows
-    is_only_slow = suspect.cause is not Cause.NEIGHBOUR and suspect.comparison.failing_chance >= 1
-    if is_only_slow and len(history.schedule_times_s) > FEW_HOURS:
-        return False
+    if suspect.cause is Cause.HOUR and len(history.schedule_times_s) > FEW_HOURS:
+        comparison = suspect.comparison
+        if not comparison.is_worse or comparison.failing_chance >= 1:
+            return False
     for witness, compared, chosen in suspect.evidence.selections[:1]:
         others = compared & ~chosen
         if others.any() and not compare(witness.runs, latest(chosen), latest(others)).looks_worse:

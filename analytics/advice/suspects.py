@@ -1,12 +1,12 @@
 """Finds what goes with a job's slow or failed runs: an hour, its target, another job or an edit.
 
-Every comparison counts as a test, and only those that survive the control of the false discovery
-rate across all jobs become suspects.
+A p-value is multiplied by the number of the job's comparisons, and must then survive the control of
+the false discovery rate across jobs. Each job counts once there, however much it has to show.
 """
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from enum import IntEnum
@@ -50,7 +50,7 @@ class Cause(IntEnum):
     EDIT = 4
 
 
-@dataclass(frozen=True, kw_only=True)
+@dataclass(frozen=True, kw_only=True, eq=False)
 class Suspect:
     """A possible cause of trouble in the `affected` scheduled runs of a job.
 
@@ -77,7 +77,7 @@ def find_suspects(histories: Sequence[JobHistory]) -> list[Suspect]:
     candidates: list[Suspect] = []
     hours_by_target: dict[str, list[Suspect]] = defaultdict(list)
     jobs_by_target: dict[str, list[JobHistory]] = defaultdict(list)
-    tests = 0
+    tests: Counter[JobHistory] = Counter()
     for history in histories:
         if len(history.runs) < MIN_HISTORY:
             continue
@@ -86,23 +86,28 @@ def find_suspects(histories: Sequence[JobHistory]) -> list[Suspect]:
             found = [*hours, *_edits(history)]
             for neighbour in neighbourhood.of(history) if neighbourhood else ():
                 found += _overlap(history, neighbour)
-            tests += len(found)
+            tests[history] += len(found)
             candidates += [suspect for suspect in found if suspect.comparison.chance < 1]
             if target := history.job.target:
                 hours_by_target[target] += hours
                 jobs_by_target[target].append(history)
     for target, jobs in jobs_by_target.items():
         found = [*_target_hours(jobs, hours_by_target[target]), *_failing_target_hours(jobs)]
-        tests += len(found)
+        tests.update(suspect.history for suspect in found)
         candidates += found
-    chances = np.ones(tests)
-    chances[: len(candidates)] = [suspect.comparison.chance for suspect in candidates]
-    rates = scipy.stats.false_discovery_control(chances) if candidates else chances
-    return [
-        suspect
-        for suspect, rate in zip(candidates, rates, strict=False)
-        if rate <= FALSE_DISCOVERY_RATE
-    ]
+    return _discoveries(candidates, +tests)
+
+
+def _discoveries(candidates: Sequence[Suspect], tests: Counter[JobHistory]) -> list[Suspect]:
+    """Return the candidates that survive both corrections, given each job's number of tests."""
+    chances = {each: each.comparison.chance * tests[each.history] for each in candidates}
+    best = dict.fromkeys(tests, 1.0)
+    for suspect, chance in chances.items():
+        best[suspect.history] = min(best[suspect.history], chance)
+    ordered = np.sort([*best.values()])
+    rates = scipy.stats.false_discovery_control(ordered) if candidates else ordered
+    limit = ordered[rates <= FALSE_DISCOVERY_RATE].max(initial=-1.0)
+    return [suspect for suspect, chance in chances.items() if chance <= limit]
 
 
 def _suspect(

@@ -60,7 +60,7 @@ def _summary(row: types.RankedRecommendation) -> None:
         st.markdown(f"Predicted: **{describe_gain(row['gain'])}**.")
     if schedule := row["schedule"]:
         basis = (
-            "The job has not run at that time yet, so try it first."
+            "Past runs cannot confirm this time, so try it first."
             if schedule["needs_trial"]
             else f"Verified on the latest {counted(schedule['tested_runs'], 'run')} at both times."
         )

@@ -95,9 +95,10 @@ def _job_advice(console: Console, ref: str) -> None:
         recommendation_card(console, row, has_details=False)
     if not advice["enough"]:
         empty_state("Not enough data", plain(advice["why"]), key="no_data")
-    left, right = st.columns([2, 1])
+    has_charts = len(advice["optimal_time_slots"]) > 1 or advice["suggested_schedule"]
+    left, right = st.columns([2, 1]) if has_charts else (st.empty(), st.container())
     with left:
-        if advice["optimal_time_slots"]:
+        if len(advice["optimal_time_slots"]) > 1:
             _slots(advice)
         if advice["suggested_schedule"]:
             _what_if(
@@ -153,7 +154,8 @@ def _schedule(console: Console, job: types.Job, advice: types.Recommendations) -
 
 
 def _insights(advice: types.Recommendations) -> None:
-    caption = f"confidence {advice['confidence']:.2f} · {advice['runs']} runs"
+    confidence = f"confidence {advice['confidence']:.2f} · " if advice["confidence"] else ""
+    caption = f"{confidence}{advice['runs']} runs"
     with card("Insights", caption, key="insights"):
         for text in advice["insights"]:
             st.markdown(f"* {plain(text)}")

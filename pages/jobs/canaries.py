@@ -31,28 +31,35 @@ def canary_card(console: Console, job: types.Job) -> None:
             raise
         st.rerun()  # the rollout ended while the page was open
     new, before = canary["new"], canary["before"]
-    title = f"Version {new['version']} handles {canary['percent']} % of the runs"
-    progress, key = _describe_progress(canary, console.zone_of(job)), "canary"
-    labels: dict[str, list[object]] = {"version": [before["version"], new["version"]]}
-    if trial := canary["trial"]:
+    zone, trial = console.zone_of(job), canary["trial"]
+    if trial:
         title, key = f"{plain(job['name'])} tries another time", f"trial_{job['id']}"
-        progress = f"since {clock(canary['started_at'], console.zone_of(job))}"
-        labels = {"schedule": [trial["old_schedule"], trial["new_schedule"]]}
+        progress = f"since {clock(canary['started_at'], zone)}"
+    else:
+        title, key = f"Version {new['version']} handles {canary['percent']} % of the runs", "canary"
+        progress = _describe_progress(canary, zone)
     with card(title, progress, key=key):
-        sides = pd.DataFrame(
-            labels
-            | {
-                "runs": [side["runs"] for side in (before, new)],
-                "failed": [side["failed"] for side in (before, new)],
-                "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
-                "usual duration": [_interval(side["median_ms"], 1, "ms") for side in (before, new)],
-            }
-        )
-        alt_text = f"The runs of versions {before['version']} and {new['version']}"
-        st.dataframe(sides, hide_index=True, key=f"{key}_sides", alt=alt_text)
+        if trial:
+            st.markdown(f"`{trial['old_schedule']}` → `{trial['new_schedule']}`")
+        else:
+            _versions_table(before, new)
         st.markdown(plain(canary["words"]))
         if console.may("job:update", job["namespace"]):
             _action_buttons(console, job["id"], canary, key)
+
+
+def _versions_table(before: types.CanarySide, new: types.CanarySide) -> None:
+    sides = pd.DataFrame(
+        {
+            "version": [side["version"] for side in (before, new)],
+            "runs": [side["runs"] for side in (before, new)],
+            "failed": [side["failed"] for side in (before, new)],
+            "success": [_interval(side["success_rate"], 100, "%") for side in (before, new)],
+            "usual duration": [_interval(side["median_ms"], 1, "ms") for side in (before, new)],
+        }
+    )
+    alt_text = f"The runs of versions {before['version']} and {new['version']}"
+    st.dataframe(sides, hide_index=True, key="canary_sides", alt=alt_text)
 
 
 def _describe_progress(canary: types.Canary, zone: str) -> str:

@@ -46,7 +46,7 @@ from tests.bench.plugin_examples import plugin_examples
 from tests.bench.plugins import plugins
 from tests.bench.questions import questions
 from tests.bench.reads import reads
-from tests.bench.recommendations import recommendations
+from tests.bench.recommendations import recommendations, recommendations_at_scale
 from tests.bench.replay import replay
 from tests.bench.scale import scale
 from tests.bench.search import search
@@ -82,6 +82,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "anomalies-tuning": lambda _quick: anomalies(held_out=False),
     "recommendations": lambda _quick: recommendations(held_out=True),
     "recommendations-tuning": lambda _quick: recommendations(held_out=False),
+    "recommendations-scale": lambda quick: recommendations_at_scale(500 if quick else 10_000),
     "import": lambda quick: history_import(20_000 if quick else 1_000_000),
     "baselines": lambda _quick: baselines(),
     "capacity": lambda _quick: capacity(),
@@ -150,6 +151,7 @@ SLOW = {
     "plugin-examples",
     "policies",
     "recommendations",
+    "recommendations-scale",
     "recommendations-tuning",
     "replay",
     "scale",

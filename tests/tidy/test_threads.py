@@ -17,6 +17,7 @@ UNSUPERVISED = {
     "engine/core/supervisor.py": "creates the supervised threads",
     "engine/raft/pysync/resolver.py": "resolves one host name",
     "app/features/chaos/resource_load.py": "waits for one child process",
+    "app/features/advice/analysis.py": "waits for one child process, and passes on its error",
     "app/features/plugins/hooks.py": "runs a list of callbacks once",
     "engine/core/system/limits.py": "runs in a child process",
     "engine/dispatch/protocol_loader.py": "imports one protocol",

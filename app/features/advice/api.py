@@ -217,7 +217,7 @@ def _document(services: Services, job: Job) -> Recommendations:
     )
     why, is_enough = _explain_schedule(services, job, advice, runs), len(runs) >= MIN_HISTORY
     insights = hour_insights(runs, slots) if is_enough else [f"{why[0].upper()}{why[1:]}."]
-    stands_out = is_enough and insights != [NO_HOUR_STANDS_OUT]
+    stands_out = is_enough and len(slots) > 1 and insights != [NO_HOUR_STANDS_OUT]
     confidence = agreement_on_best(runs, slots[0].hour) if stands_out and not test else 0.0
     insights += weekend_insights(runs)
     if retry:
