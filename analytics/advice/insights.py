@@ -37,7 +37,8 @@ def hour_insights(runs: Runs, slots: Sequence[Slot]) -> list[str]:
     good, bad, over = [], [], []
     for slot in slots:
         in_hour = hours == slot.hour
-        has_both = min((in_hour & late).sum(), (in_hour & ~late).sum()) >= LEAST
+        parts = in_hour & late, in_hour & ~late, ~in_hour & late
+        has_both = min(part.sum() for part in parts) >= LEAST
         of_late = late if has_both else np.ones(len(runs), dtype=np.bool_)
         if compare(runs, ~in_hour & of_late, in_hour & of_late).is_worse:
             good.append(_describe_hour("is better", slot, runs, in_hour, of_late))

@@ -20,6 +20,7 @@ from engine.timing.shift import times_of_day
 from engine.timing.zones import find_zone
 
 DAY_S: Final = 86_400
+_RECENT_RUNS: Final = 100
 _IMPORT_TOLERANCE_S: Final = 1_800
 """An imported run's fire time is often its start, which may be this much late."""
 
@@ -113,6 +114,12 @@ class JobHistory:
         """The median duration of the successful scheduled runs."""
         took_ms = self.runs.duration_ms[self.runs.succeeded]
         return int(1000 * np.median(took_ms)) if len(took_ms) else MINUTE_US
+
+    @property
+    def slow_us(self) -> int:
+        """The duration that nine in ten of the latest successful runs stay within."""
+        took_ms = self.runs.duration_ms[self.runs.succeeded][-_RECENT_RUNS:]
+        return int(1000 * np.quantile(took_ms, 0.9)) if len(took_ms) else 0
 
     def ran_at(self, times_s: list[int]) -> Mask:
         """Return a mask of the scheduled runs that were due at some ascending times of day."""

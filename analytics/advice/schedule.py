@@ -157,7 +157,7 @@ def _hours_to_move(suspect: Suspect) -> set[int]:
 
 
 def _shifts(suspect: Suspect, times: list[int]) -> set[int]:
-    """Return the shifts in seconds to consider. Each leaves a run time to end before the next."""
+    """Return the shifts in seconds to consider."""
     history = suspect.history
     gap_s = history.gap_s
     if gap_s <= HOUR_S and suspect.cause is not Cause.NEIGHBOUR:
@@ -167,9 +167,7 @@ def _shifts(suspect: Suspect, times: list[int]) -> set[int]:
     if len(times) == 1:  # also the times at which the job used to run
         minutes, counts = np.unique(history.times_s // 60 * 60, return_counts=True)
         shifts |= set((minutes[counts >= MIN_RUNS] - times[0]).tolist())
-    moves_all = len(times) == len(history.schedule_times_s)
-    room_s = gap_s - (1 if moves_all else history.usual_us // SECOND_US + 1)
-    return {shift for shift in shifts if step_s <= abs(shift) <= room_s}
+    return {shift for shift in shifts if step_s <= abs(shift) < gap_s}
 
 
 def _still_overlaps(suspect: Suspect, current: Mask, shift_s: int) -> bool:

@@ -196,7 +196,7 @@ def _factors(suspect: Suspect, neighbour: JobHistory) -> list[np.ndarray]:
     at_us = history.runs.at_us[compared]
     hours = hours_of_week(at_us, history.runs.timezone)
     if history.job.target and history.job.target == neighbour.job.target:
-        return [np.zeros(len(at_us), dtype=np.int64)]
+        return [hours % 24]
     return [hours % 24, hours // 24, np.arange(len(at_us)) // max(_LEVEL_RUNS, len(at_us) // 30)]
 
 

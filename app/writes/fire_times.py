@@ -16,6 +16,7 @@ from engine.core.ids import Instant
 from engine.federation.turns import ASSIGNED_TO
 from engine.model.calendar import Calendar
 from engine.model.jobs.job import AfterLastRun, Job, JobSpec
+from engine.model.jobs.moves import Handover
 from engine.model.targets.heartbeat import period_of
 from engine.model.validation.reader import one_of
 from engine.raft.store import Store
@@ -68,19 +69,18 @@ class FireTimes:
         period_us = period_of(spec, schedule)
         return fire if fire is None or period_us is None else max(fire, now + period_us)
 
-    def handover(self, job: Job, spec: JobSpec) -> tuple[Instant, Instant] | None:
-        """Return a job's pending fire time, and the one of the same period in an edited spec.
+    def handover(self, job: Job, spec: JobSpec) -> Handover | None:
+        """Return how a job moves to an edited spec, or None unless the edit only moves fire times.
 
-        Returns None unless the edit only moves fire times, and the cluster can do that.
+        Regions share a job's schedule but not its past, so their jobs are edited as usual.
         """
         from engine.timing.moves import find_move  # few edits get here
 
         view, now = self._store.view, self._store.now_us()
-        pending, found = view.next_us(job.id), find_move(job.spec.timing, spec.timing, job.id, now)
-        if pending is None or found is None or spec.region_config or view.level() < 5:
+        if spec.region_config or view.level() < 5:
             return None
-        move = view.move_between(job.spec, spec, job.id, found.is_later)
-        return pending, move.handover(pending, move.new, now)
+        is_move = find_move(job.spec.timing, spec.timing, job.id, now) is not None
+        return view.handover(job.id, spec, now) if is_move else None
 
     def overdue(self, spec: JobSpec) -> Instant | None:
         """Return the past time of a new one-time job if it should still run, or else warn.

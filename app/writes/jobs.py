@@ -205,7 +205,7 @@ class Jobs:
                 ping_key=self._ping_key(spec, present.spec, shared),
                 review=review,
             )
-            return self._as_move(command, present) if is_move and enabled else command
+            return self._as_move(command, present) if is_move else command
 
         if dry_run:
             self._proposer.check(await asyncio.to_thread(edit), actor)
@@ -220,13 +220,14 @@ class Jobs:
     def _as_move(self, command: UpdateJob, job: Job) -> UpdateJob:
         """Make an edit move the pending fire time. A trial begins with the period after that."""
         handover = self._fires.handover(job, command.spec)
-        if handover is None:
+        if handover is None or command.enabled != job.enabled:
             return command
-        pending_us, next_us = handover
         if (rule := command.canary) and rule.trial:
-            next_us, trial = pending_us, structs.replace(rule.trial, since_us=pending_us)
+            pending_us = handover.pending_us
+            handover = structs.replace(handover, next_us=pending_us, past=job.past)
+            trial = structs.replace(rule.trial, since_us=pending_us or 0)
             command = structs.replace(command, canary=structs.replace(rule, trial=trial))
-        return structs.replace(command, moved_us=pending_us, next_us=next_us, superseded=None)
+        return structs.replace(command, handover=handover, superseded=None)
 
     async def set_enabled(self, ref: str, enabled: bool, *, actor: str, request_id: str) -> Job:
         """Enable or disable a job. A user who enables it also approves its version.

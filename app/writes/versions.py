@@ -9,7 +9,6 @@ from app.writes.jobs import Jobs
 from app.writes.refused import Refused, known_job
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.canary import ADVICE_PREFIX
 from engine.model.jobs.job import Job
 from engine.state.view import View
 
@@ -49,7 +48,6 @@ class Versions:
         config["enabled"] = job.enabled
         # the meaning in versions that predate this field
         config.setdefault("window_start", "fixed")
-        current = self._find(job.id, job.version)
         try:
             changed = await self._jobs.update(
                 job.id,
@@ -59,7 +57,7 @@ class Versions:
                 if_version=job.version,
                 comment=f"rollback to version {version}",
                 said={},
-                is_move=current is not None and current["comment"].startswith(ADVICE_PREFIX),
+                is_move=any(span.schedule == config["schedule"] for span in job.past),
             )
         except InvalidDocument as error:
             message = (

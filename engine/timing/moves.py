@@ -1,24 +1,24 @@
-"""Moves between two schedules that have one fire time each in every period.
+"""Schedules whose fire times move to other times of the same day, for good or in a trial.
 
-A period lasts from one fire time of the earlier schedule to its next. Whichever of the two
-schedules a period uses, it gets exactly one run.
+Each fire time of the old schedule has one counterpart in the new one. Only one of the two fires.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from itertools import pairwise
 from typing import Final
 
-from engine.core.clock import DAY_US
+from engine.core.clock import DAY_US, SECOND_US
 from engine.core.ids import Instant
 from engine.timing.cron import BETWEEN_MAX
 from engine.timing.local_days import day_at, first_instant_showing
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.schedule import Schedule
-from engine.timing.zones import find_zone
+from engine.timing.zones import Zone, find_zone
 
-CHECKED_PERIODS: Final = 100
+CHECKED_FIRES: Final = 100
 _CHECKED_US: Final = 800 * DAY_US
 
 
@@ -28,38 +28,26 @@ class Move:
 
     old: Schedule
     new: Schedule
+    zone: Zone
     is_later: bool
 
-    @property
-    def early(self) -> Schedule:
-        """The schedule whose fire times begin the periods."""
-        return self.old if self.is_later else self.new
+    def counterpart(self, fire: Instant) -> Instant | None:
+        """Return the new time of an old fire time, or None if it has none, as on a closed day."""
+        if self.is_later:
+            moved, limit = self.new.next_after(fire - 1), self.old.next_after(fire)
+        else:
+            moved, limit = self.new.last_before(fire + 1), self.old.last_before(fire)
+        if moved is None or day_at(self.zone, moved) != day_at(self.zone, fire):
+            return None
+        return moved if limit is None or abs(moved - fire) < abs(limit - fire) else None
 
     def pairs(self, after: Instant) -> list[tuple[Instant, Instant]] | None:
-        """Return the old and new fire times of the coming periods, or None if one lacks either."""
-        start = self.early.next_after(after)
-        if start is None:
+        """Return the coming old fire times with their new ones, or None unless they pair up."""
+        old = self.old.between(after, after + _CHECKED_US, CHECKED_FIRES)
+        pairs = [(fire, new) for fire in old if (new := self.counterpart(fire)) is not None]
+        if not pairs or len(pairs) < len(old):
             return None
-        old, new = (
-            schedule.between(start - 1, start + _CHECKED_US, CHECKED_PERIODS)
-            for schedule in (self.old, self.new)
-        )
-        early, late = (old, new) if self.is_later else (new, old)
-        is_paired = (
-            len(early) - len(late) in (0, 1)  # the last period may end after the checked time
-            and all(first <= second for first, second in zip(early, late, strict=False))
-            and all(second < first for second, first in zip(late, early[1:], strict=False))
-        )
-        return list(zip(old, new, strict=False)) if is_paired else None
-
-    def handover(self, pending: Instant, to: Schedule, now: Instant) -> Instant:
-        """Return the fire time that replaces a pending one when the schedule `to` takes over.
-
-        If the period's earlier time has already passed, its run keeps the pending time.
-        """
-        start = self.early.last_before(pending + 1)
-        fire = None if start is None else to.next_after(start - 1)
-        return fire if fire is not None and (fire >= pending or fire > now) else pending
+        return pairs if self.new.count(pairs[0][1] - 1, pairs[-1][1]) == len(pairs) else None
 
 
 def find_move(old: Timing, new: Timing, key: str, now: Instant) -> Move | None:
@@ -72,39 +60,56 @@ def find_move(old: Timing, new: Timing, key: str, now: Instant) -> Move | None:
     """
     if old == new or old._replace(text=new.text) != new:
         return None
-    zone = find_zone(old.timezone)
-    midnight = first_instant_showing(zone, day_at(zone, now) * DAY_US)
-    for is_later in (True, False):
-        move = Move(schedule_of(old, key), schedule_of(new, key), is_later)
-        pairs = move.pairs(midnight - 1)
-        if pairs and all(day_at(zone, before) == day_at(zone, after) for before, after in pairs):
-            return move
-    return None
+    zone, before, after = find_zone(old.timezone), schedule_of(old, key), schedule_of(new, key)
+    table = zone.grow((now + _CHECKED_US) // SECOND_US)
+    clock_changes = (int(start) * SECOND_US for start in table.starts[1:])
+    for at in (now, *(at for at in clock_changes if now < at < now + _CHECKED_US)):
+        days = _day_start(zone, at, -1) - 1, _day_start(zone, at, 2) - 1
+        if before.count(*days) != after.count(*days):
+            return None
+    moves = (Move(before, after, zone, is_later) for is_later in (True, False))
+    return next((move for move in moves if move.pairs(_day_start(zone, now) - 1)), None)
+
+
+def switch_time(old: Schedule, new: Schedule, zone: Zone, decided: Instant) -> Instant:
+    """Return until when a schedule applies, so that no run is repeated or lost when it is moved.
+
+    Its fire times up to `decided` are settled. The next one moves, unless its new time has passed.
+    """
+    fire = old.next_after(decided)
+    if fire is None:
+        return decided
+    start = _day_start(zone, fire) - 1
+    moved = new.between(start, _day_start(zone, fire, 1) - 1, old.count(start, fire))
+    return min(fire, moved[-1]) - 1 if moved and moved[-1] > decided else fire
+
+
+def _day_start(zone: Zone, instant: Instant, days_later: int = 0) -> Instant:
+    return first_instant_showing(zone, (day_at(zone, instant) + days_later) * DAY_US)
 
 
 @dataclass(frozen=True, slots=True)
 class AlternatingSchedule:
-    """A schedule that has a move's new fire time in some periods, and the old one in the others.
-
-    `uses_new` takes the start of a period.
-    """
+    """A move's old schedule, with the new time for each fire time that `is_moved` selects."""
 
     move: Move
-    uses_new: Callable[[Instant], bool]
+    is_moved: Callable[[Instant], bool]
 
     def next_after(self, instant: Instant) -> Instant | None:
         """Return the first fire time strictly after `instant`, or None if there is none."""
-        if (fire := self._rest_of_period(instant)) is not None:
-            return fire
-        start = self.move.early.next_after(instant)
-        return None if start is None else self._fire_time(start)
+        old = self.move.old
+        fire = old.last_before(instant + 1) or old.next_after(instant)
+        while fire is not None and self._time_of(fire) <= instant:
+            fire = old.next_after(fire)
+        return None if fire is None else self._time_of(fire)
 
     def last_before(self, instant: Instant) -> Instant | None:
         """Return the last fire time strictly before `instant`, or None if there is none."""
-        start = self.move.early.last_before(instant)
-        if start is not None and self._fire_time(start) >= instant:
-            start = self.move.early.last_before(start)
-        return None if start is None else self._fire_time(start)
+        old = self.move.old
+        fire = old.next_after(instant - 1) or old.last_before(instant)
+        while fire is not None and self._time_of(fire) >= instant:
+            fire = old.last_before(fire)
+        return None if fire is None else self._time_of(fire)
 
     def between(self, start: Instant, end: Instant, limit: int = BETWEEN_MAX) -> list[Instant]:
         """Return the earliest `limit` fire times t with start < t <= end, ascending."""
@@ -117,15 +122,54 @@ class AlternatingSchedule:
 
     def count(self, start: Instant, end: Instant) -> int:
         """Return the number of fire times t with start < t <= end."""
-        gained, lost = (self._rest_of_period(instant) is not None for instant in (start, end))
-        return self.move.early.count(start, end) + gained - lost if start < end else 0
+        if start >= end:
+            return 0
+        return self.move.old.count(start, end) + self._lead(end) - self._lead(start)
 
-    def _rest_of_period(self, instant: Instant) -> Instant | None:
-        """Return the fire time of the period that contains an instant, if it is still to come."""
-        start = self.move.early.last_before(instant + 1)
-        return fire if start is not None and (fire := self._fire_time(start)) > instant else None
+    def _lead(self, instant: Instant) -> int:
+        """Return by how many fire times this schedule is ahead of the old one: 1, 0 or -1."""
+        last, following = self.move.old.last_before(instant + 1), self.move.old.next_after(instant)
+        is_ahead = following is not None and self._time_of(following) <= instant
+        return is_ahead - (last is not None and self._time_of(last) > instant)
 
-    def _fire_time(self, start: Instant) -> Instant:
-        schedule = self.move.new if self.uses_new(start) else self.move.old
-        fire, following = schedule.next_after(start - 1), self.move.early.next_after(start)
-        return start if fire is None or (following is not None and fire >= following) else fire
+    def _time_of(self, fire: Instant) -> Instant:
+        return (self.move.counterpart(fire) if self.is_moved(fire) else None) or fire
+
+
+@dataclass(frozen=True, slots=True)
+class SplicedSchedule:
+    """The fire times of `past` up to `until`, followed by those of `present`."""
+
+    past: Schedule
+    until: Instant
+    present: Schedule
+
+    def next_after(self, instant: Instant) -> Instant | None:
+        """Return the first fire time strictly after `instant`, or None if there is none."""
+        fire = self.past.next_after(instant) if instant < self.until else None
+        if fire is not None and fire <= self.until:
+            return fire
+        return self.present.next_after(max(instant, self.until))
+
+    def last_before(self, instant: Instant) -> Instant | None:
+        """Return the last fire time strictly before `instant`, or None if there is none."""
+        fire = self.present.last_before(instant)
+        if fire is not None and fire > self.until:
+            return fire
+        return self.past.last_before(min(instant, self.until + 1))
+
+    def between(self, start: Instant, end: Instant, limit: int = BETWEEN_MAX) -> list[Instant]:
+        """Return the earliest `limit` fire times t with start < t <= end, ascending."""
+        fires: list[Instant] = []
+        for schedule, low, high in self._parts(start, end):
+            fires += schedule.between(low, high, limit - len(fires))
+        return fires
+
+    def count(self, start: Instant, end: Instant) -> int:
+        """Return the number of fire times t with start < t <= end."""
+        return sum(schedule.count(low, high) for schedule, low, high in self._parts(start, end))
+
+    def _parts(self, start: Instant, end: Instant) -> list[tuple[Schedule, Instant, Instant]]:
+        bounds = pairwise((start, min(max(start, self.until), end), end))
+        parts = zip((self.past, self.present), bounds, strict=True)
+        return [(schedule, low, high) for schedule, (low, high) in parts if low < high]

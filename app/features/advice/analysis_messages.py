@@ -36,5 +36,5 @@ class JobResult(msgspec.Struct, kw_only=True):
     job_id: JobId
     documents: list[dict[str, Any]]
     moves: list[MoveOption]
-    usual_us: int
+    slow_us: int
     retry_reason: str

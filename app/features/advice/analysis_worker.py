@@ -46,7 +46,7 @@ def analyze(folder: Path, request: AnalysisRequest) -> Iterator[JobResult]:
                 for recommendation in found
                 for move in recommendation.moves
             ],
-            usual_us=history.usual_us,
+            slow_us=history.slow_us,
             retry_reason=advise_retries(history)[0].reason,
         )
 

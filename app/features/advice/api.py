@@ -51,6 +51,7 @@ from app.features.advice.schemas import (
     Recommendations,
     WhatIf,
 )
+from app.features.advice.writes import AdviceWrites
 from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
@@ -61,7 +62,6 @@ from engine.history.queries.job_patterns import hourly_starts
 from engine.model.jobs.canary import ADVICE_PREFIX
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
-from engine.state.messages.jobs import DismissRecommendation
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.shift import hours_of
 
@@ -101,6 +101,9 @@ async def preview_recommendations(request: Request, ref: str) -> Reply[WhatIf]:
     today, after = job.spec.timing, _suggested_timing(job, advice)
     until = services.clock.now_us() // DAY_US * DAY_US
     comparison = await run_in_threadpool(what_if, runs, today, after or today, job.id, until)
+    suggested, row = _outlook(after, comparison.after) if after else None, advice.find("schedule")
+    if suggested and row and row["schedule"] and row["schedule"]["needs_trial"]:
+        suggested["failing"] = suggested["turnaround_ms"] = None
     return fetched(
         request,
         {
@@ -109,7 +112,7 @@ async def preview_recommendations(request: Request, ref: str) -> Reply[WhatIf]:
             "until": rfc3339(comparison.until_us),
             "why": _explain_schedule(services, job, advice, runs),
             "today": _outlook(today, comparison.today),
-            "suggested": _outlook(after, comparison.after) if after else None,
+            "suggested": suggested,
             "gone": [rfc3339(fire) for fire in comparison.removed],
             "added": [rfc3339(fire) for fire in comparison.added],
         },
@@ -154,7 +157,8 @@ async def apply_recommendations(
         reasons = {"retry": _explain_retries(advice), "timeout": "the timeout fits the job's runs"}
         reason = reasons.get(part) or _explain_schedule(services, job, advice, runs)
         raise Refusal("CONFLICT", f"there is no recommendation to apply: {reason}")
-    texts = [*map(_describe, rows), note]
+    # The evidence for a schedule may name jobs that the readers of this one must not see.
+    texts = [*(row["title"] if row["schedule"] else _describe(row) for row in rows), note]
     changed = await services.gate.jobs.update(
         job.id,
         job_document(job) | {name: value for row in rows for name, value in row["change"].items()},
@@ -190,10 +194,13 @@ async def dismiss_recommendation(
     row = next((row for row in advice.recommendations if row["part"] == part), None)
     if row is None:
         raise Refusal("CONFLICT", f"{job.name} has no {part} recommendation")
-    command = DismissRecommendation(
-        id=job.id, key=dismissal_key(job, part, row["title"]), is_dismissed=not undo
+    await services.gate.writer(AdviceWrites).dismiss(
+        job.id,
+        dismissal_key(job, part, row["title"]),
+        is_dismissed=not undo,
+        actor=actor_of(request),
+        request_id=key,
     )
-    await services.gate.proposer.propose(command, actor_of(request), key)
     row["dismissed"] = not undo
     return answer(row)
 
@@ -274,7 +281,7 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
         STILL_RUNNING: not advice.is_analyzed,
         "a canary or trial is in progress": services.view.canary(job.id),
         "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
-        "its dependencies, calendar or deadlines rule out every time that might be better": (
+        "its duration, dependencies, calendar or deadlines rule out every better time": (
             advice.result and advice.result.moves
         ),
         "the schedule has no times of day that could be moved": hours_of(job.spec.timing) is None,

@@ -84,7 +84,7 @@ def allowed_moves(services: Services, job: Job, result: JobResult) -> Iterator[M
     view, now_us = services.context.view, services.clock.now_us()
     for move in result.moves:
         spec = structs.replace(job.spec, schedule=move.schedule)
-        if not move_obstacle(view, job, spec, result.usual_us, now_us):
+        if not move_obstacle(view, job, spec, result.slow_us, now_us):
             yield move
 
 

@@ -15,15 +15,16 @@ from app.api.routing import ApiRouter, needs
 from app.features.advice.outcomes import TRIAL_PREFIX, version_comment
 from app.features.advice.ranking import advice_for, allowed_moves, repository_of
 from app.features.advice.schemas import TRIAL_RUNS, TRIAL_RUNS_MAX, TRIAL_RUNS_MIN, TrialRequest
-from app.features.canaries.trials import move_obstacle
+from app.features.canaries.trials import move_obstacle, start_delay_us
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.canary import CanaryRule, TimeTrial
+from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
+from engine.model.jobs.moves import TimeTrial
 from engine.model.kinds.rule import is_within, span_of
 from engine.model.validation.reader import Reader
 from engine.timing.interval import shortest_interval
@@ -65,7 +66,7 @@ async def start_trial(
     if services.gate.proposer.earlier_result(key) is not None:
         return answer(job_model(services, job), 201)
     schedule, move, comment = await run_in_threadpool(_plan, services, job, schedule, hours)
-    trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.early) or DAY_US)
+    trial = TimeTrial(is_later=move.is_later, period_us=shortest_interval(move.old) or DAY_US)
     changed = await services.gate.jobs.update(
         job.id,
         job_document(job) | {"schedule": schedule},
@@ -95,16 +96,16 @@ def _plan(services: Services, job: Job, schedule: str, hours: str) -> tuple[str,
     zone = find_zone(job.spec.timezone)
     for text in [schedule] if schedule else titles:
         spec = structs.replace(job.spec, schedule=text)
-        usual_us = result.usual_us if result else 0
-        if obstacle := move_obstacle(services.context.view, job, spec, usual_us, now_us):
+        slow_us = result.slow_us if result else 0
+        if obstacle := move_obstacle(services.context.view, job, spec, slow_us, now_us):
             raise Refusal("CONFLICT", f"{job.name} cannot try {text}: {obstacle}")
         move = find_move(job.spec.timing, spec.timing, job.id, now_us)
         assert move is not None
-        times = [new for old, new in move.pairs(now_us) or () if new != old]
+        moved = [new for old, new in move.pairs(now_us) or () if new != old]
+        times = [at + delay_us for at in moved for delay_us in (0, start_delay_us(spec))]
         if all(is_within(wall_at(zone, at) // MINUTE_US % (24 * 60), span) for at in times):
-            reason = f"{titles[text]}: {row['reason']}" if row and text in titles else text
             gains = [row["gain"]] if row and text in titles else []
-            return text, move, version_comment(TRIAL_PREFIX, [reason], gains)
+            return text, move, version_comment(TRIAL_PREFIX, [titles.get(text, text)], gains)
     if schedule or titles:
         raise invalid("hours", f"no time to try is within {hours}", "allow other hours")
     raise invalid("schedule", "no other time is recommended for this job", "give a schedule to try")
@@ -117,6 +118,5 @@ def _why_no_trial(services: Services, job: Job) -> str:
         return "it is disabled; enable it first"
     if repository_of(services.context.view, job):
         return "it is managed in Git; change its schedule there"
-    if job.spec.runs_elsewhere or job.spec.region_config:
-        return "this cluster alone does not decide when it runs"
-    return "its inputs belong to its schedule's expressions" if job.spec.schedule_inputs else ""
+    is_shared = job.spec.runs_elsewhere or job.spec.region_config
+    return "this cluster alone does not decide when it runs" if is_shared else ""

@@ -31,8 +31,10 @@ def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Ca
     }
     with history.cursor() as db:
         runs = db.sql(sql("canary_runs"), params=parameters).to_arrow_table()
-    if (move := view.trial_move(job_id)) is None or not len(runs):
+    job, trial = view.job(job_id), canary.rule.trial
+    if job is None or trial is None or not len(runs):
         return runs
+    move = view.move_to(view.requested_version(job), job.spec.schedule, is_later=trial.is_later)
     times = runs["at_us"].to_pylist()
     is_old, is_new = (
         [schedule.next_after(at_us - 1) == at_us for at_us in times]

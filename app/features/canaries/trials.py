@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import pairwise
 from statistics import median
 from typing import TYPE_CHECKING
 
 from app.features.notifications.rules import deadlines, rules_of
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec, WindowStart
 from engine.state.view import View
 from engine.timing.moves import find_move
 
@@ -23,24 +24,37 @@ def move_obstacle(view: View, job: Job, new: JobSpec, duration_us: int, now_us: 
         view: the whole state, because other teams' jobs and rules may rely on the job.
         job: the job with its old schedule.
         new: the spec with the new schedule.
-        duration_us: how long a run is expected to take.
+        duration_us: how long a slow run is expected to take.
         now_us: the current time.
     """
     found = find_move(job.spec.timing, new.timing, job.id, now_us)
     if found is None:
-        return "each run must move to another time of the same day, without passing the next run"
-    pairs = view.move_between(job.spec, new, job.id, found.is_later).pairs(now_us)
+        return (
+            "each run must move to another time of the same day without passing the next run, "
+            "also when the clocks change"
+        )
+    if job.spec.schedule_inputs:
+        return "its inputs belong to its schedule's expressions"
+    pairs = view.move_to(job, new.schedule, is_later=found.is_later).pairs(now_us)
     if pairs is None:
         return f"the calendar {new.calendar} allows only one of the two times on some days"
-    moved = [(old_us, new_us) for old_us, new_us in pairs if old_us != new_us]
-    if not moved:
-        return "both schedules have the same fire times"
-    return next(_conflicts(view, job, moved, duration_us), "")
+    return next(_conflicts(view, job, pairs, duration_us + start_delay_us(new), now_us), "")
+
+
+def start_delay_us(spec: JobSpec) -> int:
+    """Return how long after its fire time a run may start."""
+    return spec.window_us if spec.window_start is WindowStart.DRAWN else 0
 
 
 def _conflicts(
-    view: View, job: Job, moved: list[tuple[Instant, Instant]], duration_us: int
+    view: View, job: Job, pairs: list[tuple[Instant, Instant]], duration_us: int, now_us: Instant
 ) -> Iterator[str]:
+    moved = [(old, new) for old, new in pairs if old != new and new > now_us]
+    if all(old == new for old, new in pairs):
+        yield "both schedules have the same fire times"
+    for pair, following in pairwise(pairs):
+        if min(following) - max(pair) < min(duration_us, following[0] - pair[0]):
+            yield "a run would still be running when the next is due"
     for name in job.spec.depends_on:
         upstream = view.job(name)
         if upstream and any(view.fires(upstream).count(*sorted(pair)) for pair in moved):
@@ -59,8 +73,8 @@ def _conflicts(
                 _, since_us, until_us = deadlines(rule.spec, old)
                 if new < since_us or (new > old and new + duration_us >= until_us):
                     yield f"it would not meet its deadline of {rule.spec.done_by}"
-    if any(view.denial_at(job, new) and not view.denial_at(job, old) for old, new in moved):
-        yield "a policy forbids runs at the new time"
+    if any(view.held_at(job, new) and not view.held_at(job, old) for old, new in moved):
+        yield "a pause or a policy forbids runs at the new time"
 
 
 def trial_obstacle(view: View, job_id: JobId, runs: pa.Table, now_us: Instant) -> str:
@@ -68,6 +82,7 @@ def trial_obstacle(view: View, job_id: JobId, runs: pa.Table, now_us: Instant) -
     job = view.job(job_id)
     if job is None:
         return ""
-    took_ms = [row["took_ms"] for row in runs.to_pylist() if row["is_new"] and row["went_well"]]
-    duration_us = int(1000 * median(took_ms or [0]))
+    good = [row for row in runs.to_pylist() if row["went_well"]]
+    usual_ms = median([row["took_ms"] for row in good] or [0])
+    duration_us = int(1000 * max(usual_ms, 0, *(row["took_ms"] for row in good if row["is_new"])))
     return move_obstacle(view, view.requested_version(job), job.spec, duration_us, now_us)

@@ -17,16 +17,16 @@ def end_command(
     view: View, job_id: JobId, canary: Canary, is_promoted: bool, reason: str, now_us: Instant
 ) -> EndCanary:
     """Return the command that ends a canary. A trial's pending run moves to the remaining time."""
-    move, pending_us, next_us = view.trial_move(job_id), None, None
-    if move and (pending_us := view.next_us(job_id)) is not None:
-        next_us = move.handover(pending_us, move.new if is_promoted else move.old, now_us)
+    handover = None
+    if canary.rule.trial and (job := view.job(job_id)):
+        remaining = job if is_promoted else view.requested_version(job)
+        handover = view.handover(job_id, remaining.spec, now_us)
     return EndCanary(
         job_id=job_id,
         version=canary.version,
         is_promoted=is_promoted,
         reason=reason,
-        moved_us=pending_us,
-        next_us=next_us,
+        handover=handover,
     )
 
 

@@ -7,6 +7,7 @@ from typing import Final
 from engine.core.ids import Instant
 from engine.core.value import Value
 from engine.model.jobs.job import JobSpec
+from engine.model.jobs.moves import TimeTrial, is_in_share
 
 CANARY_FIELDS: Final = frozenset(
     {
@@ -20,23 +21,7 @@ ADVICE_PREFIX: Final = "advice: "
 """The prefix of the comment on a job version that applied a recommendation."""
 KEPT_PREFIX: Final = f"{ADVICE_PREFIX}kept after a trial"
 """The prefix of the comment on the job version that ends a successful trial."""
-_GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
-_WHOLE: Final = 1 << 64
 _PUBLIC_FIELD_NAMES: Final = {"timeout_us": "timeout", "target": "dispatch"}
-
-
-class TimeTrial(Value, frozen=True, kw_only=True):
-    """Makes a canary a trial: its versions differ in their schedule, and take turns by period.
-
-    Attributes:
-        is_later: whether the new schedule's fire times are later than the old ones.
-        period_us: the shortest time between two fire times, by which periods are numbered.
-        since_us: periods that begin up to this time use the old schedule.
-    """
-
-    is_later: bool
-    period_us: int
-    since_us: Instant = 0
 
 
 class CanaryRule(Value, frozen=True, kw_only=True):
@@ -100,13 +85,7 @@ class Canary(Value, frozen=True, kw_only=True):
         >>> [run for run in range(20) if canary.selects_run(run)]
         [0, 5, 10, 13, 18]
         """
-        return run * _GOLDEN_RATIO_STEP % _WHOLE * 100 < self.percent * _WHOLE
-
-    def selects_period(self, start_us: Instant) -> bool:
-        """Return whether a trial's period with this start uses the new schedule."""
-        trial = self.rule.trial
-        assert trial is not None
-        return start_us > trial.since_us and self.selects_run(start_us // trial.period_us)
+        return is_in_share(run, self.percent)
 
 
 def first_unsupported_difference(before: JobSpec, after: JobSpec, rule: CanaryRule) -> str:

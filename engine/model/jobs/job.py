@@ -12,6 +12,7 @@ from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
+from engine.model.jobs.moves import ScheduleSpan
 from engine.model.jobs.region_config import RegionConfig
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy
@@ -445,6 +446,8 @@ class Job(Value, frozen=True, kw_only=True):
     """The user who approved the job's current definition, if any."""
     dismissed: tuple[str, ...] = ()
     """The keys of the recommendations that users dismissed."""
+    past: tuple[ScheduleSpan, ...] = ()
+    """The schedules before the latest trials and moves, until an edit replaces the schedule."""
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

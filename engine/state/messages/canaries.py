@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from engine.core.ids import Instant, JobId
+from engine.core.ids import JobId
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import Document, Job
+from engine.model.jobs.moves import Handover
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.messages import Command, Event
 
@@ -19,7 +20,7 @@ class EndCanary(Command, frozen=True, kw_only=True):
     """End a canary by promoting the new version or by rolling back to the previous one.
 
     Refused if `version` is not the canary's version, because a decision about one version must not
-    apply to another. The end of a trial replaces the pending fire time `moved_us` with `next_us`.
+    apply to another. The end of a trial needs a `handover`.
     """
 
     ABOUT = "job_id"
@@ -30,8 +31,7 @@ class EndCanary(Command, frozen=True, kw_only=True):
     version: int
     is_promoted: bool
     reason: str = ""
-    moved_us: Instant | None = None
-    next_us: Instant | None = None
+    handover: Handover | None = None
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         job = known.job(self.job_id)

@@ -21,6 +21,7 @@ from engine.guard.need import (
 from engine.guard.review import Review, approval_needs
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec
+from engine.model.jobs.moves import Handover
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by
@@ -116,8 +117,7 @@ class UpdateJob(Command, frozen=True, kw_only=True):
         generation: the schedule generation of the same job in other regions. If 0, the edit
             determines the generation itself.
         ping_key: if set, replaces the job's ping key.
-        moved_us: if set, the pending fire time that `next_us` replaces, so that its period still
-            gets one run. The command is refused if another one is pending.
+        handover: if set, the edit moves fire times, and this takes the place of `next_us`.
     """
 
     ABOUT = "id"
@@ -137,11 +137,11 @@ class UpdateJob(Command, frozen=True, kw_only=True):
     generation: int = 0
     ping_key: str = ""
     review: Review | None = None
-    moved_us: Instant | None = None
+    handover: Handover | None = None
 
     def required_level(self) -> tuple[int, str]:
         """Return the log format level that the edited job's fields need."""
-        if self.moved_us is not None or (self.canary and self.canary.trial):
+        if self.handover or (self.canary and self.canary.trial):
             return 5, "trials of another time"
         level = _level_of_write(self, is_shared=bool(self.generation))
         return max(level, (3, "canaries")) if self.canary else level

@@ -84,9 +84,9 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         return lookup
     job, canary = lookup
     is_trial = canary.rule.trial is not None
-    if is_trial and (refusal := reject_stale_move(state, job, command.moved_us)):
+    if is_trial and (refusal := reject_stale_move(state, job, command.handover)):
         return refusal
-    before = state.stable_version(job)
+    before, handover = state.stable_version(job), command.handover if is_trial else None
     yield _ended(job, canary, command)
     if command.is_promoted and not is_trial:
         return Accepted(value=job.version)
@@ -98,11 +98,12 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         updated_at=context.at,
         updated_by=context.actor,
         approved_by=job.approved_by if command.is_promoted else "",
+        past=handover.past if handover else job.past,
     )
     comment = KEPT_PREFIX if command.is_promoted else f"rollback to version {canary.base}"
     yield JobUpdated(
         job=changed,
-        next_us=command.next_us if is_trial else state.next_us.get(job.id),
+        next_us=handover.next_us if handover else state.next_us.get(job.id),
         comment=f"{comment}: {command.reason}" if command.reason else comment,
         former=job if is_version_in_use(state, job) else None,
         before=job,

@@ -9,6 +9,7 @@ from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
 from engine.model.jobs.job import Job
+from engine.model.jobs.moves import Handover
 from engine.model.runs.attempt_trace import interrupted_trace_json
 from engine.model.runs.backfill import Backfill, BackfillState
 from engine.model.runs.execution import (
@@ -79,9 +80,9 @@ def reject_undecided_fire(
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")
 
 
-def reject_stale_move(state: State, job: Job, moved_us: Instant | None) -> Rejected | None:
+def reject_stale_move(state: State, job: Job, handover: Handover | None) -> Rejected | None:
     """Reject a command that moves a fire time other than the job's pending one."""
-    if state.next_us.get(job.id) == moved_us:
+    if handover and state.next_us.get(job.id) == handover.pending_us:
         return None
     message = "a fire time was decided meanwhile"
     return Rejected(code="CONFLICT", message=message, field="superseded", hint="try again")

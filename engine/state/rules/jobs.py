@@ -227,9 +227,11 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         return refusal
     # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
     keeps = same and job.enabled and command.enabled
-    if command.moved_us is not None:
-        if refusal := reject_stale_move(state, job, command.moved_us):
+    past, next_us = job.past if job.spec.timing == command.spec.timing else (), command.next_us
+    if handover := command.handover:
+        if refusal := reject_stale_move(state, job, handover):
             return refusal
+        past, next_us = handover.past, handover.next_us
     elif command.is_exact and not keeps:
         refusal = reject_undecided_fire(state, job, command.superseded, context.at)
         refusal = (
@@ -249,13 +251,14 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         updated_by=context.actor,
         ping_key=ping_key,
         approved_by=job.approved_by if job.spec == command.spec else "",
+        past=past,
     )
     changed = with_review(changed, review, context.actor)
     if not keeps:
         yield from supersede(state, command.superseded)
     if job.enabled and not command.enabled:
         yield from cancel_pending_scheduled_runs(state, job, context)
-    next_us = state.next_us.get(job.id) if keeps else command.next_us
+    next_us = state.next_us.get(job.id) if keeps else next_us
     next_us = next_us if command.enabled else None
     is_kept = command.canary is not None or (context.level >= 3 and is_version_in_use(state, job))
     former = job if is_kept else None

@@ -13,6 +13,7 @@ from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.calendar import Calendar
 from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.moves import Handover, ScheduleSpan
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Obstacle, Reason
@@ -93,37 +94,47 @@ class ScheduleView(RegionView, RunView):
         is_edited = closures is not None
         if closures is None and spec.calendar:
             closures = self._closures_of(spec.calendar)
-        schedule = spec.fires(key, closures)
         state = self._state
-        ran, canary = state.ran.get(key), state.canaries.get(key)
-        if not (ran or canary) or not state.jobs[key].spec.has_same_fire_times(spec):
-            return schedule
-        if canary and (move := self.trial_move(key, closures)):
-            from engine.timing.moves import AlternatingSchedule  # few jobs have a trial
+        job = state.jobs.get(key)
+        timing = job.spec.timing if job and (job.past or key in state.canaries) else None
+        if timing and spec.timing in (timing, timing._replace(starts_us=None)):
+            from engine.state.moved_fires import spliced_fires  # few jobs get here
 
-            schedule = AlternatingSchedule(move, canary.selects_period)
-        # A changed calendar starts a new generation, so `ran` does not apply to it.
-        return excluding_spans(schedule, ran) if ran and not is_edited else schedule
+            schedule = spliced_fires(spec, key, closures, self._spans(key))
+        else:
+            schedule = spec.fires(key, closures)
+        ran = state.ran.get(key)
+        # A changed schedule or calendar starts a new generation, so `ran` does not apply to it.
+        if ran and not is_edited and state.jobs[key].spec.has_same_fire_times(spec):
+            return excluding_spans(schedule, ran)
+        return schedule
 
-    def move_between(
-        self, old: JobSpec, new: JobSpec, key: str, is_later: bool, closures: Closures | None = None
-    ) -> Move:
-        """Return the move between the schedules of two specs of a job, with its calendar."""
-        from engine.timing.moves import Move
-
-        if closures is None and new.calendar:
-            closures = self._closures_of(new.calendar)
-        return Move(old.fires(key, closures), new.fires(key, closures), is_later)
-
-    def trial_move(self, job_id: JobId, closures: Closures | None = None) -> Move | None:
-        """Return the move that a job is trying, or None if it has no trial."""
+    def _spans(self, job_id: JobId) -> tuple[ScheduleSpan, ...]:
+        """Return a job's past schedules, followed by its present schedule or trial."""
         with self._lock:
-            canary = self._state.canaries.get(job_id)
-            if canary is None or canary.rule.trial is None:
-                return None
-            job = self._state.jobs[job_id]
-            old = self._state.stable_version(job)
-        return self.move_between(old.spec, job.spec, job_id, canary.rule.trial.is_later, closures)
+            job, canary = self._state.jobs[job_id], self._state.canaries.get(job_id)
+            old, trial = self._state.stable_version(job).spec, canary.rule.trial if canary else None
+        tried = job.spec.schedule if trial else ""
+        return *job.past, ScheduleSpan(schedule=old.schedule, tried=tried, trial=trial)
+
+    def handover(self, job_id: JobId, spec: JobSpec, now_us: Instant) -> Handover:
+        """Return how a job moves to the schedule of a spec, without repeating or losing a run."""
+        from engine.state.moved_fires import ended_spans, spliced_fires
+
+        pending_us = self.next_us(job_id)
+        decided_us = now_us if pending_us is None else min(now_us, pending_us - 1)
+        past = ended_spans(spec, job_id, self._spans(job_id), decided_us)
+        spans = *past, ScheduleSpan(schedule=spec.schedule)
+        fires = spliced_fires(spec, job_id, self._closures_of(spec.calendar), spans)
+        next_us = None if pending_us is None else fires.next_after(decided_us)
+        return Handover(pending_us=pending_us, next_us=next_us, past=past)
+
+    def move_to(self, job: Job, schedule: str, *, is_later: bool) -> Move:
+        """Return the move from a job's schedule to another, under the job's calendar."""
+        from engine.state.moved_fires import move_of
+
+        spec, closures = job.spec, self._closures_of(job.spec.calendar)
+        return move_of(spec, job.id, closures, spec.schedule, schedule, is_later=is_later)
 
     def _closures_of(self, name: str) -> Closures | None:
         calendar = self._state.calendars.get(name)

@@ -9,7 +9,7 @@ import pytest
 
 from engine.core.clock import DAY_US, HOUR_US
 from engine.timing.local_days import day_at
-from engine.timing.moves import AlternatingSchedule, find_move
+from engine.timing.moves import AlternatingSchedule, SplicedSchedule, find_move, switch_time
 from engine.timing.parse import Timing
 from engine.timing.zones import find_zone
 
@@ -49,9 +49,14 @@ def test_an_alternating_schedule_agrees_with_its_list_of_fire_times(old, new, da
 def test_a_change_at_any_time_of_day_neither_repeats_nor_skips_a_run(old, new, daily, is_reversed):
     move = move_of(new, old) if is_reversed else move_of(old, new)
     for now in range(NOW + 2 * DAY_US, NOW + 9 * DAY_US, HOUR_US // 2):
-        first = move.handover(move.old.next_after(now), move.new, now)
-        assert first > now
-        fires = [*move.old.between(NOW, now), first, *move.new.between(first, NOW + 12 * DAY_US)]
+        spliced = SplicedSchedule(
+            move.old, switch_time(move.old, move.new, move.zone, now), move.new
+        )
+        fires = spliced.between(NOW, NOW + 12 * DAY_US)
+        assert spliced.between(NOW, now) == move.old.between(NOW, now)
+        assert spliced.count(NOW, NOW + 12 * DAY_US) == len(fires)
+        assert [spliced.next_after(fire) for fire in fires[:-1]] == fires[1:]
+        assert [spliced.last_before(fire) for fire in fires[1:]] == fires[:-1]
         days = Counter(day_at(find_zone(ZONE), fire) for fire in fires)
         assert set(list(days.values())[1:-1]) == {daily}
 
@@ -59,3 +64,7 @@ def test_a_change_at_any_time_of_day_neither_repeats_nor_skips_a_run(old, new, d
 @pytest.mark.parametrize("new", ["0 2 * * 1-5", "0 2,3 * * *", "0 2 * * *", "@manually"])
 def test_a_schedule_with_other_periods_is_no_move(new):
     assert move_of("0 2 * * *", new) is None
+
+
+def test_a_schedule_that_would_lose_the_repeated_hour_is_no_move():
+    assert move_of("0 * * * *", "0 0-13,15-23 * * *; 30 14 * * *") is None

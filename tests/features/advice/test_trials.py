@@ -170,7 +170,7 @@ async def test_a_deadline_or_a_dependent_job_rules_out_later_times(nights):
     assert (await nights.call("GET", ADVICE))["suggested_schedule"] == "0 1 * * *"
     await nights.create("extract", "30 1 * * *")
     await nights.call("PATCH", JOB, {"dependencies": ["extract"]})
-    assert "rule out every time" in (await nights.call("GET", ADVICE))["why"]
+    assert "rule out every" in (await nights.call("GET", ADVICE))["why"]
     refused = await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 409)
     assert "a different run of default/extract" in refused["message"]
 
@@ -228,3 +228,59 @@ async def test_a_timeout_is_listed_and_applied_only_on_request(nights):
         assert [row["part"] for row in rows] == parts
     job = (await nights.call("POST", f"{ADVICE}/apply?part=timeout"))["job"]
     assert (job["schedule"], job["timeout"]) == ("0 2 * * *", "1h5m")
+
+
+@pytest.mark.parametrize("hours", [13.5, 14.5])
+@pytest.mark.parametrize("is_undone", [False, True])
+async def test_a_move_holds_when_the_next_fire_time_is_computed_again(nights, hours, is_undone):
+    await nights.run_for(hours, {})
+    await nights.call("POST", f"{ADVICE}/apply")
+    if is_undone:
+        await nights.run_for(24, {})
+        await nights.call("PATCH", JOB, {"description": "edited"})
+        await nights.call("POST", f"{JOB}/rollback/1")
+    await nights.call("POST", f"{JOB}/disable")
+    await nights.call("POST", f"{JOB}/enable")
+    await nights.run_for(72, {})
+    assert nights.hours()[-1] == (2 if is_undone else 3)
+
+
+async def test_past_fire_times_stay_what_they_were_after_a_trial(nights):
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_for(9 * 24, {}, failing_hours=(3,))
+    view = nights.door.store.view
+    job = view.job("default/backup")
+    assert (job.spec.schedule, set(nights.hours())) == ("0 2 * * *", {2, 3})
+    assert view.fires(job).between(nights.fires[0] - 1, nights.fires[-1]) == nights.fires
+
+
+async def test_a_freeze_of_the_earlier_time_stops_a_trial_and_costs_no_run(nights):
+    await nights.call("POST", "/api/v1/calendars", {"name": "office"}, 201)
+    await nights.call("PATCH", JOB, {"calendar": "office"})
+    await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 201)
+    await nights.run_for(48, {})
+    midnight = (nights.clock.now_us() // DAY_US + 1) * DAY_US
+    day = rfc3339(midnight)[:10].replace("-", "")
+    event = f"BEGIN:VEVENT\nUID:a\nDTSTART:{day}T003000Z\nDTEND:{day}T013000Z\nEND:VEVENT"
+    ics = f"BEGIN:VCALENDAR\nVERSION:2.0\n{event}\nEND:VCALENDAR\n"
+    await nights.call("PUT", "/api/v1/calendars/office", {"name": "office", "ics": ics})
+    await nights.evaluate()
+    await nights.run_for(48, {})
+    assert nights.hours()[2:] == [2, 2]
+
+
+@pytest.mark.parametrize(
+    ("fields", "body", "status"),
+    [
+        ({"schedule": "0,35 2 * * *"}, {"schedule": "20,55 2 * * *"}, 409),
+        (
+            {"window": "2h", "window_start": "drawn"},
+            {"schedule": "0 3 * * *", "hours": "03:00-04:15"},
+            400,
+        ),
+    ],
+    ids=["would overlap itself", "may start after the allowed hours"],
+)
+async def test_a_trial_allows_for_durations_and_start_windows(nights, fields, body, status):
+    await nights.call("PATCH", JOB, fields)
+    await nights.call("POST", f"{ADVICE}/trial", body, status)

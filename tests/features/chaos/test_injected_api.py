@@ -1,7 +1,5 @@
 """Tests that injected faults are labelled in the history and excluded from analytics."""
 
-from types import SimpleNamespace
-
 import numpy as np
 import pytest
 
@@ -11,6 +9,7 @@ from app.features.canaries.queries import canary_version_runs
 from engine.history.export.exporter import Exporter
 from engine.history.export.reader import SegmentReader
 from engine.history.queries.recent_failures import recent_failures
+from engine.model.jobs.canary import Canary, CanaryRule
 from engine.state.messages.executions import CancelExecution, Fire, StartExecutions
 from engine.state.messages.jobs import CreateJobs
 from tests.kit.faults import EXPERIMENT, report
@@ -81,7 +80,7 @@ async def test_models_and_objectives_exclude_injected_faults(door):
         assert np.nanmax(Cadence().judge(runs.only(slice(1, None))).score) < 1
     assert [failure.execution_id for failure in reader.failures(0)[0]] == real[-1:]
     assert sum(hour.runs for hour in door.queries.week_profile("job_a")) == len(real)
-    canary = SimpleNamespace(begun_us=(0,), base=1, version=2)
-    assert len(canary_version_runs(door.history, "job_a", canary)) == len(real)
+    canary = Canary(begun_us=(0,), base=1, version=2, rule=CanaryRule(steps=(50,)))
+    assert len(canary_version_runs(door.history, door.store.view, "job_a", canary)) == len(real)
     assert door.queries.tallies(0) == {"job_a": (len(real) + 5, 1)}
     assert len(door.queries.runs_of_jobs(["job_a"], 100, with_injected=True)) == len(real) + 10

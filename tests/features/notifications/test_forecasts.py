@@ -29,7 +29,8 @@ COPY (
     SELECT 'job_' || job AS job_id, 'exe_' || job || day AS id, 'schedule' AS trigger,
         make_timestamp(day * 86400000000 + 7200000000) AS scheduled_time,
         60000.0 * minutes + day AS duration_ms, 5.0 AS lateness_ms, 'success' AS status,
-        1 AS attempts, 1 AS job_version
+        1 AS attempts, 1 AS job_version, 1 AS fires, '' AS reason, 'default' AS namespace,
+        job AS job_name
     FROM range(20) days(day), (VALUES ('load', 60), ('mail', 5)) jobs(job, minutes)
 ) TO '{path}'
 """
