@@ -61,8 +61,8 @@ def compare(runs: Runs, chosen: NDArray[np.bool_], others: NDArray[np.bool_]) ->
     took, other_took = (runs.duration_ms[mask & succeeded] for mask in (chosen, others))
     count, other_count = (int(np.count_nonzero(mask)) for mask in (chosen, others))
     failed, other_failed = (int((runs.failed & mask).sum()) for mask in (chosen, others))
-    base = float(np.median(other_took)) if len(took) and len(other_took) else 0.0
-    slower = float(np.median(took)) / base if base > 0 else math.nan
+    base = _median(other_took) if len(took) and len(other_took) else 0.0
+    slower = _median(took) / base if base > 0 else math.nan
     failing = failed / max(1, count) - other_failed / max(1, other_count)
     is_slow = slower >= MIN_SLOWDOWN and min(len(took), len(other_took)) >= MIN_RUNS
     is_failing = failing >= MIN_FAILURE_RATE_INCREASE and failed >= MIN_FAILURES
@@ -73,6 +73,12 @@ def compare(runs: Runs, chosen: NDArray[np.bool_], others: NDArray[np.bool_]) ->
         slow_chance=chance_of_larger(took, other_took) if is_slow else 1.0,
         failing_chance=chance_of_more(*counts) if is_failing and count >= MIN_RUNS else 1.0,
     )
+
+
+def _median(values: NDArray[np.float64]) -> float:
+    """Return the median. On a few runs, `np.median` takes ten times as long."""
+    ordered = np.sort(values)
+    return float(ordered[len(ordered) // 2] + ordered[(len(ordered) - 1) // 2]) / 2
 
 
 def adjust(

@@ -211,14 +211,15 @@ class _Neighbourhood:
         self._targets = np.array([hash(job.target or job.id) for job in jobs])
 
     def of(self, history: JobHistory) -> list[JobHistory]:
-        """Return up to `NEIGHBOURS_MAX` jobs: those with the same target, then the busiest."""
+        """Return up to `NEIGHBOURS_MAX` jobs: the most closely related, then the busiest."""
         job = history.job
         if job.is_external or not history.schedule_times_s:
             return []
         meets = (self._half_hours & np.uint64(_half_hours(history))) > 0
         shares = self._targets == hash(job.target or job.id)
-        nearby = ~shares & (self._namespaces == hash(job.namespace))
-        indexes = np.concatenate([np.flatnonzero(meets & shares), np.flatnonzero(meets & nearby)])
+        nearby = self._namespaces == hash(job.namespace)
+        tiers = shares & nearby, shares & ~nearby, ~shares & nearby
+        indexes = np.concatenate([np.flatnonzero(meets & tier) for tier in tiers])
         chosen = (self._histories[index] for index in indexes[: NEIGHBOURS_MAX + 1])
         return [other for other in chosen if other is not history]
 

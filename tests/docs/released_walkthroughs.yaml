@@ -38,4 +38,4 @@
       workflow status: eventually waiting chronosctl workflow status release
       demo load: eventually 'publish +.*success' chronosctl workflow status release
     exits_with_1: [job diff]
-    prints: [Every 15 minutes, 3 attempts failed, first failed, "14:00 is left out"]
+    prints: [Every 15 minutes, 3 attempts failed, first failed, "0 0-13,15-23 * * *"]

@@ -42,7 +42,7 @@ getting-started/tutorial:
   prints:
     - Every 15 minutes from 08:00 to 17:45 on weekdays, Europe/Berlin
     - "3 attempts failed, the last with: HTTP 503"
-    - "0 0-13,15-23 * * *: 14:00 is left out"
+    - "0 0-13,15-23 * * *; 30 14 * * *: run at 14:30 instead of 14:00"
 
 insights/anomalies:
   setup: |
