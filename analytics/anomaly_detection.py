@@ -84,7 +84,9 @@ def watch(
     reports = [
         _with_stored_id(finding, known)
         for name in names
-        for finding in _run_detector(job_id, name, hours if name in SUSTAINED_DETECTORS else runs)
+        for finding in _run_detector(
+            job_id, name, hours if name in SUSTAINED_DETECTORS else runs, known
+        )
     ]
     # A change that has ended still explains the outliers of its time.
     changes = [
@@ -104,16 +106,17 @@ def watch(
     return reported + list(_resolve_ended(undetected, changes, runs, hours))
 
 
-def _run_detector(job_id: JobId, name: str, runs: Runs) -> list[Finding]:
+def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]) -> list[Finding]:
     """Return the anomalies that one detector finds in the latest of a job's runs."""
     detector, lookback = detectors.get(name), lookback_runs(name)
+    ended = [old for old in known if current_name(old.detector) == name and not _is_open(old)]
     is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
     try:
         if len(runs) < detector.least:
             return []
-        found = [*findings(job_id, name, detector, runs, judge(name, runs))]
+        found = [*findings(job_id, name, detector, runs, judge(name, runs), ended)]
     except Exception:
         if not detectors.is_added(name):
             raise

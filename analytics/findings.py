@@ -6,8 +6,9 @@ Flagged runs that are close together form one episode.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import Final
 
 import numpy as np
@@ -31,12 +32,19 @@ LONE_SCORE_MIN: Final = 1.5
 """The score that a single flagged run needs if it is a gap, or if an extension flagged it."""
 FREQUENT_MIN: Final = 5
 """Minimum number of too-frequent runs needed to report an anomaly."""
+WORSE_FACTOR: Final = 2
+"""A run with this multiple of a resolved anomaly's score no longer continues that anomaly."""
 
 ANALYST = "analyst"
 
 
 def findings(
-    job_id: JobId, name: str, detector: type[Detector], runs: Runs, judged: DetectorResult
+    job_id: JobId,
+    name: str,
+    detector: type[Detector],
+    runs: Runs,
+    judged: DetectorResult,
+    ended: Sequence[Finding] = (),
 ) -> Iterator[Finding]:
     """Yield the anomaly episodes of one job that are worth reporting, oldest first.
 
@@ -46,6 +54,7 @@ def findings(
         detector: the detector class.
         runs: the job's runs, oldest first.
         judged: the detector's result for these runs.
+        ended: the detector's resolved anomalies, which later runs do not join.
     """
 
     def finding(first: int, last: int, worst: int) -> Finding:
@@ -78,7 +87,7 @@ def findings(
         )
         yield resolved(anomaly) if lasting.is_over else anomaly
     previous = -1
-    for indexes in _episodes(runs, judged.flagged) if judged.lasting is None else ():
+    for indexes in _episodes(runs, judged, detector, ended) if judged.lasting is None else ():
         first, last = int(indexes[0]), int(indexes[-1])
         anomaly = finding(first, last, int(indexes[np.argmax(judged.score[indexes])]))
         if detector is FailureSpike:
@@ -86,7 +95,8 @@ def findings(
         else:
             anomaly = _with_evidence(anomaly, judged.value[first : last + 1])
         previous = last
-        if _is_confirmed(name, runs, judged, indexes):
+        is_lone_failure = detector is FailureSpike and anomaly.runs == 1
+        if _is_confirmed(name, runs, judged, indexes) and not is_lone_failure:
             yield resolved(anomaly) if has_ended(runs, int(runs.at_us[last])) else anomaly
 
 
@@ -106,14 +116,43 @@ def has_ended(runs: Runs, last_us: Instant) -> bool:
     return len(later_us) >= RUNS_TO_RESOLVE or bool((later_us >= last_us + QUIET_US).any())
 
 
-def _episodes(runs: Runs, flagged: NDArray[np.bool_]) -> list[Indexes]:
+def _episodes(
+    runs: Runs, judged: DetectorResult, detector: type[Detector], ended: Sequence[Finding]
+) -> list[Indexes]:
     """Group the indexes of the flagged runs into episodes."""
-    indexes = np.flatnonzero(flagged)
+    indexes = np.flatnonzero(judged.flagged)
     if not len(indexes):
         return []
     quiet_us = runs.at_us[indexes[1:] - 1] - runs.at_us[indexes[:-1]]
     is_new = (np.diff(indexes) > RUNS_TO_RESOLVE) | (quiet_us >= QUIET_US)
-    return np.split(indexes, np.flatnonzero(is_new) + 1)
+    starts = {0, *(np.flatnonzero(is_new) + 1)}
+    if detector.signal is Signal.DURATION:
+        # Only the first change of side counts, or an erratic job would get an anomaly for each run.
+        is_slow = (judged.value > judged.high)[indexes]
+        for start, end in pairwise([*sorted(starts), len(indexes)]):
+            starts.add(start + np.argmax(is_slow[start:end] != is_slow[start]))
+    for anomaly in ended:
+        if anomaly.last_us >= runs.at_us[0]:
+            starts.add(np.searchsorted(indexes, _next_incident(anomaly, runs, judged, detector)))
+    return [episode for episode in np.split(indexes, sorted(starts)) if len(episode)]
+
+
+def _next_incident(
+    ended: Finding, runs: Runs, judged: DetectorResult, detector: type[Detector]
+) -> int:
+    """Return the index of the first unusual run that does not continue a resolved anomaly's streak.
+
+    The result is `len(runs)` if there is none.
+    """
+    after = int(np.searchsorted(runs.at_us, ended.last_us, side="right"))
+    if detector is FailureSpike:
+        is_unusual = continues = runs.failed
+    else:
+        is_unusual, is_above = judged.flagged, judged.value > judged.high
+        is_alike = (is_above == is_above[after - 1]) & (judged.score < WORSE_FACTOR * ended.score)
+        continues = (is_unusual & is_alike) | np.isnan(judged.score)
+    is_new = is_unusual[after:] & ~np.logical_and.accumulate(continues[after:])
+    return after + int(np.argmax(is_new)) if is_new.any() else len(runs)
 
 
 def _is_confirmed(name: str, runs: Runs, judged: DetectorResult, indexes: Indexes) -> bool:

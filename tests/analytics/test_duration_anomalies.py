@@ -141,3 +141,41 @@ def test_an_anomaly_of_a_removed_detector_is_resolved(name: str) -> None:
     stored = replace(latest(runs.only(slice(101)))[0], id="fin_old", detector=name)
     [ended] = latest(history(), stored)
     assert (ended.id, ended.state) == ("fin_old", FindingState.RESOLVED)
+
+
+def resolved_by_user(runs: Runs, count: int) -> Finding:
+    [anomaly] = latest(runs.only(slice(count)))
+    return replace(anomaly, state=FindingState.RESOLVED, by="ada")
+
+
+@pytest.mark.parametrize("factors", [[1, 0.001], [1, 5], [5, 0.001], [5, 100]])
+def test_a_resolved_outlier_does_not_hide_a_later_one(factors: list[float]) -> None:
+    runs = history()
+    runs.duration_ms[-3:] *= [5, *factors]
+    stored = resolved_by_user(runs, 178)
+    new = latest(runs, stored)[-1]
+    assert new.first_us == runs.at_us[-1]
+    assert new.id != stored.id
+
+
+def test_an_outlier_on_the_other_side_of_the_range_is_a_new_episode() -> None:
+    runs = history()
+    runs.duration_ms[-4:] *= [5, 0.1, 5, 0.1]
+    assert [anomaly.runs for anomaly in latest(runs)] == [1, 3]
+
+
+def test_a_resolved_streak_of_failures_does_not_hide_the_next() -> None:
+    runs = history()
+    runs.failed[-8:] = [True] * 3 + [False] * 2 + [True] * 3
+    new = latest(runs, resolved_by_user(runs, 175))[-1]
+    assert (new.first_us, new.runs) == (runs.at_us[-3], 3)
+
+
+@pytest.mark.parametrize("fails", [False, True])
+def test_a_resolved_streak_is_not_reported_again_while_it_is_unbroken(*, fails: bool) -> None:
+    runs = history(every_us=HOUR_US)
+    runs.duration_ms[-5:] *= 5
+    runs.failed[-5:] = fails
+    stored = resolved_by_user(runs, 178)
+    reported = [new.id for new in latest(runs, stored) if new.detector == stored.detector]
+    assert reported == [stored.id]
