@@ -402,7 +402,8 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     subject = job or imported
     assert subject is not None  # find_job raises if the job is unknown
     job_id, zone = subject.id, job.spec.timezone if job else "UTC"
-    past = Runs.of_table(queries.job_runs(job_id, max(most, runs_needed())), zone)
+    table = queries.job_runs(job_id, max(most, runs_needed()), scheduled_only=False)
+    past = Runs.of_table(table, zone)
     if job:
         past = replace(past, sensitivity=job.spec.anomaly_sensitivity)
     name = current_name(name or "duration_outlier")
@@ -411,7 +412,8 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     except UnknownName as error:
         raise invalid("detector", str(error), "omit it to use duration_outlier") from None
     if name in SUSTAINED_DETECTORS:
-        past = Runs.of_table(queries.job_hours(job_id, max(most, lookback_runs(name))), zone)
+        table = queries.job_hours(job_id, max(most, lookback_runs(name)), scheduled_only=False)
+        past = Runs.of_table(table, zone)
     run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged

@@ -161,8 +161,8 @@ class ImportScanner:
 
     def _read_whole(self, jobs: Sequence[JobId]) -> Iterator[tuple[JobId, Runs, Runs, bool]]:
         with RunReader(self._export_dir) as reader:
-            runs = runs_by_job(reader.runs(jobs, ALL_ROWS), jobs)
-            hours = runs_by_job(reader.job_hours(jobs, ALL_ROWS), jobs)
+            runs = runs_by_job(reader.runs(jobs, ALL_ROWS, scheduled_only=False), jobs)
+            hours = runs_by_job(reader.job_hours(jobs, ALL_ROWS, scheduled_only=False), jobs)
         return ((job, runs[job], hours[job], True) for job in jobs)
 
     def _read_page(self, job: JobId) -> tuple[JobId, Runs, Runs, bool]:
@@ -171,9 +171,9 @@ class ImportScanner:
         with RunReader(self._export_dir) as reader:
             since_us, until_us, count = reader.page(job, after_us, runs_needed(), RUNS_PER_READ)
             reader.limit_to_times(since_us, until_us)
-            runs = runs_by_job(reader.runs([job], ALL_ROWS), [job])
+            runs = runs_by_job(reader.runs([job], ALL_ROWS, scheduled_only=False), [job])
             reader.limit_to_times(min(since_us, after_us - hours_us), until_us)
-            hours = runs_by_job(reader.job_hours([job], ALL_ROWS), [job])
+            hours = runs_by_job(reader.job_hours([job], ALL_ROWS, scheduled_only=False), [job])
         return job, runs[job], hours[job], count < RUNS_PER_READ
 
     def _queue_new_imports(self, now_us: Instant) -> None:

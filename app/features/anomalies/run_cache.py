@@ -135,7 +135,7 @@ class RunCache:
         if missing := [job for job in jobs if job not in histories]:
             with RunReader(self._export_dir) as reader:
                 reader.limit_to(0, self._index)
-                table = reader.runs(missing, self._runs_per_job)
+                table = reader.runs(missing, self._runs_per_job, scheduled_only=False)
             for job, records in _by_job(table, missing):
                 histories[job] = JobHistory(records.copy())
         # The gaps that an experiment leaves are only marked correctly when all runs are read.
@@ -147,7 +147,7 @@ class RunCache:
         """Read one value for each of the latest `most` hours in which each of these jobs ran."""
         with RunReader(self._export_dir) as reader:
             reader.limit_to(0, self._index)
-            table = reader.job_hours(jobs, most)
+            table = reader.job_hours(jobs, most, scheduled_only=False)
         return runs_by_job(table, jobs)
 
     def _add(self, new: RunReader) -> None:
@@ -165,7 +165,8 @@ class RunCache:
         for job in self._in_experiments:
             self._jobs.pop(job, None)
         if cached := [count.job_id for count in counts if count.job_id in self._jobs]:
-            for job, records in _by_job(new.runs(cached, self._runs_per_job), cached):
+            table = new.runs(cached, self._runs_per_job, scheduled_only=False)
+            for job, records in _by_job(table, cached):
                 self._jobs[job].extend(records, self._runs_per_job)
 
     def _expire_failures(self, reader: RunReader, since_us: Instant) -> None:

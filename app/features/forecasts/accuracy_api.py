@@ -74,7 +74,7 @@ async def job_accuracy(request: Request, ref: str, days: Days = 14) -> Reply[For
 
 
 def _duration_accuracy(services: Services, job: Job, days: int) -> ForecastAccuracy:
-    table = services.queries.runs_of_jobs([job.id], RUNS_NEEDED, scheduled_only=True)
+    table = services.queries.runs_of_jobs([job.id], RUNS_NEEDED)
     runs = Runs.of_table(table, job.spec.timezone)
     return _accuracy_document("duration", "ms", RECOMPUTED, past_durations(runs, days))
 

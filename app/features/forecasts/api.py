@@ -340,7 +340,7 @@ def latest_runs_by_job(services: Services, jobs: Sequence[Job], most: int) -> di
     """Return the latest runs of each job that has any, by job ID."""
     if not jobs:
         return {}
-    table = services.queries.runs_of_jobs([job.id for job in jobs], most, scheduled_only=True)
+    table = services.queries.runs_of_jobs([job.id for job in jobs], most)
     return _split_by_job(table, jobs)
 
 

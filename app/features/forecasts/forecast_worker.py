@@ -23,7 +23,7 @@ def foresee(export_dir: Path, batch: BatchForecastRequest) -> Iterator[BatchEnd]
     """Yield when a batch of runs will finish, or nothing if none of its jobs has run ten times."""
     reader = SegmentReader(export_dir)
     zones = {part.job_id: part.timezone for part in batch.parts}
-    runs = _by_job(reader.runs([*zones], SAMPLED_RUNS, scheduled_only=True), zones)
+    runs = _by_job(reader.runs([*zones], SAMPLED_RUNS), zones)
     truncated = [job_id for job_id, own in runs.items() if len(own) == SAMPLED_RUNS]
     hours = _by_job(reader.job_hours(truncated, HOURS_MAX), zones) if truncated else {}
     drawn = [

@@ -45,7 +45,7 @@ def train(export_dir: Path, request: TrainingRequest) -> Iterator[ModelCard]:
     for start in range(0, len(job_ids), JOBS_PER_READ):
         chunk = job_ids[start : start + JOBS_PER_READ]
         hours = reader.load_hours(chunk, since_us, request.now_us, request.now_us)
-        runs_of = reader.runs(chunk, RUNS_MAX, scheduled_only=True)
+        runs_of = reader.runs(chunk, RUNS_MAX)
         for job in chunk:
             busy = _hours(_rows_of_job(hours, job), "busy_s", request.now_us)
             runs_of_job = Runs.of_table(_rows_of_job(runs_of, job), request.zones.get(job, "UTC"))

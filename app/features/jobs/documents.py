@@ -44,9 +44,7 @@ def add_recent_runs(
 ) -> None:
     """Add each job's schedule description and latest `most` scheduled runs to its list entry."""
     runs: dict[str, list[RecentRun]] = defaultdict(list)
-    table = services.queries.runs_of_jobs(
-        [job.id for job in jobs], most, with_injected=True, scheduled_only=True
-    )
+    table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)
     for row in table.to_pylist():
         runs[row["job_id"]].append(
             {

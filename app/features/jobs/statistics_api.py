@@ -41,7 +41,8 @@ async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
 
 def _statistics(queries: Queries, job: Job) -> JobStatistics:
     week = queries.week_profile(job.id)
-    latest = Runs.of_table(queries.job_runs(job.id, LATEST_RUNS), job.spec.timezone)
+    table = queries.job_runs(job.id, LATEST_RUNS, scheduled_only=False)
+    latest = Runs.of_table(table, job.spec.timezone)
     durations, latenesses = queries.job_quantiles(job.id)
     stats = job_statistics(week, latest)
     return {

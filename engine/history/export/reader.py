@@ -12,6 +12,7 @@ import duckdb
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.export.exporter import export_progress
 from engine.history.export.manifest import live_paths
+from engine.history.job_runs import read_job_runs
 from engine.history.storage.memory_limits import QUERY_MB, memory_limit
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState
@@ -57,22 +58,13 @@ class SegmentReader:
         newest = max((int(row[1]) for row in rows), default=raft_index)
         return [str(row[0]) for row in rows], newest
 
-    def runs(
-        self, job_ids: Sequence[JobId], most: int, *, scheduled_only: bool = False
-    ) -> pa.Table:
-        """Return the latest `most` runs of each job that no chaos experiment affected."""
-        values = {
-            "jobs": list(job_ids),
-            "most": most,
-            "with_injected": False,
-            "scheduled_only": scheduled_only,
-        }
-        return self._query(lambda db: db.sql(sql("job_runs"), params=values).to_arrow_table())
+    def runs(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
+        """Return the latest `most` runs of each job, with the options of `read_job_runs`."""
+        return self._query(lambda db: read_job_runs(db, job_ids, most, **options))
 
-    def job_hours(self, job_ids: Sequence[JobId], most: int) -> pa.Table:
+    def job_hours(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
         """Return the latest `most` hours in which each of the jobs ran, oldest first."""
-        values = {"jobs": list(job_ids), "most": most}
-        return self._query(lambda db: db.sql(sql("job_hours"), params=values).to_arrow_table())
+        return self._query(lambda db: read_job_runs(db, job_ids, most, by_hour=True, **options))
 
     def findings(self) -> list[Finding]:
         """Return every recorded anomaly, in the state that users or the detector last gave it."""

@@ -16,6 +16,7 @@ import orjson
 from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.history.job_runs import read_job_runs
 from engine.history.queries.attempts import attempts, attempts_detail, injection_labels
 from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
@@ -304,16 +305,13 @@ class Queries:
             ],
         }
 
-    def job_runs(self, job_id: JobId, most: int) -> pa.Table:
-        """Return the latest `most` analyzed runs of a job as an Arrow table, oldest first."""
-        return self.runs_of_jobs([job_id], most)
+    def job_runs(self, job_id: JobId, most: int, **options: bool) -> pa.Table:
+        """Return the latest `most` runs of a job as an Arrow table, oldest first."""
+        return self.runs_of_jobs([job_id], most, **options)
 
-    def job_hours(self, job_id: JobId, most: int) -> pa.Table:
+    def job_hours(self, job_id: JobId, most: int, **options: bool) -> pa.Table:
         """Return the latest `most` hours in which a job ran as an Arrow table, oldest first."""
-        values = {"jobs": [job_id], "most": most}
-        with self._history.cursor() as db:
-            table: pa.Table = db.sql(sql("job_hours"), params=values).to_arrow_table()
-        return table
+        return self.runs_of_jobs([job_id], most, by_hour=True, **options)
 
     def load_hours(
         self, job_id: JobId | None, since: Instant, until: Instant, known_by: Instant
@@ -332,24 +330,10 @@ class Queries:
             rows = db.execute(sql("load_hours"), values).fetchall()
         return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
 
-    def runs_of_jobs(
-        self,
-        job_ids: Sequence[JobId],
-        most: int,
-        *,
-        with_injected: bool = False,
-        scheduled_only: bool = False,
-    ) -> pa.Table:
-        """Return the latest `most` analyzed runs of each job as an Arrow table, oldest first."""
-        values = {
-            "jobs": list(job_ids),
-            "most": most,
-            "with_injected": with_injected,
-            "scheduled_only": scheduled_only,
-        }
+    def runs_of_jobs(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
+        """Return the latest `most` runs of each job, with the options of `read_job_runs`."""
         with self._history.cursor() as db:
-            table: pa.Table = db.sql(sql("job_runs"), params=values).to_arrow_table()
-        return table
+            return read_job_runs(db, job_ids, most, **options)
 
     def job_quantiles(self, job_id: JobId) -> tuple[list[float] | None, list[float] | None]:
         """Return the p50, p90, p95 and p99 of a job's durations and of its lateness, in ms."""

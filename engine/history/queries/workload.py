@@ -8,6 +8,7 @@ from typing import Any
 import pyarrow as pa
 
 from engine.core.ids import Instant, JobId
+from engine.history.job_runs import read_job_runs
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 
@@ -29,7 +30,8 @@ def recent_runs_overall(
 
 def hourly_runs(history: Readable, jobs: Sequence[JobId], most: int) -> pa.Table:
     """Return a summary of each of the latest `most` hours in which each job ran, oldest first."""
-    return _table(history, "job_hours", {"jobs": list(jobs), "most": most})
+    with history.cursor() as db:
+        return read_job_runs(db, jobs, most, by_hour=True)
 
 
 def jobs_with_unusual_days(

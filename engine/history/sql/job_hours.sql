@@ -12,7 +12,7 @@ SELECT
     max(attempts) AS attempts,
     max(job_version) AS job_version
 FROM {analyzed_runs}
-WHERE list_contains($jobs, job_id)
+WHERE list_contains($jobs, job_id) AND (trigger = 'schedule' OR NOT $scheduled_only)
     AND id NOT IN (SELECT execution_id FROM injections)
 GROUP BY job_id, date_trunc('hour', scheduled_time)
 QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY min(scheduled_time) DESC) <= $most

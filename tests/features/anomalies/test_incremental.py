@@ -142,8 +142,8 @@ def test_a_round_reads_only_new_runs(tmp_path: Path, monkeypatch: pytest.MonkeyP
     rows_read: list[int] = []
     read = SegmentReader.runs
 
-    def counted_read(*arguments: Any) -> Any:
-        rows_read.append(len(table := read(*arguments)))
+    def counted_read(*arguments: Any, **options: bool) -> Any:
+        rows_read.append(len(table := read(*arguments, **options)))
         return table
 
     monkeypatch.setattr(SegmentReader, "runs", counted_read)
