@@ -113,6 +113,9 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
     is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
+    since_us = runs.at_us[BASELINE_RUNS] if is_cut_off and name == "duration_outlier" else 0
+    if detector.signal is Signal.DURATION:
+        runs = runs.only(runs.is_comparable)  # other runs must not end an episode either
     try:
         if len(runs) < detector.least:
             return []
@@ -122,9 +125,7 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
             raise
         _LOG.exception("the detector %s cannot judge the runs of %s", name, job_id)
         return []
-    if is_cut_off and name == "duration_outlier":
-        return [finding for finding in found if finding.last_us >= runs.at_us[BASELINE_RUNS]]
-    return found
+    return [finding for finding in found if finding.last_us >= since_us]
 
 
 def _is_open(finding: Finding) -> bool:
@@ -176,7 +177,7 @@ def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
 
 def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
     """Return whether a part of the successful hours is at the level from before a change."""
-    durations = hours.duration_ms[hours.succeeded][part]
+    durations = hours.duration_ms[hours.succeeded & hours.is_comparable][part]
     return len(durations) > 0 and change.low <= float(np.median(durations)) <= change.high
 
 
@@ -208,7 +209,7 @@ def _resolve_ended(
 
 def _end_of(change: Finding, hours: Runs) -> Instant:
     """Return the last unusual hour of a change, which may have continued since it was reported."""
-    later = hours.only(hours.succeeded & (hours.at_us > change.last_us))
+    later = hours.only(hours.succeeded & hours.is_comparable & (hours.at_us > change.last_us))
     is_unusual = (later.duration_ms < change.low) | (later.duration_ms > change.high)
     return int(later.at_us[np.logical_and.accumulate(is_unusual)].max(initial=change.last_us))
 

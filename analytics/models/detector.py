@@ -191,9 +191,10 @@ def judge(name: str, runs: Runs) -> DetectorResult:
 
 def _run(detector: type[Detector], runs: Runs) -> DetectorResult:
     """Run a detector. Durations are those of successful runs, and a cadence needs a schedule."""
-    is_examined = {Signal.DURATION: runs.succeeded, Signal.CADENCE: runs.is_scheduled}.get(
-        detector.signal
-    )
+    is_examined = {
+        Signal.DURATION: runs.succeeded & runs.is_comparable,
+        Signal.CADENCE: runs.is_scheduled,
+    }.get(detector.signal)
     if is_examined is None or is_examined.all():
         return detector().judge(runs)
     indexes = np.flatnonzero(is_examined)

@@ -66,6 +66,16 @@ class Runs:
         """Mask of the successful runs. A failed run's duration only shows how fast it failed."""
         return ~self.failed & ~np.isnan(self.duration_ms)
 
+    @property
+    def is_comparable(self) -> NDArray[np.bool_]:
+        """Mask of the runs whose durations are judged: the scheduled ones, if there are any.
+
+        A run that an event starts often does different work than a scheduled run of the same job.
+        """
+        if self.is_scheduled is None or not self.is_scheduled.any():
+            return np.ones(len(self), dtype=np.bool_)
+        return self.is_scheduled
+
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
         """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""
         names = [name for name in (*_ARRAYS, *_OPTIONAL_ARRAYS) if getattr(self, name) is not None]

@@ -1,14 +1,16 @@
 -- The runs of $job that were due from $first to $last (microseconds), by hour of the day in $zone, with the latest
--- $most of those that an anomaly is about. $kind says which those are.
+-- $most of those that an anomaly is about. $kind says which those are. As in detection, only the durations of
+-- scheduled runs count if there are any.
 WITH period AS (
     SELECT
         id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, is_failure,
         hour(make_timestamptz(at_us) AT TIME ZONE $zone::VARCHAR) AS hour,
+        is_success AND (trigger = 'schedule' OR NOT bool_or(trigger = 'schedule') OVER ()) AS is_compared,
         CASE $kind
             WHEN 'failures' THEN is_failure
             WHEN 'hour' THEN is_failure AND hour = hour(make_timestamptz($first) AT TIME ZONE $zone::VARCHAR)
-            WHEN 'level' THEN is_success
-            WHEN 'outliers' THEN is_success AND duration_ms NOT BETWEEN $low AND $high
+            WHEN 'level' THEN is_compared
+            WHEN 'outliers' THEN is_compared AND duration_ms NOT BETWEEN $low AND $high
             ELSE id = $run
         END AS is_affected
     FROM {analyzed_runs}

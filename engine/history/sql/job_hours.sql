@@ -1,10 +1,16 @@
 -- For each of $jobs, the latest $most hours with analyzed runs, oldest first: the hour's first run (by ID, its
 -- first failed one), and the geometric mean duration of its successful runs. An hour fails if most of its runs do.
+-- If an hour has scheduled runs, its duration is theirs alone.
 SELECT
     job_id,
     arg_min(id, (is_success, scheduled_time)) AS id,
     epoch_us(min(scheduled_time)) AS at_us,
-    exp(avg(ln(duration_ms + 1)) FILTER (WHERE status = 'success')) - 1 AS duration_ms,
+    bool_or(trigger = 'schedule') AS is_scheduled,
+    exp(if(
+        is_scheduled,
+        avg(ln(duration_ms + 1)) FILTER (is_success AND trigger = 'schedule'),
+        avg(ln(duration_ms + 1)) FILTER (is_success)
+    )) - 1 AS duration_ms,
     avg(delay_ms) AS lateness_ms,
     avg((status <> 'success')::INTEGER) > 0.5 AS failed,
     count(*) AS run_counts,

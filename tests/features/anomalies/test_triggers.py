@@ -6,6 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from analytics.anomaly_detection import watch
+from analytics.models.detector import judge
+from analytics.models.runs import Runs
 from engine.core.clock import DAY_US, HOUR_US, MINUTE_US
 from engine.history.export.reader import SegmentReader
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
@@ -29,3 +32,13 @@ def reader(tmp_path: Path) -> SegmentReader:
 def test_only_scheduled_runs_are_read_by_default(reader: SegmentReader) -> None:
     for table in (reader.runs(["job"], 500), reader.job_hours(["job"], 500)):
         assert table.column("duration_ms").to_pylist() == pytest.approx([2_400_000] * 60)
+
+
+def test_event_runs_do_not_change_the_level_of_scheduled_runs(reader: SegmentReader) -> None:
+    runs = Runs.of_table(reader.runs(["job"], 500, scheduled_only=False), "UTC")
+    hours = Runs.of_table(reader.job_hours(["job"], 500, scheduled_only=False), "UTC")
+    assert watch("job", runs, NIGHTS[-1], hours) == []
+    assert not judge("duration_outlier", runs).flagged.any()
+    runs.duration_ms[runs.at_us == NIGHTS[-1]] = 20_000
+    [outlier] = watch("job", runs, NIGHTS[-1], hours)
+    assert (outlier.first_us, outlier.runs) == (NIGHTS[-1], 1)
