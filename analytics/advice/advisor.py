@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Literal
+
+import numpy as np
 
 from analytics.advice.evidence import Evidence
 from analytics.advice.gains import Gain, months, retry_gain, suspect_gain
@@ -16,6 +18,7 @@ from analytics.advice.suspects import Cause, Suspect, find_suspects
 from engine.core.clock import MINUTE_US
 from engine.core.containment import contained
 from engine.core.durations import format_duration
+from engine.core.english import counted
 from engine.core.ids import JobId
 from engine.model.jobs.document import retry_policy_document
 from engine.model.jobs.job import RetryPolicy
@@ -107,6 +110,11 @@ def advise_retries(history: JobHistory) -> tuple[RetryAdvice, Gain]:
         advice = RetryAdvice(policy=FIRST_RETRIES, recoveries=(), reason=reason)
         return advice, Gain(failures=round(repaired / months(runs)))
     advice = suggest_retry(runs, job.retry_policy, MIN_RETRIED_RUNS)
+    streaks = int(np.count_nonzero(np.diff(runs.failed.astype(int), prepend=0) > 0))
+    is_cut = advice.policy and advice.policy.max_attempts < job.retry_policy.max_attempts
+    if is_cut and streaks < MIN_RETRIED_RUNS:  # no retry outlasts an outage
+        reason = f"the failures fall into {counted(streaks, 'outage')}, too few to judge retries by"
+        advice = replace(advice, policy=None, reason=reason)
     return advice, retry_gain(runs, job.retry_policy, advice)
 
 

@@ -148,7 +148,7 @@ def explain_fire_time(
     )
     if case.job_at_time is not None:
         case.facts.append(Fact(case.job_at_time.at_us, _describe_change(case.job_at_time)))
-        case.schedule = _schedule(view, case.job_at_time, job_id)
+        case.schedule = _schedule(view, case.job_at_time, job_id, at_us)
     explanation = (
         _explain_recorded(case)
         or _explain_unfinished(case)
@@ -185,9 +185,13 @@ def _with_outcome(
     return explanation
 
 
-def _schedule(view: View, change: JobChange, job_id: JobId) -> Schedule | None:
+def _schedule(view: View, change: JobChange, job_id: JobId, at_us: Instant) -> Schedule | None:
     try:
-        return view.fires_of(document_timing(change.config), job_id)
+        spec, job = document_timing(change.config), view.job(job_id)
+        spans = [span for span in job.past if at_us <= span.until_us] if job else []
+        if job and any(spec.schedule in (span.schedule, span.tried) for span in spans):
+            return view.fires(job)  # it remembers the trials and moves since then
+        return view.fires_of(spec, job_id)
     except InvalidDocument:
         return None  # written by a release with schedule syntax that this one does not support
 
@@ -283,6 +287,9 @@ def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
     if not then.config.get("enabled"):
         return case.explanation(Verdict.DISABLED, f"{no_run}: the job was disabled {since}")
     if case.schedule is not None and case.schedule.next_after(case.at_us - 1) != case.at_us:
+        if _was_moved(case, then):
+            message = f"{no_run} then: a trial or a move gave this run another time"
+            return case.explanation(Verdict.NO_FIRE_TIME, message)
         if label := _closure(case.view, then, case.job_id, case.at_us):
             return case.explanation(Verdict.CLOSED, f"{no_run} then: {label}")
         if bound := _exceeded_bound(then, case.at_us):
@@ -290,6 +297,15 @@ def _explain_not_scheduled(case: _Evidence) -> FireTimeExplanation | None:
         message = f"Not a fire time of {then.config['schedule']} in {then.config['timezone']}"
         return case.explanation(Verdict.NO_FIRE_TIME, message)
     return None
+
+
+def _was_moved(case: _Evidence, change: JobChange) -> bool:
+    """Return whether a time that did not fire is one of the job's schedule and calendar."""
+    job, canary = case.view.job(case.job_id), case.view.canary(case.job_id)
+    if not ((job and job.past) or (canary and canary.rule.trial)):
+        return False
+    unmoved = case.view.fires_of(document_timing(change.config), "")
+    return unmoved.next_after(case.at_us - 1) == case.at_us
 
 
 def _exceeded_bound(change: JobChange, at_us: Instant) -> str:
@@ -384,7 +400,7 @@ def _removed_fire_time(case: _Evidence, change: JobChange) -> bool:
     """Return whether a job edit removed the fire time. Older Raft logs did not record this."""
     if change.change in ("disabled", "deleted"):
         return True
-    schedule = _schedule(case.view, change, case.job_id)
+    schedule = _schedule(case.view, change, case.job_id, case.at_us)
     return schedule is None or schedule.next_after(case.at_us - 1) != case.at_us
 
 

@@ -225,7 +225,8 @@ class Jobs:
         if (rule := command.canary) and rule.trial:
             pending_us = handover.pending_us
             handover = structs.replace(handover, next_us=pending_us, past=job.past)
-            trial = structs.replace(rule.trial, since_us=pending_us or 0)
+            since_us = max([pending_us or 0, *(span.until_us for span in job.past)])
+            trial = structs.replace(rule.trial, since_us=since_us)
             command = structs.replace(command, canary=structs.replace(rule, trial=trial))
         return structs.replace(command, handover=handover, superseded=None)
 

@@ -64,11 +64,11 @@ def find_move(old: Timing, new: Timing, key: str, now: Instant) -> Move | None:
     table = zone.grow((now + _CHECKED_US) // SECOND_US)
     clock_changes = (int(start) * SECOND_US for start in table.starts[1:])
     for at in (now, *(at for at in clock_changes if now < at < now + _CHECKED_US)):
-        days = _day_start(zone, at, -1) - 1, _day_start(zone, at, 2) - 1
+        days = day_start(zone, at, -1) - 1, day_start(zone, at, 2) - 1
         if before.count(*days) != after.count(*days):
             return None
     moves = (Move(before, after, zone, is_later) for is_later in (True, False))
-    return next((move for move in moves if move.pairs(_day_start(zone, now) - 1)), None)
+    return next((move for move in moves if move.pairs(day_start(zone, now) - 1)), None)
 
 
 def switch_time(old: Schedule, new: Schedule, zone: Zone, decided: Instant) -> Instant:
@@ -79,12 +79,13 @@ def switch_time(old: Schedule, new: Schedule, zone: Zone, decided: Instant) -> I
     fire = old.next_after(decided)
     if fire is None:
         return decided
-    start = _day_start(zone, fire) - 1
-    moved = new.between(start, _day_start(zone, fire, 1) - 1, old.count(start, fire))
+    start = day_start(zone, fire) - 1
+    moved = new.between(start, day_start(zone, fire, 1) - 1, old.count(start, fire))
     return min(fire, moved[-1]) - 1 if moved and moved[-1] > decided else fire
 
 
-def _day_start(zone: Zone, instant: Instant, days_later: int = 0) -> Instant:
+def day_start(zone: Zone, instant: Instant, days_later: int = 0) -> Instant:
+    """Return the start of an instant's local day, or of a day after it."""
     return first_instant_showing(zone, (day_at(zone, instant) + days_later) * DAY_US)
 
 

@@ -68,6 +68,8 @@ def _summary(row: types.RankedRecommendation) -> None:
     if row["managed_in_git"] and row["change"]:
         st.caption("This job is managed in Git. Set these fields in its file:")
         st.code(yaml.safe_dump(row["change"]), language="yaml")
+        if schedule:
+            st.caption("Merging it between a day's old and new time repeats or skips that run.")
 
 
 def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> None:

@@ -101,11 +101,14 @@ class Analyst:
         Raises:
             WorkerFailed: the analysis failed.
         """
-        latest = self._round(services)
-        previous = latest.previous
-        is_quick = previous is None or previous.took_s < WAIT_S / 2
-        wait([latest.future], WAIT_S if is_quick else 0)
-        return latest.future.result() if latest.future.done() else previous
+        job_changes, deadline = self._node.view.job_changes, time.monotonic() + WAIT_S
+        while True:
+            latest = self._round(services)
+            is_quick = latest.previous is None or latest.previous.took_s < WAIT_S / 2
+            if not wait([latest.future], deadline - time.monotonic() if is_quick else 0).done:
+                return latest.previous
+            if latest.job_changes >= job_changes:  # otherwise it began before the latest edit
+                return latest.future.result()
 
     def _round(self, services: Services) -> _Round:
         scope, now_us = visibility_of(services.access), services.clock.now_us()

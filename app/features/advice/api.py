@@ -56,7 +56,6 @@ from app.features.executions.queries import catch_up
 from app.features.jobs.documents import job_model
 from app.node.services import Services
 from engine.core.clock import DAY_US, rfc3339
-from engine.core.errors import NotReady
 from engine.core.extras import missing_extra
 from engine.history.queries.job_patterns import hourly_starts
 from engine.model.jobs.canary import ADVICE_PREFIX
@@ -208,7 +207,7 @@ async def dismiss_recommendation(
 async def _analyzed(services: Services, job: Job) -> JobAdvice:
     advice = await run_in_threadpool(advice_for, services, job)
     if not advice.is_analyzed:
-        raise NotReady(STILL_RUNNING)
+        raise Refusal("CONFLICT", STILL_RUNNING)
     return advice
 
 

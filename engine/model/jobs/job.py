@@ -311,6 +311,11 @@ class JobSpec(Value, frozen=True, kw_only=True):
         )
         return own_timing == other_timing
 
+    def has_same_schedule(self, other: JobSpec) -> bool:
+        """Return whether both specs have the same timing, apart from its start and end."""
+        own, others = (spec.timing._replace(starts_us=None, ends_us=None) for spec in (self, other))
+        return own == others
+
     def has_same_request(self, other: JobSpec) -> bool:
         """Return whether both specs have the same webhook, report and target."""
         return (self.webhook, self.report, self.target) == (

@@ -227,7 +227,7 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         return refusal
     # An unchanged schedule keeps its position: due fire times that are not yet claimed stay due.
     keeps = same and job.enabled and command.enabled
-    past, next_us = job.past if job.spec.timing == command.spec.timing else (), command.next_us
+    past, next_us = job.past if job.spec.has_same_schedule(command.spec) else (), command.next_us
     if handover := command.handover:
         if refusal := reject_stale_move(state, job, handover):
             return refusal

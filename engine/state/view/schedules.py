@@ -96,8 +96,7 @@ class ScheduleView(RegionView, RunView):
             closures = self._closures_of(spec.calendar)
         state = self._state
         job = state.jobs.get(key)
-        timing = job.spec.timing if job and (job.past or key in state.canaries) else None
-        if timing and spec.timing in (timing, timing._replace(starts_us=None)):
+        if job and (job.past or key in state.canaries) and job.spec.has_same_schedule(spec):
             from engine.state.moved_fires import spliced_fires  # few jobs get here
 
             schedule = spliced_fires(spec, key, closures, self._spans(key))
@@ -123,9 +122,10 @@ class ScheduleView(RegionView, RunView):
 
         pending_us = self.next_us(job_id)
         decided_us = now_us if pending_us is None else min(now_us, pending_us - 1)
-        past = ended_spans(spec, job_id, self._spans(job_id), decided_us)
+        closures = self._closures_of(spec.calendar)
+        past = ended_spans(spec, job_id, closures, self._spans(job_id), decided_us)
         spans = *past, ScheduleSpan(schedule=spec.schedule)
-        fires = spliced_fires(spec, job_id, self._closures_of(spec.calendar), spans)
+        fires = spliced_fires(spec, job_id, closures, spans)
         next_us = None if pending_us is None else fires.next_after(decided_us)
         return Handover(pending_us=pending_us, next_us=next_us, past=past)
 

@@ -181,6 +181,13 @@ def test_retries_are_recommended_if_reruns_succeed_and_the_guarantee_allows_them
     }
 
 
+def test_one_outage_is_no_reason_to_stop_retrying():
+    for is_failed, titles in ((NIGHTS // 20 % 3 == 1, []), (NIGHTS % 4 == 0, ["stop retrying"])):
+        runs = replace(runs_at([2]), failed=is_failed, attempts=np.where(is_failed, 3, 1))
+        found = advice(history_of("a", "0 2 * * *", runs), part="retry")
+        assert [each.title for each in found.values()] == titles
+
+
 def test_noise_produces_no_advice():
     runs = [noise(seed) for seed in range(40)]
     jobs = [history_of(str(n), "0 * * * *", past, target="db") for n, past in enumerate(runs)]

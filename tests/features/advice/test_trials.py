@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import Counter
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -254,16 +255,20 @@ async def test_past_fire_times_stay_what_they_were_after_a_trial(nights):
     assert view.fires(job).between(nights.fires[0] - 1, nights.fires[-1]) == nights.fires
 
 
+async def freeze_tonight(nights, *hours):
+    midnight = (nights.clock.now_us() // DAY_US + 1) * DAY_US
+    start, end = (re.sub("[-:]", "", rfc3339(midnight + int(hour * HOUR_US))) for hour in hours)
+    event = f"BEGIN:VEVENT\nUID:a\nDTSTART:{start}\nDTEND:{end}\nEND:VEVENT"
+    ics = f"BEGIN:VCALENDAR\nVERSION:2.0\n{event}\nEND:VCALENDAR\n"
+    await nights.call("PUT", "/api/v1/calendars/office", {"name": "office", "ics": ics})
+
+
 async def test_a_freeze_of_the_earlier_time_stops_a_trial_and_costs_no_run(nights):
     await nights.call("POST", "/api/v1/calendars", {"name": "office"}, 201)
     await nights.call("PATCH", JOB, {"calendar": "office"})
     await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 201)
     await nights.run_for(48, {})
-    midnight = (nights.clock.now_us() // DAY_US + 1) * DAY_US
-    day = rfc3339(midnight)[:10].replace("-", "")
-    event = f"BEGIN:VEVENT\nUID:a\nDTSTART:{day}T003000Z\nDTEND:{day}T013000Z\nEND:VEVENT"
-    ics = f"BEGIN:VCALENDAR\nVERSION:2.0\n{event}\nEND:VCALENDAR\n"
-    await nights.call("PUT", "/api/v1/calendars/office", {"name": "office", "ics": ics})
+    await freeze_tonight(nights, 0.5, 1.5)
     await nights.evaluate()
     await nights.run_for(48, {})
     assert nights.hours()[2:] == [2, 2]
@@ -284,3 +289,36 @@ async def test_a_freeze_of_the_earlier_time_stops_a_trial_and_costs_no_run(night
 async def test_a_trial_allows_for_durations_and_start_windows(nights, fields, body, status):
     await nights.call("PATCH", JOB, fields)
     await nights.call("POST", f"{ADVICE}/trial", body, status)
+
+
+async def test_a_new_end_date_does_not_repeat_the_run_of_the_day_of_a_move(nights):
+    await nights.run_for(14.5, {})
+    await nights.call("POST", f"{ADVICE}/apply")
+    await nights.call("PATCH", JOB, {"ends_at": "2099-01-01T00:00:00Z"})
+    await nights.run_for(48, {})
+    assert nights.hours() == [2, 3]
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "rule"), [(0.5, 1.5, "previous"), (1.75, 3, "next"), (-1, 1.5, "previous")]
+)
+@pytest.mark.parametrize("hours", [8, 13.5])
+async def test_a_freeze_on_the_day_of_a_promotion_costs_no_run(nights, start, end, rule, hours):
+    await nights.call("POST", "/api/v1/calendars", {"name": "office"}, 201)
+    await nights.call("PATCH", JOB, {"calendar": "office", "on_closed": rule})
+    await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 201)
+    await freeze_tonight(nights, start, end)
+    nights.clock.pass_(int(hours * HOUR_US))
+    await nights.call("POST", f"{JOB}/canary/promote")
+    await nights.run_for(72 - hours, {})
+    assert len(nights.fires) == 3
+
+
+async def test_why_names_the_trial_for_a_time_that_did_not_fire(nights):
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    await nights.run_for(48, {})
+    for _ in ("during the trial", "after it"):
+        at = rfc3339(nights.fires[0] + HOUR_US)
+        assert "a trial or a move" in str(await nights.call("GET", f"{JOB}/why?at={at}"))
+        await nights.client.post(f"{JOB}/canary/rollback")
+        await nights.evaluate()
