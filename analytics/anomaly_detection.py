@@ -42,6 +42,8 @@ ACCEPTED_US: Final = 14 * 86_400_000_000
 """After a user accepts a new duration level, this much of its history is the new baseline."""
 BASELINE_RUNS: Final = 200
 """The oldest runs of a detector's window only show what is normal for the later ones."""
+DAILY_PATTERN_US: Final = 2 * DAY_US
+"""So do those of its first two days, in which a daily peak is not yet known to be a pattern."""
 
 
 def runs_needed() -> int:
@@ -113,7 +115,7 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
     is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
-    since_us = runs.at_us[BASELINE_RUNS] if is_cut_off and name == "duration_outlier" else 0
+    since_us = _baseline_end(runs) if is_cut_off and name == "duration_outlier" else 0
     if detector.signal is Signal.DURATION:
         runs = runs.only(runs.is_comparable)  # other runs must not end an episode either
     try:
@@ -126,6 +128,14 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
         _LOG.exception("the detector %s cannot judge the runs of %s", name, job_id)
         return []
     return [finding for finding in found if finding.last_us >= since_us]
+
+
+def _baseline_end(runs: Runs) -> Instant:
+    """Return the time from which a full window's runs have enough history to be reported."""
+    index = int(np.searchsorted(runs.at_us, runs.at_us[0] + DAILY_PATTERN_US))
+    if index > len(runs) - 2 * BASELINE_RUNS:  # the job runs too often to see its daily pattern
+        index = BASELINE_RUNS
+    return int(runs.at_us[max(index, BASELINE_RUNS)])
 
 
 def _is_open(finding: Finding) -> bool:

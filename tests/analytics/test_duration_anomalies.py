@@ -179,3 +179,25 @@ def test_a_resolved_streak_is_not_reported_again_while_it_is_unbroken(*, fails: 
     stored = resolved_by_user(runs, 178)
     reported = [new.id for new in latest(runs, stored) if new.detector == stored.detector]
     assert reported == [stored.id]
+
+
+def test_the_first_of_the_month_is_normal_from_the_fourth() -> None:
+    runs = history()
+    firsts = np.flatnonzero(is_month_end(runs.at_us - DAY_US, "UTC"))
+    runs.duration_ms[firsts] *= 5
+    assert list(np.flatnonzero(judge("duration_outlier", runs).flagged)) == list(firsts[:3])
+
+
+@pytest.mark.parametrize("count", range(6000, 7440, 240))
+def test_the_daily_peak_of_a_job_that_runs_every_minute_is_normal(count: int) -> None:
+    runs = history(count, MINUTE_US)
+    runs.duration_ms[np.arange(count) % 1440 // 20 == 6] *= 7
+    assert latest(runs) == []
+    runs.duration_ms[-1] *= 7
+    assert [anomaly.first_us for anomaly in latest(runs)] == [runs.at_us[-1]]
+
+
+def test_an_erratic_job_that_runs_often_needs_a_larger_ratio() -> None:
+    runs = history(14 * 288, 5 * MINUTE_US, spread=0.5)
+    runs.duration_ms[-1] = 13 * 600_000
+    assert list(np.flatnonzero(judge("duration_outlier", runs).flagged)) == [len(runs) - 1]

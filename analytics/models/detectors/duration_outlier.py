@@ -29,12 +29,15 @@ DEVIATIONS: Final = 4.5
 MODEST_RATIO: Final = 2.0
 LARGE_RATIO: Final = 4.0
 """The expected range reaches at least `MODEST_RATIO` and at most `LARGE_RATIO` from the level."""
+FREQUENT_LARGE_RATIO: Final = 10.0
+ERRATIC_DEVIATIONS: Final = 5.5
+"""Chance produces larger ratios in a frequent, erratic job. Its limit grows up to these two."""
 DIFFERENCE_MS_MIN: Final = 500
 """A smaller difference is network jitter, whatever its ratio."""
 PATTERN_RATIO: Final = 1.5
 PERIODS: Final = ((HOUR_US, 5), (DAY_US, 7), (7 * DAY_US, 3))
 """The periods of calendar patterns, and how many earlier ones are compared."""
-MONTH_ENDS: Final = 3
+MONTHS: Final = 3
 TOLERANCE_US: Final = 90 * 60_000_000
 """How far a run may be from a calendar position. For short periods, it is a twelfth of them."""
 
@@ -50,7 +53,7 @@ class DurationOutlier:
         "their usual variation and does not repeat a calendar pattern."
     )
     least: ClassVar[int] = SHORT_HISTORY_RUNS + 1
-    runs: ClassVar[int] = 2_000
+    runs: ClassVar[int] = 3_500  # more than two days of a job that runs every minute
 
     def judge(self, runs: Runs) -> DetectorResult:
         """Compute an anomaly score for each run's duration, in milliseconds."""
@@ -86,21 +89,26 @@ def _level_and_width(runs: Runs, values: Floats) -> tuple[Floats, Floats]:
     runs_per_day = max(1.0, DAY_US / max(1.0, usual_gap_us(runs)))
     deviations = DEVIATIONS + math.log10(runs_per_day)
     width = deviations * spread * uncertainty
-    return level, np.clip(width, math.log(MODEST_RATIO), math.log(LARGE_RATIO))
+    ratio_max = min(FREQUENT_LARGE_RATIO, LARGE_RATIO * runs_per_day ** (1 / 6))
+    width_max = np.clip(ERRATIC_DEVIATIONS * spread, math.log(LARGE_RATIO), math.log(ratio_max))
+    return level, np.clip(width, math.log(MODEST_RATIO), width_max)
 
 
 def _usual_durations(runs: Runs, values: Floats, level: Floats) -> tuple[Floats, Floats]:
     """Return the shortest and longest log duration that is usual at each run's calendar position.
 
-    Both are the level, unless two earlier runs at that position clearly differ from it.
+    Both are the level, unless enough earlier runs at that position clearly differ from it.
     """
     fastest = slowest = level
     local_us = np.maximum.accumulate(local_times(runs.at_us, runs.timezone))
-    for positions_us, tolerance_us in _calendar_positions(runs, local_us):
+    is_ordinary = np.abs(values - level) <= math.log(PATTERN_RATIO)
+    for positions_us, tolerance_us, needed in _calendar_positions(runs, local_us):
         nearest = np.searchsorted((local_us[1:] + local_us[:-1]) // 2, positions_us)
         has_run = np.abs(local_us[nearest] - positions_us) <= tolerance_us
+        # Months ago the level may have been different, so such a run must have stood out then.
+        has_run &= ~is_ordinary[nearest] | (local_us - positions_us < 28 * DAY_US)
         earlier = np.sort(np.where(has_run & ~np.isnan(values[nearest]), values[nearest], level), 0)
-        lower, upper = earlier[1], earlier[-2]
+        lower, upper = earlier[needed - 1], earlier[-needed]
         fastest = np.where(
             lower < level - math.log(PATTERN_RATIO), np.fmin(fastest, lower), fastest
         )
@@ -110,13 +118,19 @@ def _usual_durations(runs: Runs, values: Floats, level: Floats) -> tuple[Floats,
     return fastest, slowest
 
 
-def _calendar_positions(runs: Runs, local_us: Ints) -> Iterator[tuple[Ints, int]]:
-    """Yield each pattern's earlier local times, with one column per run, and its tolerance."""
+def _calendar_positions(runs: Runs, local_us: Ints) -> Iterator[tuple[Ints, int, int]]:
+    """Yield each pattern's earlier local times, its tolerance, and how many times must agree.
+
+    The times have one column per run.
+    """
     for period_us, count in PERIODS:
         if 2 * usual_gap_us(runs) <= period_us:
             periods = np.arange(1, count + 1)[:, None]
-            yield local_us - periods * period_us, min(TOLERANCE_US, period_us // 12)
+            yield local_us - periods * period_us, min(TOLERANCE_US, period_us // 12), 2
     months = local_us.astype("datetime64[us]").astype("datetime64[M]")
-    first_days = (months - np.arange(MONTH_ENDS)[:, None]).astype("datetime64[us]")
-    month_ends_us = first_days.astype(np.int64) - DAY_US + local_us % DAY_US
-    yield np.where(is_month_end(runs.at_us, runs.timezone), month_ends_us, -DAY_US), TOLERANCE_US
+    starts_us = (months - np.arange(MONTHS + 1)[:, None]).astype("datetime64[us]").astype(np.int64)
+    same_days_us = starts_us[1:] + (local_us - starts_us[0])
+    # All months must agree, because two of them often have that day on a slow weekend.
+    yield np.where(same_days_us < starts_us[:-1], same_days_us, -DAY_US), TOLERANCE_US, MONTHS
+    month_ends_us = starts_us[:-1] - DAY_US + local_us % DAY_US
+    yield np.where(is_month_end(runs.at_us, runs.timezone), month_ends_us, -DAY_US), TOLERANCE_US, 2

@@ -142,7 +142,7 @@ def test_a_round_reads_only_new_runs(tmp_path: Path, monkeypatch: pytest.MonkeyP
     rows_read: list[int] = []
     read = SegmentReader.runs
 
-    def counted_read(*arguments: Any, **options: bool) -> Any:
+    def counted_read(*arguments: Any, **options: Any) -> Any:
         rows_read.append(len(table := read(*arguments, **options)))
         return table
 
