@@ -202,14 +202,19 @@ def _with_failed_runs(
 
 
 def _with_evidence(anomaly: Finding, values: NDArray[np.float64]) -> Finding:
-    """Describe an anomaly by its worst value, that run's range, and the values outside it."""
+    """Describe an anomaly by its worst value and that run's range.
+
+    Durations are counted against that range, as in `anomaly_runs.sql`. The description has no
+    count, because it is stored and would fall behind the list of runs while the episode grows.
+    """
     value, low, high = (
         format_with_unit(number, anomaly.unit)
         for number in (anomaly.value, anomaly.low, anomaly.high)
     )
-    count = int(((values < anomaly.low) | (values > anomaly.high)).sum())
-    suffix = f"; {count} runs were outside this range" if count > 1 else ""
-    return replace(anomaly, evidence=f"{value}, usual is {low} to {high}{suffix}")
+    if anomaly.unit == "ms":
+        is_outside = (values < anomaly.low) | (values > anomaly.high)
+        anomaly = replace(anomaly, runs=max(1, int(is_outside.sum())))
+    return replace(anomaly, evidence=f"{value}, usual is {low} to {high}")
 
 
 def _json_safe(value: float) -> float:

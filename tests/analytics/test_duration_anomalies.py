@@ -201,3 +201,10 @@ def test_an_erratic_job_that_runs_often_needs_a_larger_ratio() -> None:
     runs = history(14 * 288, 5 * MINUTE_US, spread=0.5)
     runs.duration_ms[-1] = 13 * 600_000
     assert list(np.flatnonzero(judge("duration_outlier", runs).flagged)) == [len(runs) - 1]
+
+
+def test_an_outlier_counts_the_runs_outside_the_range_that_it_states() -> None:
+    runs = history(140, HOUR_US)
+    runs.duration_ms[90:] *= [20, *[5] * 48, 20]
+    [anomaly] = watch("job", runs, int(runs.at_us[-1]), is_hourly=False)
+    assert anomaly.runs == (runs.duration_ms > anomaly.high).sum() == 50
