@@ -193,7 +193,9 @@ def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
 
 def _is_explained_by(finding: Finding, change: Finding) -> bool:
     """Return whether a duration outlier is only the step to a new level, or back from it."""
-    levels = [change.value] if _is_open(change) else [change.value, change.high]
+    # While a speedup lasts, a run at the earlier level is a slow run and not a recovery.
+    is_open_speedup = _is_open(change) and change.value < change.low
+    levels = [change.value] if is_open_speedup else [change.value, change.high]
     return (
         current_name(finding.detector) != LASTING_CHANGE_DETECTOR
         and finding.signal == Signal.DURATION

@@ -208,3 +208,11 @@ def test_an_outlier_counts_the_runs_outside_the_range_that_it_states() -> None:
     runs.duration_ms[90:] *= [20, *[5] * 48, 20]
     [anomaly] = watch("job", runs, int(runs.at_us[-1]), is_hourly=False)
     assert anomaly.runs == (runs.duration_ms > anomaly.high).sum() == 50
+
+
+def test_the_recovery_from_a_slowdown_is_not_an_outlier() -> None:
+    runs = history()
+    runs.duration_ms[-25:-2] *= 5
+    assert [anomaly_type(anomaly) for anomaly in latest(runs)] == ["slowdown"]
+    runs.duration_ms[-1] = 2000
+    assert [anomaly_type(anomaly) for anomaly in latest(runs)] == ["slowdown", "outlier"]
