@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections import defaultdict
 from collections.abc import Iterator
 
@@ -12,7 +13,7 @@ from analytics.anomaly_detection import runs_needed
 from app.features.anomalies.analyst_worker import ROUND_US, RUNS_PER_READ, take_job_batches
 from engine.core.ids import Instant, JobId
 
-JOBS_PER_READ = RUNS_PER_READ // runs_needed()
+JOBS_PER_READ = math.ceil(RUNS_PER_READ / runs_needed())
 RUN_COUNTS: dict[JobId, int] = defaultdict(runs_needed)
 
 
