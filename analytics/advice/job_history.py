@@ -21,8 +21,8 @@ from engine.timing.zones import find_zone
 
 DAY_S: Final = 86_400
 _RECENT_RUNS: Final = 100
-_IMPORT_TOLERANCE_S: Final = 1_800
-"""An imported run's fire time is often its start, which may be this much late."""
+_IMPORT_TOLERANCE_S: Final = 3_000
+"""An imported run's fire time is often its start: up to this much late, or a little early."""
 
 Mask = NDArray[np.bool_]
 
@@ -123,11 +123,11 @@ class JobHistory:
 
     def ran_at(self, times_s: list[int]) -> Mask:
         """Return a mask of the scheduled runs that were due at some ascending times of day."""
-        tolerance_s = np.where(
-            self.runs.version == 0, min(_IMPORT_TOLERANCE_S, self.gap_s // 4) - 1, 0
-        )
-        latest = np.array(times_s)[np.searchsorted(times_s, self.times_s, side="right") - 1]
-        return np.asarray((self.times_s - latest) % DAY_S <= np.maximum(tolerance_s, 0))
+        late_s = (self.runs.version == 0) * min(_IMPORT_TOLERANCE_S, self.gap_s // 4)
+        early_s = late_s // 60
+        own_s = (self.times_s + early_s) % DAY_S
+        latest = np.array(times_s)[np.searchsorted(times_s, own_s, side="right") - 1]
+        return np.asarray((own_s - latest) % DAY_S < np.maximum(late_s, 1))
 
     def is_running(self, starts_us: NDArray[np.int64], length_us: int) -> Mask:
         """Return whether a run of this job overlaps each period of `length_us` from a start."""

@@ -151,9 +151,11 @@ def _hours_to_move(suspect: Suspect) -> set[int]:
     history = suspect.history
     if history.gap_s < HOUR_S:
         return set(range(24))
-    current = suspect.affected & history.ran_at(history.schedule_times_s)
-    counts = np.bincount(history.hours[current], minlength=24)
-    return set(np.flatnonzero(2 * counts > counts.max()).tolist())
+    counts = {
+        time // HOUR_S: int((suspect.affected & history.ran_at([time])).sum())
+        for time in history.schedule_times_s
+    }
+    return {hour for hour, count in counts.items() if 2 * count > max(counts.values())}
 
 
 def _shifts(suspect: Suspect, times: list[int]) -> set[int]:

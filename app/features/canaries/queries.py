@@ -27,6 +27,7 @@ def canary_version_runs(history: Readable, view: View, job_id: JobId, canary: Ca
         "since": canary.begun_us[0],
         "base": canary.base,
         "version": canary.version,
+        "is_trial": canary.rule.trial is not None,
         "most": RUNS_MAX,
     }
     with history.cursor() as db:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 
 from app.features.notifications.rules import deadlines, rules_of
 from engine.core.ids import Instant, JobId
+from engine.model.jobs.dependencies import TIMEOUT_US as DEPENDENCY_TIMEOUT_US
 from engine.model.jobs.job import Job, JobSpec, WindowStart
 from engine.state.view import View
 from engine.timing.moves import find_move
@@ -59,6 +60,9 @@ def _conflicts(
         upstream = view.job(name)
         if upstream and any(view.fires(upstream).count(*sorted(pair)) for pair in moved):
             yield f"it would wait for a different run of {name}"
+    waits = job.spec.dependencies
+    if waits and waits.timeout_us < DEPENDENCY_TIMEOUT_US and any(new < old for old, new in moved):
+        yield "it would wait longer for its dependencies, whose timeout may then skip it"
     for dependent in view.waited_for_by(job.id):
         fires = view.fires(dependent)
         if any(

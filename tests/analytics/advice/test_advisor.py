@@ -50,6 +50,14 @@ def test_a_nightly_job_is_moved_away_from_the_job_that_slows_it():
     assert found.gain.time_ms == pytest.approx(BUSY.sum() / 3 * 21 * 60_000, rel=0.1)
 
 
+@pytest.mark.parametrize("late_s", [-2, 35 * 60])
+def test_imported_runs_need_not_start_on_time(late_s):
+    runs = runs_at([2 + late_s / 3600], np.where(BUSY, 31, 10)[:, None])
+    other = history_of("other", "0 2 * * *", runs_at([2 + late_s / 3600], 5, days=NIGHTS[BUSY]))
+    backup = history_of("backup", "0 2 * * *", replace(runs, version=0 * runs.version))
+    assert advice(backup, other)["backup"].change == {"schedule": "0 3 * * *"}
+
+
 def test_a_job_that_starts_during_slow_runs_only_is_not_blamed():
     backup = history_of("backup", "0 2 * * *", runs_at([2], np.where(BUSY, 40, 10)[:, None]))
     assert advice(backup, history_of("later", "20 2 * * *", runs_at([7 / 3]))) == {}

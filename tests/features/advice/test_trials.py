@@ -322,3 +322,39 @@ async def test_why_names_the_trial_for_a_time_that_did_not_fire(nights):
         assert "a trial or a move" in str(await nights.call("GET", f"{JOB}/why?at={at}"))
         await nights.client.post(f"{JOB}/canary/rollback")
         await nights.evaluate()
+
+
+async def test_a_short_dependency_timeout_rules_out_earlier_times(nights):
+    await nights.create("extract", "30 0 * * *")
+    await nights.call("PATCH", JOB, {"dependencies": {"depends_on": ["extract"], "timeout": "15m"}})
+    refused = await nights.call("POST", f"{ADVICE}/trial", {"schedule": "0 1 * * *"}, 409)
+    assert "timeout" in refused["message"]
+
+
+async def test_missed_runs_at_the_new_time_stop_a_trial(nights):
+    await nights.call("PATCH", JOB, {"missed_run_policy": "ignore"})
+    await nights.call("POST", f"{ADVICE}/trial", None, 201)
+    view = nights.door.store.view
+    job = view.job("default/backup").id
+    for _ in range(7):
+        due = view.next_us(job)
+        if due // HOUR_US % 24 == 2:
+            await nights.run_for((due - nights.clock.now_us()) / HOUR_US + 1, {})
+            continue
+        nights.clock.pass_(due + HOUR_US - nights.clock.now_us())
+        times = dict.fromkeys(("now", "log_now", "since"), due + HOUR_US)
+        nights.door.store.apply(
+            plan(view, epoch=view.epoch, jobs=[job], executions=[], **times).command
+        )
+        await nights.evaluate()
+    assert "the new time is worse" in (await nights.call("GET", ADVICE))["last_trial"]
+
+
+async def test_many_changes_in_one_day_leave_it_one_run(nights):
+    await nights.run_for(15, {})
+    for action in ["promote"] + ["rollback"] * 5:
+        schedule = "0 22 * * *" if action == "promote" else "0 21 * * *"
+        await nights.call("POST", f"{ADVICE}/trial", {"schedule": schedule}, 201)
+        await nights.call("POST", f"{JOB}/canary/{action}")
+    await nights.run_for(48, {})
+    assert nights.hours() == [2, 22]
