@@ -150,6 +150,9 @@ def _next_incident(
     else:
         is_unusual, is_above = judged.flagged, judged.value > judged.high
         is_alike = (is_above == is_above[after - 1]) & (judged.score < WORSE_FACTOR * ended.score)
+        if judged.unit == "ms":  # this score is logarithmic, so it hides large ratios
+            ratio = (1 + judged.value) / (1 + ended.value)
+            is_alike &= np.where(is_above, ratio, 1 / ratio) < WORSE_FACTOR
         continues = (is_unusual & is_alike) | np.isnan(judged.score)
     is_new = is_unusual[after:] & ~np.logical_and.accumulate(continues[after:])
     return after + int(np.argmax(is_new)) if is_new.any() else len(runs)

@@ -10,8 +10,11 @@ import numpy as np
 import pyarrow as pa
 from numpy.typing import NDArray
 
+from engine.core.clock import DAY_US
 from engine.model.jobs.job import Sensitivity
 
+_SCHEDULE_ENDED_US: Final = 8 * DAY_US
+"""Scheduled runs have ceased after this long without one, or after twice their longest gap."""
 _ARRAYS: Final = (*("ids", "at_us", "duration_ms", "lateness_ms", "failed", "attempts", "version"),)
 _OPTIONAL_ARRAYS: Final = {
     "follows_experiment": np.bool_,
@@ -68,13 +71,16 @@ class Runs:
 
     @property
     def is_comparable(self) -> NDArray[np.bool_]:
-        """Mask of the runs whose durations are judged: the scheduled ones, if there are any.
+        """Mask of the runs whose durations are judged: the scheduled ones, unless they have ceased.
 
         A run that an event starts often does different work than a scheduled run of the same job.
         """
         if self.is_scheduled is None or not self.is_scheduled.any():
             return np.ones(len(self), dtype=np.bool_)
-        return self.is_scheduled
+        scheduled_us = self.at_us[self.is_scheduled]
+        quiet_us = max(_SCHEDULE_ENDED_US, 2 * int(np.diff(scheduled_us).max(initial=0)))
+        has_ceased = self.at_us[-1] - scheduled_us[-1] > quiet_us
+        return ~self.is_scheduled if has_ceased else self.is_scheduled
 
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
         """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""

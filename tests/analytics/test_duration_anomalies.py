@@ -42,6 +42,26 @@ def test_a_run_is_judged_against_the_level_after_a_speedup() -> None:
     assert {anomaly_type(anomaly) for anomaly in latest(runs)} == {"speedup", "outlier"}
 
 
+def test_a_long_incident_is_no_weekday_pattern_that_hides_a_relapse() -> None:
+    runs = history()
+    runs.duration_ms[[*range(155, 169), 178]] = 2000
+    assert "exe_178" in [anomaly.execution_id for anomaly in latest(runs)]
+
+
+def test_event_runs_are_judged_once_scheduled_runs_have_ceased() -> None:
+    runs = replace(history(), is_scheduled=np.arange(180) < 80)
+    runs.duration_ms[-2] *= 10
+    assert [anomaly.execution_id for anomaly in latest(runs)] == ["exe_178"]
+
+
+def test_a_resolved_outlier_does_not_hide_a_far_worse_one() -> None:
+    runs = history()
+    runs.duration_ms[-2:] *= [20, 300]
+    [first] = latest(runs.only(slice(-1)))
+    found = latest(runs, replace(first, state=FindingState.RESOLVED, by="ann"))
+    assert found[-1].id != first.id
+
+
 def test_earlier_incidents_do_not_hide_a_smaller_one() -> None:
     runs = history()
     runs.duration_ms[[70, 110, 178]] *= [10, 10, 7]

@@ -107,6 +107,9 @@ def _usual_durations(runs: Runs, values: Floats, level: Floats) -> tuple[Floats,
         has_run = np.abs(local_us[nearest] - positions_us) <= tolerance_us
         # Months ago the level may have been different, so such a run must have stood out then.
         has_run &= ~is_ordinary[nearest] | (local_us - positions_us < 28 * DAY_US)
+        if is_infrequent(runs):  # a run in a long incident is like those around it: no pattern
+            around = level[np.minimum(nearest + LEVEL_RUNS // 2 + 1, np.arange(len(runs)))]
+            has_run &= np.abs(values[nearest] - around) > math.log(PATTERN_RATIO)
         earlier = np.sort(np.where(has_run & ~np.isnan(values[nearest]), values[nearest], level), 0)
         lower, upper = earlier[needed - 1], earlier[-needed]
         fastest = np.where(

@@ -173,7 +173,9 @@ async def test_a_failing_canary_does_not_stop_others(node, injector):
         await post_ok(client, f"jobs/{ids[-1]}/canary", NEW)
     judged = []
     injector.fail(
-        controller, "canary_version_runs", lambda _, __, job, ___: judged.append(job) or job == ids[0]
+        controller,
+        "canary_version_runs",
+        lambda _, __, job, ___: judged.append(job) or job == ids[0],
     )
     await controller.CanaryController(
         "n1", door.store, door.history, door.clock
