@@ -15,8 +15,8 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.federation.turns import ASSIGNED_TO
 from engine.model.calendar import Calendar
+from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import AfterLastRun, Job, JobSpec
-from engine.model.jobs.moves import Handover
 from engine.model.targets.heartbeat import period_of
 from engine.model.validation.reader import one_of
 from engine.raft.store import Store

@@ -2,15 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from typing import Final, Protocol
+from typing import TYPE_CHECKING, Final, Protocol
 
 import duckdb
 
+from engine.core.ids import JobId
 from engine.guard.visibility import Visibility
 from engine.history.retention.cold_cache import ColdStorageCache
 from engine.history.storage.schema import STORED
+from engine.history.storage.sqlfiles import sql
+
+if TYPE_CHECKING:
+    import pyarrow as pa
 
 HIDDEN_TABLE_CONDITIONS: Final = {
     "load_quarters": "false",
@@ -101,3 +106,30 @@ class VisibleHistory:
             for view in self._views:
                 cursor.execute(view)
             yield cursor
+
+
+def read_job_runs(
+    db: duckdb.DuckDBPyConnection,
+    job_ids: Sequence[JobId],
+    most: int,
+    *,
+    by_hour: bool = False,
+    with_injected: bool = False,
+    scheduled_only: bool = True,
+) -> pa.Table:
+    """Return the latest `most` runs of each job as an Arrow table, oldest first.
+
+    Args:
+        db: a connection with the tables `executions` and `injections`.
+        job_ids: the jobs to read.
+        most: the number of rows for each job.
+        by_hour: whether a row summarizes the runs of an hour.
+        with_injected: whether to include the single runs that a chaos experiment affected.
+        scheduled_only: whether to leave out the runs that events and workflows started. Forecasts
+            and costs are about fire times, so only anomalies and statistics include those runs.
+    """
+    values = {"jobs": list(job_ids), "most": most, "scheduled_only": scheduled_only}
+    if by_hour:
+        return db.sql(sql("job_hours"), params=values).to_arrow_table()
+    values["with_injected"] = with_injected
+    return db.sql(sql("job_runs"), params=values).to_arrow_table()

@@ -10,8 +10,8 @@ from msgspec import structs
 from engine.core.clock import DAY_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
+from engine.model.jobs.canary import ScheduleSpan
 from engine.model.jobs.job import JobSpec
-from engine.model.jobs.moves import ScheduleSpan
 from engine.timing.closures import ClosedRule, Closures
 from engine.timing.local_days import day_at
 from engine.timing.moves import AlternatingSchedule, Move, SplicedSchedule, day_start, switch_time

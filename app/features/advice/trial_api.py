@@ -21,10 +21,9 @@ from app.features.jobs.schemas import Job as JobShape
 from app.node.services import Services
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.canary import CanaryRule, TimeTrial
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
-from engine.model.jobs.moves import TimeTrial
 from engine.model.kinds.rule import is_within, span_of
 from engine.model.validation.reader import Reader
 from engine.timing.interval import shortest_interval

@@ -12,7 +12,7 @@ import duckdb
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.export.exporter import export_progress
 from engine.history.export.manifest import live_paths
-from engine.history.job_runs import read_job_runs
+from engine.history.readable import read_job_runs
 from engine.history.storage.memory_limits import QUERY_MB, memory_limit
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding, FindingState

@@ -16,12 +16,11 @@ import orjson
 from engine.core.clock import MINUTE_US, rfc3339
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import ExecutionId, Instant, JobId
-from engine.history.job_runs import read_job_runs
 from engine.history.queries.attempts import attempts, attempts_detail, injection_labels
 from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
-from engine.history.readable import Readable
+from engine.history.readable import Readable, read_job_runs
 from engine.history.retention.requests import read_deletions
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile

@@ -8,8 +8,7 @@ from typing import Any
 import pyarrow as pa
 
 from engine.core.ids import Instant, JobId
-from engine.history.job_runs import read_job_runs
-from engine.history.readable import Readable
+from engine.history.readable import Readable, read_job_runs
 from engine.history.storage.sqlfiles import sql
 
 

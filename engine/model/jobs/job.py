@@ -10,9 +10,9 @@ from msgspec import field
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
+from engine.model.jobs.canary import ScheduleSpan
 from engine.model.jobs.declared_inputs import Input
 from engine.model.jobs.dependencies import Dependencies
-from engine.model.jobs.moves import ScheduleSpan
 from engine.model.jobs.region_config import RegionConfig
 from engine.timing.closures import CalendarSchedule, ClosedRule, Closures
 from engine.timing.cron import DstPolicy

@@ -9,9 +9,8 @@ from collections.abc import Iterable
 
 from engine.core.ids import JobId
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
-from engine.model.jobs.canary import Canary
+from engine.model.jobs.canary import Canary, Handover
 from engine.model.jobs.job import Document, Job
-from engine.model.jobs.moves import Handover
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.messages import Command, Event
 

@@ -19,9 +19,8 @@ from engine.guard.need import (
     target_needs,
 )
 from engine.guard.review import Review, approval_needs
-from engine.model.jobs.canary import CanaryRule
+from engine.model.jobs.canary import CanaryRule, Handover
 from engine.model.jobs.job import AfterLastRun, Document, Job, JobSpec
-from engine.model.jobs.moves import Handover
 from engine.model.targets import is_login
 from engine.state.event_documents import EventContext, job_identity
 from engine.state.features import BY_GENERATION, level_needed_by

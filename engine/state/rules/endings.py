@@ -8,8 +8,8 @@ from dataclasses import replace
 from msgspec import UNSET, structs
 
 from engine.core.ids import Instant, JobId, execution_id
+from engine.model.jobs.canary import Handover
 from engine.model.jobs.job import Job
-from engine.model.jobs.moves import Handover
 from engine.model.runs.attempt_trace import interrupted_trace_json
 from engine.model.runs.backfill import Backfill, BackfillState
 from engine.model.runs.execution import (

@@ -12,8 +12,8 @@ from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
 from engine.guard.policy.runs import Denial, RunPolicies
 from engine.model.calendar import Calendar
+from engine.model.jobs.canary import Handover, ScheduleSpan
 from engine.model.jobs.job import Job, JobSpec
-from engine.model.jobs.moves import Handover, ScheduleSpan
 from engine.model.pause import Pause, pause_of
 from engine.model.runs.execution import Execution
 from engine.model.runs.reason import Obstacle, Reason
