@@ -2,13 +2,10 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from engine.core.ids import Instant
 from engine.core.value import Value
-
-if TYPE_CHECKING:
-    from engine.model.jobs.job import JobSpec
 
 CANARY_FIELDS: Final = frozenset(
     {
@@ -22,7 +19,6 @@ ADVICE_PREFIX: Final = "advice: "
 """The prefix of the comment on a job version that applied a recommendation."""
 KEPT_PREFIX: Final = f"{ADVICE_PREFIX}kept after a trial"
 """The prefix of the comment on the job version that ends a successful trial."""
-_PUBLIC_FIELD_NAMES: Final = {"timeout_us": "timeout", "target": "dispatch"}
 _GOLDEN_RATIO_STEP: Final = 0x9E3779B97F4A7C15
 _WHOLE: Final = 1 << 64
 
@@ -132,13 +128,3 @@ class Canary(Value, frozen=True, kw_only=True):
         [0, 5, 10, 13, 18]
         """
         return is_in_share(run, self.percent)
-
-
-def first_unsupported_difference(before: JobSpec, after: JobSpec, rule: CanaryRule) -> str:
-    """Return the public name of the first changed field that a canary cannot vary, or ""."""
-    varied = TRIAL_FIELDS if rule.trial else CANARY_FIELDS
-    for field in before.__struct_fields__:
-        if field not in varied and getattr(before, field) != getattr(after, field):
-            return _PUBLIC_FIELD_NAMES.get(field, field.removesuffix("_us"))
-    kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
-    return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""

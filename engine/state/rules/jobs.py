@@ -6,7 +6,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
-from engine.model.jobs.canary import Canary, first_unsupported_difference
+from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule
 from engine.model.jobs.interning import intern_job
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import ScopeKind
@@ -60,6 +60,7 @@ from engine.state.state import State, full_name
 
 DISMISSED_MAX = 20
 """The most dismissed recommendations that a job remembers."""
+_PUBLIC_FIELD_NAMES = {"timeout_us": "timeout", "target": "dispatch"}
 
 
 def job_not_found(job_id: JobId) -> Rejected:
@@ -291,7 +292,7 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
         message = f"version {job.version} of {job.name} needs approval"
         hint = "have it approved before you start a canary"
         return Rejected(code="CONFLICT", message=message, field="canary", hint=hint)
-    if field := first_unsupported_difference(job.spec, command.spec, command.canary):
+    if field := _first_unsupported_difference(job.spec, command.spec, command.canary):
         message = f"both versions share the job's {field}; only what a run does can be tried"
         return Rejected(
             code="CONFLICT",
@@ -308,6 +309,16 @@ def _reject_canary_conflict(state: State, job: Job, command: UpdateJob) -> Rejec
             hint=hint,
         )
     return None
+
+
+def _first_unsupported_difference(before: JobSpec, after: JobSpec, rule: CanaryRule) -> str:
+    """Return the public name of the first changed field that a canary cannot vary, or ""."""
+    varied = TRIAL_FIELDS if rule.trial else CANARY_FIELDS
+    for field in JobSpec.__struct_fields__:
+        if field not in varied and getattr(before, field) != getattr(after, field):
+            return _PUBLIC_FIELD_NAMES.get(field, field.removesuffix("_us"))
+    kinds = [(spec.is_workflow, spec.runs_elsewhere, spec.labels) for spec in (before, after)]
+    return "dispatch" if kinds[0] != kinds[1] or after.runs_elsewhere else ""
 
 
 def is_version_in_use(state: State, job: Job) -> bool:
