@@ -88,7 +88,7 @@ def test_event_runs_are_analyzed_and_each_claim_lists_its_runs(
 ) -> None:
     monkeypatch.setenv("CHRONOS_ANALYTICS__INTERVAL", "1s")
     runs = [
-        imported_run("pushed", 24 * day, 2400 if day < 20 else 600, fails=day <= 6, trigger="event")
+        imported_run("pushed", 24 * day, 2400 if day < 20 else 600, fails=day <= 5, trigger="event")
         for day in range(1, 100)
     ]
     runs += [
@@ -109,10 +109,10 @@ def test_event_runs_are_analyzed_and_each_claim_lists_its_runs(
 
         found = {row["detector"]: row for row in list_anomalies(node) if row["state"] == "open"}
         assert found.keys() == {"lasting_change", "failure_spike", "failing_hour"}
-        assert found["failure_spike"]["evidence"].startswith("6 consecutive failures")
+        assert found["failure_spike"]["evidence"].startswith("5 consecutive failures")
         assert " 13 of 13 runs failed " in found["failing_hour"]["evidence"]
         assert "at other hours 1 of " in found["failing_hour"]["evidence"]
-        for detector, count in (("failure_spike", 6), ("failing_hour", 13)):
+        for detector, count in (("failure_spike", 5), ("failing_hour", 13)):
             affected = node.request("GET", f"/api/v1/findings/{found[detector]['id']}/runs")
             assert [run["status"] for run in affected["runs"]] == ["failed"] * count
             assert affected["total"] == count
