@@ -43,7 +43,7 @@ ACCEPTED_US: Final = 14 * 86_400_000_000
 BASELINE_RUNS: Final = 200
 """The oldest runs of a detector's window only show what is normal for the later ones."""
 DAILY_PATTERN_US: Final = 2 * DAY_US
-"""So do those of its first two days, in which a daily peak is not yet known to be a pattern."""
+"""The start of a window is not reported, because daily peaks are not yet known there."""
 
 
 def runs_needed() -> int:

@@ -42,7 +42,7 @@ _HALF_HOUR_US: Final = 30 * MINUTE_US
 
 
 class Cause(IntEnum):
-    """What a suspect blames, the most specific first."""
+    """The kinds of cause that a suspect can have, the most specific first."""
 
     NEIGHBOUR = 1
     HOUR = 2
