@@ -56,8 +56,7 @@ def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
     limit = f"the timeout is {format_duration(job.timeout_us)}"
     longest_us = 1000 * float(runs.duration_ms[runs.succeeded].max())
     if 0 < job.timeout_us < job.timeout_us_max and is_near(job.timeout_us):
-        needed_us = _round_up(2 * max(slow_us + growth_us, NEAR_FRACTION * job.timeout_us))
-        timeout = format_duration(min(needed_us, job.timeout_us_max))
+        timeout = longer_timeout(job.timeout_us, slow_us + growth_us, job.timeout_us_max)
         latest = runs.only(runs.at_us >= recent.at_us[0])
         cut_off = int((latest.failed & (1000 * latest.duration_ms >= job.timeout_us)).sum())
         yield LimitAdvice(
@@ -88,6 +87,11 @@ def advise_limits(history: JobHistory) -> Iterator[LimitAdvice]:
             f"the next run is due after {format_duration(gap_us)}, but {state}",
             {},
         )
+
+
+def longer_timeout(current_us: int, slow_us: float, limit_us: int) -> str:
+    """Return the timeout to recommend for a job whose slow runs come close to the current one."""
+    return format_duration(min(_round_up(2 * max(slow_us, current_us)), limit_us))
 
 
 def _monthly_growth_us(at_us: np.ndarray, took_ms: np.ndarray) -> float:

@@ -12,6 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 import numpy as np
 
 from analytics.advice.causes import cause_of, count_causes
+from analytics.advice.limits import longer_timeout
 from analytics.advice.retry import suggest_retry
 from analytics.models.baseline import Baseline, find_baseline
 from analytics.models.runs import Runs
@@ -19,7 +20,7 @@ from analytics.stats.compare import chance_of_more, wilson
 from engine.core.clock import MINUTE_US
 from engine.core.durations import format_duration
 from engine.history.queries.recoveries import FailureRecovery
-from engine.model.jobs.document import retry_policy_document
+from engine.model.jobs.document import retry_policy_document, timeout_us_max
 from engine.model.jobs.job import JobSpec, RetryPolicy
 
 SPANS_US: Final = (MINUTE_US, 5 * MINUTE_US, 15 * MINUTE_US, 60 * MINUTE_US)
@@ -175,7 +176,8 @@ def _suggest_longer_timeout(case: FailingJob) -> Iterator[Repair]:
     if not slow or not len(took):
         return
     longest_us, limit_us = float(np.quantile(took, 0.99)) * 1e3, case.spec.timeout_us
-    if longest_us < NEAR_TIMEOUT_FRACTION * limit_us:
+    most_us = timeout_us_max(case.spec.target)
+    if longest_us < NEAR_TIMEOUT_FRACTION * limit_us or limit_us >= most_us:
         return
     description = (
         f"{len(slow)} of {len(case.failures)} failures reached the timeout of "
@@ -184,7 +186,7 @@ def _suggest_longer_timeout(case: FailingJob) -> Iterator[Repair]:
     )
     if shift := case.baseline.describe_shift():
         description += f" Only the runs since the job's {shift} were counted."
-    change = {"timeout": format_duration(2 * limit_us)}
+    change = {"timeout": longer_timeout(limit_us, longest_us, most_us)}
     yield Repair(
         "Increase the timeout", description, "time", "high", len(slow), len(case.failures), change
     )

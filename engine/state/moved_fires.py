@@ -83,4 +83,6 @@ def _fires(spec: JobSpec, key: str, closures: Closures | None, schedule: str) ->
     try:
         return structs.replace(spec, schedule=schedule).fires(key, closures)
     except InvalidDocument:
+        if schedule == spec.schedule:
+            raise
         return Never()  # the job's start and end leave a former schedule no fire time

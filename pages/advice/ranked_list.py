@@ -9,6 +9,7 @@ import streamlit as st
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
+from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, first_job
 from engine.core.english import counted
 from pages.advice import evidence
@@ -41,6 +42,8 @@ def ranked_list(console: Console) -> None:
             if rows
             else "The analysis is still running. Open this page again in a minute."
         )
+    if failed := ranking["failed"]:
+        st.warning(f"The analysis of {plain(', '.join(failed))} failed. See the node's log.")
     for job_id in ranking["trials"]:
         canary_card(console, console.client.jobs.read(job_id))
     just_applied = st.session_state.get(JUST_APPLIED)

@@ -29,10 +29,8 @@ from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
 from engine.guard.visibility import Visibility, visibility_of
 from engine.history.queries.job_patterns import advice_runs, count_runs, hourly_starts
-from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
+from engine.model.jobs.document import timeout_us_max
 from engine.model.jobs.job import (
-    CALL_TIMEOUT_US_MAX,
-    COMMAND_PROTOCOLS,
     Job,
     JobSpec,
     WindowStart,
@@ -91,6 +89,7 @@ class Analyst:
         self._node = node
         self._lock = threading.Lock()
         self._one_at_a_time = threading.Lock()
+        self._one_job_at_a_time = threading.Lock()
         self._rounds: dict[Visibility, _Round] = {}
 
     def analysis(self, services: Services) -> Analysis | None:
@@ -109,6 +108,11 @@ class Analyst:
                 return latest.previous
             if latest.job_changes >= job_changes:  # otherwise it began before the latest edit
                 return latest.future.result()
+
+    def analyze_alone(self, services: Services, job: Job) -> JobResult | None:
+        """Analyze a job without the evidence of others. Blocks. Returns None if it has no runs."""
+        with self._one_job_at_a_time:
+            return next(iter(_analyze(services, [job])), None)
 
     def _round(self, services: Services) -> _Round:
         scope, now_us = visibility_of(services.access), services.clock.now_us()
@@ -138,7 +142,7 @@ class Analyst:
         try:
             with self._one_at_a_time:
                 began, jobs = time.monotonic(), services.view.jobs()
-                results = self._analyze(services, jobs, latest) if latest.runs >= MIN_RUNS else []
+                results = _analyze(services, jobs) if latest.runs >= MIN_RUNS else []
             analysis = Analysis(
                 results={result.job_id: result for result in results},
                 specs={job.id: job.spec for job in jobs},
@@ -150,24 +154,27 @@ class Analyst:
         else:
             latest.future.set_result(analysis)
 
-    def _analyze(self, services: Services, jobs: Sequence[Job], latest: _Round) -> list[JobResult]:
-        most = max(JOB_RUNS_MIN, min(JOB_RUNS_MAX, TOTAL_RUNS // max(1, len(jobs))))
-        request = AnalysisRequest(
-            jobs=list(map(settings_of, jobs)),
-            runs_max=most,
-            starts=hourly_starts(services.history, latest.at_us - DAYS * DAY_US, latest.at_us),
-        )
 
-        async def results(folder: Path, nice: int) -> list[JobResult]:
-            async with WorkerProcess(TASK, JobResult, folder, nice=nice) as worker:
-                return [result async for batch in worker.request(request) for result in batch]
+def _analyze(services: Services, jobs: Sequence[Job]) -> list[JobResult]:
+    now_us = services.clock.now_us()
+    most = max(JOB_RUNS_MIN, min(JOB_RUNS_MAX, TOTAL_RUNS // max(1, len(jobs))))
+    request = AnalysisRequest(
+        jobs=list(map(settings_of, jobs)),
+        runs_max=most,
+        starts=hourly_starts(services.history, now_us - DAYS * DAY_US, now_us),
+    )
 
-        runs = advice_runs(services.history, latest.at_us - HISTORY_US, most)
-        nice = 19 if len(runs) > BACKGROUND_RUNS else 0
-        with tempfile.TemporaryDirectory(prefix="chronos-advice-") as folder:
-            pq.write_table(runs, Path(folder, RUNS_FILE))
-            del runs
-            return asyncio.run(results(Path(folder), nice))
+    async def results(folder: Path, nice: int) -> list[JobResult]:
+        async with WorkerProcess(TASK, JobResult, folder, nice=nice) as worker:
+            return [result async for batch in worker.request(request) for result in batch]
+
+    only_id = jobs[0].id if len(jobs) == 1 else None
+    runs = advice_runs(services.history, now_us - HISTORY_US, most, only_id)
+    nice = 19 if len(runs) > BACKGROUND_RUNS else 0
+    with tempfile.TemporaryDirectory(prefix="chronos-advice-") as folder:
+        pq.write_table(runs, Path(folder, RUNS_FILE))
+        del runs
+        return asyncio.run(results(Path(folder), nice))
 
 
 def scheduled_runs(services: Services, job: Job) -> Runs:
@@ -179,7 +186,6 @@ def scheduled_runs(services: Services, job: Job) -> Runs:
 def settings_of(job: Job) -> JobSettings:
     """Return what the analysis needs to know about a job."""
     spec = job.spec
-    is_long = spec.protocol in COMMAND_PROTOCOLS or spec.is_workflow
     return JobSettings(
         id=job.id,
         name=job.name,
@@ -188,7 +194,7 @@ def settings_of(job: Job) -> JobSettings:
         retry_policy=spec.retry_policy,
         target=job_server_name(spec) or ("the nodes" if spec.protocol == "command" else ""),
         timeout_us=0 if spec.webhook.accepted else spec.timeout_us,
-        timeout_us_max=LONG_TIMEOUT_US_MAX if is_long else CALL_TIMEOUT_US_MAX,
+        timeout_us_max=timeout_us_max(spec.target),
         is_balanced=spec.window_us > 0 and spec.window_start is WindowStart.FIXED,
         may_repeat=spec.has_target and not spec.has_at_most_once_request,
         is_external=spec.runs_elsewhere,

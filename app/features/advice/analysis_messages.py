@@ -34,7 +34,9 @@ class JobResult(msgspec.Struct, kw_only=True):
     """A job's recommendations as API documents, and the moves for its schedule, the best first."""
 
     job_id: JobId
-    documents: list[dict[str, Any]]
-    moves: list[MoveOption]
-    slow_us: int
-    retry_reason: str
+    documents: list[dict[str, Any]] = []
+    moves: list[MoveOption] = []
+    slow_us: int = 0
+    retry_reason: str = ""
+    has_failed: bool = False
+    """Whether an error cut the job's analysis short, so that recommendations may be missing."""

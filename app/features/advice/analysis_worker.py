@@ -20,35 +20,59 @@ from analytics.advice.slots import score_slots
 from analytics.models.runs import Runs, to_float_array
 from app.features.advice.analysis_messages import RUNS_FILE, AnalysisRequest, JobResult, MoveOption
 from app.features.advice.documents import hourly_load, recovery_documents, slot_document
+from engine.core.containment import ItemFailures, contained, item_failures
 from engine.model.jobs.document import retry_policy_document
+
+
+class _FailedJobs(ItemFailures):
+    """Remembers every job for which a step of the analysis failed."""
+
+    def __init__(self) -> None:
+        super().__init__("recommendations")
+        self.ids: set[str] = set()
+
+    def record_failure(self, kind: str, name: str, error: BaseException) -> None:
+        self.ids.add(name)
+        super().record_failure(kind, name, error)
 
 
 def analyze(folder: Path, request: AnalysisRequest) -> Iterator[JobResult]:
     """Yield a result for each job that has runs."""
     structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
+    item_failures.set(failed := _FailedJobs())
     histories = list(_histories(folder / RUNS_FILE, request))
     by_job = defaultdict(list)
     for recommendation in recommend(histories):
         by_job[recommendation.history.job.id].append(recommendation)
+    results = {}
     for history in histories:
-        found = by_job[history.job.id]
-        yield JobResult(
-            job_id=history.job.id,
-            documents=[_document(recommendation, request) for recommendation in found],
-            moves=[
-                MoveOption(
-                    schedule=move.schedule,
-                    title=move.summary,
-                    old_times_s=list(move.times_s),
-                    new_times_s=move.new_times_s,
-                    backtest=asdict(move.backtest) if move.backtest else None,
-                )
-                for recommendation in found
-                for move in recommendation.moves
-            ],
-            slow_us=history.slow_us,
-            retry_reason=advise_retries(history)[0].reason,
-        )
+        with contained("job", history.job.id):
+            results[history.job.id] = _result(history, by_job[history.job.id], request)
+    for job_id in failed.ids:
+        results.setdefault(job_id, JobResult(job_id=job_id)).has_failed = True
+    yield from results.values()
+
+
+def _result(
+    history: JobHistory, found: list[Recommendation], request: AnalysisRequest
+) -> JobResult:
+    return JobResult(
+        job_id=history.job.id,
+        documents=[_document(recommendation, request) for recommendation in found],
+        moves=[
+            MoveOption(
+                schedule=move.schedule,
+                title=move.summary,
+                old_times_s=list(move.times_s),
+                new_times_s=move.new_times_s,
+                backtest=asdict(move.backtest) if move.backtest else None,
+            )
+            for recommendation in found
+            for move in recommendation.moves
+        ],
+        slow_us=history.slow_us,
+        retry_reason=advise_retries(history)[0].reason,
+    )
 
 
 def _histories(path: Path, request: AnalysisRequest) -> Iterator[JobHistory]:

@@ -72,7 +72,11 @@ router = ApiRouter(
 )
 
 NEXT_FIRE_COUNT: Final = 5
-STILL_RUNNING: Final = "the analysis of all jobs is still running; try again in a minute"
+STILL_RUNNING: Final = "the comparison with other jobs is still running; try again in a minute"
+FAILED: Final = "the analysis of this job failed; see the node's log"
+UNTESTED: Final = AdviceBackTest(
+    learned=0, judged=0, holds=False, time_saved=0.0, failures_saved=0.0, agreement=0.0
+)
 
 
 @router.get("/{ref:jobref}/recommendations", responses=errors(404))
@@ -145,11 +149,13 @@ async def apply_recommendations(
     """
     services = services_of(request)
     job = find_job(services, ref)
+    if (earlier := services.gate.proposer.earlier_result(key)) is not None:
+        return answer(_applied_advice(services, job, earlier.value))
     repository = repository_of(services.context.view, job)
     if repository and repository.body.get("drift", "heal") == "heal":
         message = f"{job.name} is managed in Git, which would undo the change; make it in its file"
         raise Refusal("CONFLICT", message)
-    advice = await _analyzed(services, job)
+    advice = await run_in_threadpool(advice_for, services, job)
     rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
     if not rows:
         runs = await run_in_threadpool(scheduled_runs, services, job)
@@ -167,14 +173,16 @@ async def apply_recommendations(
         comment=version_comment(ADVICE_PREFIX, texts, [row["gain"] for row in rows]),
         is_move=True,
     )
-    return answer(
-        {
-            "job": job_model(services, changed),
-            "previous_version": job.version,
-            "new_version": changed.version,
-            "rolled_back_by": f"POST /api/v1/jobs/{job.id}/rollback/{job.version}",
-        }
-    )
+    return answer(_applied_advice(services, changed, changed.version))
+
+
+def _applied_advice(services: Services, job: Job, version: int) -> AppliedAdvice:
+    return {
+        "job": job_model(services, job),
+        "previous_version": version - 1,
+        "new_version": version,
+        "rolled_back_by": f"POST /api/v1/jobs/{job.id}/rollback/{version - 1}",
+    }
 
 
 @router.post("/{ref:jobref}/recommendations/dismiss", responses=errors(400, 404, 409, 503))
@@ -189,7 +197,7 @@ async def dismiss_recommendation(
     """Hide a recommendation for all users, until the setting that it concerns changes."""
     services = services_of(request)
     job = find_job(services, ref)
-    advice = await _analyzed(services, job)
+    advice = await run_in_threadpool(advice_for, services, job)
     row = next((row for row in advice.recommendations if row["part"] == part), None)
     if row is None:
         raise Refusal("CONFLICT", f"{job.name} has no {part} recommendation")
@@ -202,13 +210,6 @@ async def dismiss_recommendation(
     )
     row["dismissed"] = not undo
     return answer(row)
-
-
-async def _analyzed(services: Services, job: Job) -> JobAdvice:
-    advice = await run_in_threadpool(advice_for, services, job)
-    if not advice.is_analyzed:
-        raise Refusal("CONFLICT", STILL_RUNNING)
-    return advice
 
 
 def _document(services: Services, job: Job) -> Recommendations:
@@ -228,6 +229,8 @@ def _document(services: Services, job: Job) -> Recommendations:
     insights += weekend_insights(runs)
     if retry:
         insights.append(f"Retries: {retry['reason']}.")
+    if advice.result and advice.result.has_failed:
+        insights.append(f"Recommendations may be missing: {FAILED}.")
     if hint := missing_extra("analytics"):
         insights.append(f"Conflicts with other jobs were not examined: {hint}.")
     return {
@@ -249,7 +252,7 @@ def _document(services: Services, job: Job) -> Recommendations:
                 recoveries_by_attempt(runs, spec.retry_policy.max_attempts)
             ),
         },
-        "backtest": cast("AdviceBackTest | None", test),
+        "backtest": cast(AdviceBackTest, test or UNTESTED) if suggested else None,
         "next_today": _next_fire_times(job, spec.timing, now),
         "next_suggested": _next_fire_times(job, suggested, now) if suggested else [],
         "recommendations": advice.recommendations,
@@ -263,11 +266,9 @@ def _describe(row: RankedRecommendation) -> str:
 
 
 def _explain_retries(advice: JobAdvice) -> str:
-    return (
-        advice.result.retry_reason
-        if advice.result
-        else "not enough data: the job has no results yet"
-    )
+    if advice.result is None:
+        return "not enough data: the job has no results yet"
+    return advice.result.retry_reason or FAILED
 
 
 def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Runs) -> str:
@@ -277,7 +278,8 @@ def _explain_schedule(services: Services, job: Job, advice: JobAdvice, runs: Run
     hours = set(hours_of_day(runs).tolist())
     reasons = {
         f"not enough data: {len(runs)} runs, and {MIN_HISTORY} are needed": len(runs) < MIN_HISTORY,
-        STILL_RUNNING: not advice.is_analyzed,
+        FAILED: advice.result and advice.result.has_failed,
+        STILL_RUNNING: not advice.is_complete,
         "a canary or trial is in progress": services.view.canary(job.id),
         "the recommendation was dismissed": any(row["schedule"] for row in advice.recommendations),
         "its duration, dependencies, calendar or deadlines rule out every better time": (

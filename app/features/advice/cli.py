@@ -86,7 +86,7 @@ def _advice_lines(result: types.Recommendations) -> list[str]:
         f"confidence: {result['confidence']:.2f}",
         f"retries:    {result['retry']['why']}",
     ]
-    if test := result["backtest"]:
+    if (test := result["backtest"]) and test["judged"]:
         held = "held" if test["holds"] else "did not hold"
         lines.append(
             f"back-test:  {held} on {test['judged']} later runs: time {test['time_saved']:+.1%}, "
@@ -133,6 +133,8 @@ def list_all(
     show(ranking, output, lines or [f"no recommendations for {ranking['analyzed']} analyzed jobs"])
     if ranking["truncated"]:
         print_notice("the list is incomplete; choose a namespace, or try again in a minute")
+    if failed := ranking.get("failed"):
+        print_notice(f"the analysis of {', '.join(failed)} failed; see the node's log")
 
 
 def trial(

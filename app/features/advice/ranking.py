@@ -24,19 +24,23 @@ RELEASED_PARTS: Final = ("schedule", "retry")
 
 
 class Ranking(NamedTuple):
-    """Recommendations, the largest gain first, and whether there may be more."""
+    """Recommendations, the largest gain first, whether there may be more, and failed analyses."""
 
     recommendations: list[RankedRecommendation]
     analyzed: int
     truncated: bool
+    failed: list[str]
 
 
 class JobAdvice(NamedTuple):
-    """A job's recommendations, including dismissed ones. `result` is None if it has no runs."""
+    """A job's recommendations, including dismissed ones. `result` is None if it has no runs.
+
+    `is_complete` is false while the evidence of the other jobs is still being analyzed.
+    """
 
     recommendations: list[RankedRecommendation]
     result: JobResult | None
-    is_analyzed: bool
+    is_complete: bool
 
     def find(self, part: str) -> RankedRecommendation | None:
         """Return the recommendation for one part of the job, unless it was dismissed."""
@@ -48,7 +52,7 @@ def rank(services: Services, namespace: str | None, *, all_parts: bool = True) -
     """Return the recommendations for the caller's jobs that were not dismissed. Blocks."""
     analysis = services.context.get(Analyst).analysis(services)
     if analysis is None:
-        return Ranking([], 0, truncated=True)
+        return Ranking([], 0, truncated=True, failed=[])
     jobs = [
         (job, result)
         for result in analysis.results.values()
@@ -65,18 +69,22 @@ def rank(services: Services, namespace: str | None, *, all_parts: bool = True) -
     found.sort(key=lambda entry: Gain(**entry[2]["gain"]), reverse=True)
     current = (_current(services, *entry) for entry in found)
     rows = (row for row in current if row and not row["dismissed"])
-    return Ranking(list(islice(rows, LISTED_MAX)), len(jobs), next(rows, None) is not None)
+    failed = [f"{job.namespace}/{job.name}" for job, result in jobs if result.has_failed]
+    return Ranking(list(islice(rows, LISTED_MAX)), len(jobs), next(rows, None) is not None, failed)
 
 
 def advice_for(services: Services, job: Job) -> JobAdvice:
     """Return one job's recommendations. Blocks."""
-    analysis = services.context.get(Analyst).analysis(services)
-    if analysis is None or not analysis.is_current(job):
-        return JobAdvice([], None, is_analyzed=False)
-    if (result := analysis.results.get(job.id)) is None:
-        return JobAdvice([], None, is_analyzed=True)
+    analyst = services.context.get(Analyst)
+    analysis = analyst.analysis(services)
+    if analysis and analysis.is_current(job):
+        result, is_complete = analysis.results.get(job.id), True
+    else:
+        result, is_complete = analyst.analyze_alone(services, job), False
+    if result is None:
+        return JobAdvice([], None, is_complete)
     rows = (_current(services, job, result, document) for document in result.documents)
-    return JobAdvice([row for row in rows if row], result, is_analyzed=True)
+    return JobAdvice([row for row in rows if row], result, is_complete)
 
 
 def allowed_moves(services: Services, job: Job, result: JobResult) -> Iterator[MoveOption]:

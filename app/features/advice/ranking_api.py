@@ -45,6 +45,7 @@ async def list_recommendations(
             "recommendations": ranking.recommendations,
             "analyzed": ranking.analyzed,
             "truncated": ranking.truncated,
+            "failed": ranking.failed,
             "applied": await run_in_threadpool(applied, services, namespace),
             "trials": [
                 job.id

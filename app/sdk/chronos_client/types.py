@@ -27,7 +27,8 @@ class AcceptancePatch(TypedDict):
 class AdviceBackTest(TypedDict):
     """How a recommendation performed on runs that were not used to derive it.
 
-    The savings are fractions.
+    The savings are fractions. For a time at which the job has not run, `judged` is 0 and `holds`
+    is false.
     """
 
     learned: int
@@ -6691,6 +6692,8 @@ class RankedRecommendations(TypedDict):
     """Number of jobs that were analyzed."""
     truncated: bool
     """Whether the first analysis is still running, or there are more than 500 recommendations."""
+    failed: list[str]
+    """The jobs whose analysis failed, as `namespace/name`. The node's log has the errors."""
     applied: list[AppliedRecommendation]
     """The latest 25 applied recommendations that can still be undone."""
     trials: list[str]

@@ -41,10 +41,11 @@ class ImportedVersion(NamedTuple):
     is_import: bool
 
 
-def advice_runs(history: Readable, since_us: Instant, most: int) -> pa.Table:
-    """Return each job's latest `most` runs since `since_us`, sorted by job and fire time."""
+def advice_runs(history: Readable, since_us: Instant, most: int, job_id: str | None) -> pa.Table:
+    """Return the latest `most` runs of one job or of each, sorted by job and fire time."""
+    values = {"since": since_us, "most": most, "job_id": job_id}
     with history.cursor() as db:
-        return db.sql(sql("advice_runs"), params={"since": since_us, "most": most}).to_arrow_table()
+        return db.sql(sql("advice_runs"), params=values).to_arrow_table()
 
 
 def count_runs(history: Readable) -> int:

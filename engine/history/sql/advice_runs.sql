@@ -1,4 +1,4 @@
--- The latest $most runs of each job since $since that started and then succeeded or failed.
+-- The latest $most runs since $since that succeeded or failed, of $job_id or else of each job.
 -- `analytics/advice/evidence.py` selects the same runs for users.
 WITH repaired AS (
     SELECT DISTINCT replay_of AS id, job_version FROM executions
@@ -18,6 +18,7 @@ recent AS (
         trigger = 'schedule' AS is_scheduled
     FROM {runs}
     WHERE scheduled_time >= make_timestamp($since) AND (is_success OR is_failure)
+        AND ($job_id::VARCHAR IS NULL OR job_id = $job_id)
         AND started_at IS NOT NULL AND id NOT IN (SELECT execution_id FROM injections)
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY scheduled_time DESC) <= $most
 )

@@ -141,11 +141,9 @@ def parse_job(
             "at_least_once, at_most_once",
         )
     is_workflow = target is not None and target.protocol == WORKFLOW
-    retries, timeout_us, most_us = defaults.retry_policy, defaults.timeout_us, CALL_TIMEOUT_US_MAX
+    retries, timeout_us = defaults.retry_policy, defaults.timeout_us
     if is_workflow:  # its steps have their own
-        retries, timeout_us, most_us = NO_RETRIES, CALL_TIMEOUT_US_MAX, LONG_TIMEOUT_US_MAX
-    elif target is not None and target.protocol in COMMAND_PROTOCOLS:
-        most_us = LONG_TIMEOUT_US_MAX
+        retries, timeout_us = NO_RETRIES, CALL_TIMEOUT_US_MAX
     spec = structs.replace(
         timed,
         guarantee=guarantee,
@@ -158,7 +156,7 @@ def parse_job(
         report=report,
         target=target,
         retry_policy=_retry_policy(reader, retries),
-        timeout_us=reader.duration("timeout", timeout_us, low=1000, high=most_us),
+        timeout_us=reader.duration("timeout", timeout_us, low=1000, high=timeout_us_max(target)),
         concurrency=reader.choice("concurrency", Concurrency, Concurrency.FORBID),
         missed_run_policy=reader.choice(
             "missed_run_policy", MissedRunPolicy, defaults.missed_run_policy
@@ -508,3 +506,9 @@ def retry_policy_document(policy: RetryPolicy) -> Document:
         "max_interval": format_duration(policy.max_interval_us),
         "multiplier": policy.multiplier,
     }
+
+
+def timeout_us_max(target: Target | None) -> int:
+    """Return the longest timeout that a job with this target may have."""
+    is_long = target is not None and target.protocol in (WORKFLOW, *COMMAND_PROTOCOLS)
+    return LONG_TIMEOUT_US_MAX if is_long else CALL_TIMEOUT_US_MAX

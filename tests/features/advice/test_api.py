@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import httpx
 import pytest
+from msgspec import structs
 
 from analytics.demo import facts
-from app.features.advice import ranking
+from app.features.advice import analysis, ranking
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
@@ -35,11 +37,13 @@ async def test_recommendation_is_returned_previewed_applied_and_rolled_back(
     advice = (await client.get(ADVICE)).json()["data"]
     assert advice["optimal_time_slots"][0]["hour"] == facts.GOOD_HOUR
     assert advice["suggested_schedule"] == MOVED
-    assert advice["backtest"] is None
+    assert (advice["backtest"]["judged"], advice["backtest"]["holds"]) == (0, False)
     assert 0 < advice["confidence"] <= 1
     preview = (await client.get(f"{ADVICE}/preview")).json()["data"]
     assert len(preview["gone"]) == len(preview["added"]) == 30
-    done = (await client.post(f"{ADVICE}/apply?note=agreed")).json()["data"]
+    apply = partial(client.post, f"{ADVICE}/apply?note=agreed", headers={"Idempotency-Key": "a"})
+    done = (await apply()).json()["data"]
+    assert (await apply()).json()["data"]["rolled_back_by"] == done["rolled_back_by"]
     assert done["job"]["schedule"] == advice["suggested_schedule"]
     assert done["new_version"] == 2
     assert demo.history.wait_for(demo.store.index, 60)
@@ -74,6 +78,32 @@ async def test_ranked_list_follows_imports_and_changes_and_is_bounded(
     await client.post(done["rolled_back_by"].removeprefix("POST "))
     undone = await ranked()
     assert (undone["recommendations"], undone["applied"]) == ([row | {"version": 3}], [])
+
+
+async def test_a_job_is_analyzed_alone_until_the_analysis_of_all_jobs_ends(
+    demo, client, monkeypatch
+):
+    monkeypatch.setattr(analysis, "WAIT_S", 0)
+    with demo.context.get(analysis.Analyst)._one_at_a_time:
+        assert (await client.get(RANKED)).json()["data"]["truncated"]
+        done = (await client.post(f"{ADVICE}/apply")).json()["data"]
+    assert done["job"]["schedule"] == MOVED
+
+
+async def test_a_job_whose_analysis_fails_is_named_and_affects_no_other(demo, client, monkeypatch):
+    settings_of = analysis.settings_of
+
+    def with_broken_schedule(job):
+        settings = settings_of(job)
+        broken = structs.replace(settings, timing=settings.timing._replace(text="never"))
+        return broken if job.name == "cache-warm" else settings
+
+    monkeypatch.setattr(analysis, "settings_of", with_broken_schedule)
+    ranked = (await client.get(RANKED)).json()["data"]
+    assert ranked["failed"] == ["demo/cache-warm"]
+    assert [row["job_name"] for row in ranked["recommendations"]] == ["report-build"]
+    advice = (await client.get("/api/v1/jobs/demo/cache-warm/recommendations")).json()["data"]
+    assert "analysis of this job failed" in advice["why"]
 
 
 async def test_cached_ranking_is_limited_to_the_callers_namespaces(tmp_path: Path) -> None:

@@ -182,12 +182,10 @@ async def test_every_surface_agrees_with_pandas(tmp_path, seed):
         for expected, *actual in observed:
             assert actual == pytest.approx([expected] * len(actual))
 
-        scheduled = figures_of(frame[(frame.job_name == "feed") & (frame.trigger == "schedule")])
+        automatic = frame.trigger.isin(["schedule", "event", "workflow"])
+        expected = figures_of(frame[(frame.job_name == "feed") & automatic])
         statistics = await call("jobs/shop/feed/statistics")
-        assert (statistics["runs"], statistics["failed"]) == (
-            scheduled["runs"],
-            scheduled["failed"],
-        )
+        assert (statistics["runs"], statistics["failed"]) == (expected["runs"], expected["failed"])
         march = frame[(frame.completed_at >= "2027-03-01") & (frame.status != "skipped")]
         priced = await call(
             "sql", {"sql": "SELECT sum(runs), sum(cost) FROM costs WHERE day >= '2027-03-01'"}
