@@ -111,7 +111,7 @@ def _parse_terms(terms: list[Term], confirmed: Collection[str], now: datetime) -
     if word in confirmed:
         return in_task()
     prefers_task = bool(verb) and _says_how_often(others, needs_time=word in _DAY_PARTS)
-    if verb and word == "hourly" and _may_limit_hourly_runs(others):
+    if word == "hourly" and _may_limit_hourly_runs(others, has_verb=bool(verb)):
         raise is_part_of_name(word)
     try:
         parsed = in_task() if prefers_task else in_schedule()
@@ -131,12 +131,18 @@ def _says_how_often(terms: list[Term], *, needs_time: bool) -> bool:
     return repeats and (not needs_time or Clause(terms).has(Time, ClockValues, DayPart))
 
 
-def _may_limit_hourly_runs(terms: list[Term]) -> bool:
+def _may_limit_hourly_runs(terms: list[Term], *, has_verb: bool) -> bool:
     """Return whether terms such as "on weekdays" may be the days of an hourly job, or its runs."""
     clause = Clause(terms)
-    if clause.has(Time, ClockValues, WindowStart, BusinessHours, Interval, Frequency):
+    if clause.has(Time, ClockValues, WindowStart, BusinessHours):
         return False
-    if weekdays := clause.take(Weekdays):
+    weekdays = clause.take(Weekdays)
+    if not has_verb:  # "hourly sync every weekday" is clear
+        is_several = weekdays is not None and len(weekdays.values) > 1
+        return _says_how_often(terms, needs_time=False) and not is_several
+    if clause.has(Interval, Frequency):
+        return False
+    if weekdays:
         return len(weekdays.values) > 1 or not weekdays.text.startswith("every ")
     return clause.has(MonthDays, NthWeekdays, Months)
 

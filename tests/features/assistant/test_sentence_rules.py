@@ -60,6 +60,7 @@ def test_sentence_has_schedule_and_name(sentence: str, schedule: str, name: str)
     ("sentence", "choices"),
     [
         ("delete hourly backups on Sundays", ("hourly is part of the name",)),
+        ("run the hourly backup cleanup every Sunday", ("hourly is part of the name",)),
         ("delete hourly backups on the 1st", ("hourly is part of the name",)),
         ("send the hourly report every weekday", ("hourly is part of the name",)),
         ("send the weekly report at 9am", ()),
