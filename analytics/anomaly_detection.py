@@ -19,6 +19,7 @@ from analytics.models.detector import (
     Signal,
     current_name,
     detectors,
+    examined_series,
     judge,
     lookback_runs,
 )
@@ -105,19 +106,43 @@ def watch(
         for finding in still_open
         if current_name(finding.detector) in names and not _is_known(finding, reported)
     ]
-    return reported + list(_resolve_ended(undetected, changes, runs, hours))
+    return reported + list(_resolve_ended(undetected, changes, runs.series()[0], hours.series()[0]))
 
 
 def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]) -> list[Finding]:
-    """Return the anomalies that one detector finds in the latest of a job's runs."""
-    detector, lookback = detectors.get(name), lookback_runs(name)
+    """Return the anomalies that one detector finds in the series of a job's runs.
+
+    A detector's anomalies cannot overlap. If two would, the one that is still open is reported.
+    """
     ended = [old for old in known if current_name(old.detector) == name and not _is_open(old)]
+    series = examined_series(name, runs)
+    if len(series) == 1:
+        return _judge_series(job_id, name, series[0], ended)
+    found: list[Finding] = []
+    for own in series:
+        of_other = [old for old in ended if old.execution_id not in own.ids]
+        own_ended = [old for old in ended if old not in of_other]
+        found += (_after(of_other, new) for new in _judge_series(job_id, name, own, own_ended))
+    reported: list[Finding] = []
+    for finding in sorted(found, key=_is_open, reverse=True):
+        if not _is_known(finding, reported):
+            reported.append(finding)
+    return reported
+
+
+def _after(ended: Sequence[Finding], finding: Finding) -> Finding:
+    """Return the part of an anomaly that outlasts the ended ones, so that it is recorded as new."""
+    ends_us = [old.last_us + 1 for old in ended if old.last_us < finding.last_us]
+    return replace(finding, first_us=max([finding.first_us, *ends_us]))
+
+
+def _judge_series(job_id: JobId, name: str, runs: Runs, ended: Sequence[Finding]) -> list[Finding]:
+    """Return the anomalies that one detector finds in the latest runs of one series."""
+    detector, lookback = detectors.get(name), lookback_runs(name)
     is_cut_off = len(runs) >= lookback
     if is_cut_off:
         runs = runs.only(slice(-lookback, None))
     since_us = _baseline_end(runs) if is_cut_off and name == "duration_outlier" else 0
-    if detector.signal is Signal.DURATION:
-        runs = runs.only(runs.is_comparable)  # other runs must not end an episode either
     try:
         if len(runs) < detector.least:
             return []
@@ -171,13 +196,14 @@ def _is_current(
 
 def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
     """Return the runs since a user last accepted a level shift as the job's new baseline."""
+    main = hours.series()[0]
     accepted = [
         finding
         for finding in known
         if finding.detector == LASTING_CHANGE_DETECTOR
         and finding.state is FindingState.RESOLVED
         and finding.by != ANALYST
-        and not _is_normal(finding, hours.only(hours.at_us > finding.last_us), slice(AFTER_MIN))
+        and not _is_normal(finding, main.only(main.at_us > finding.last_us), slice(AFTER_MIN))
     ]
     if not accepted:
         return hours
@@ -187,7 +213,7 @@ def _since_accepted(hours: Runs, known: Sequence[Finding]) -> Runs:
 
 def _is_normal(change: Finding, hours: Runs, part: slice) -> bool:
     """Return whether a part of the successful hours is at the level from before a change."""
-    durations = hours.duration_ms[hours.succeeded & hours.is_comparable][part]
+    durations = hours.duration_ms[hours.succeeded][part]
     return len(durations) > 0 and change.low <= float(np.median(durations)) <= change.high
 
 
@@ -221,7 +247,7 @@ def _resolve_ended(
 
 def _end_of(change: Finding, hours: Runs) -> Instant:
     """Return the last unusual hour of a change, which may have continued since it was reported."""
-    later = hours.only(hours.succeeded & hours.is_comparable & (hours.at_us > change.last_us))
+    later = hours.only(hours.succeeded & (hours.at_us > change.last_us))
     is_unusual = (later.duration_ms < change.low) | (later.duration_ms > change.high)
     return int(later.at_us[np.logical_and.accumulate(is_unusual)].max(initial=change.last_us))
 

@@ -93,7 +93,7 @@ def findings(
         if detector is FailureSpike:
             anomaly = _with_failed_runs(anomaly, runs, previous, first, last)
         else:
-            anomaly = _with_evidence(anomaly, judged.value[first : last + 1])
+            anomaly = _with_evidence(anomaly)
         previous = last
         is_lone_failure = detector is FailureSpike and anomaly.runs == 1
         if _is_confirmed(name, runs, judged, indexes) and not is_lone_failure:
@@ -204,19 +204,16 @@ def _with_failed_runs(
     )
 
 
-def _with_evidence(anomaly: Finding, values: NDArray[np.float64]) -> Finding:
+def _with_evidence(anomaly: Finding) -> Finding:
     """Describe an anomaly by its worst value and that run's range.
 
-    Durations are counted against that range, as in `anomaly_runs.sql`. The description has no
-    count, because it is stored and would fall behind the list of runs while the episode grows.
+    The description has no count, because it is stored and would fall behind the list of runs while
+    the episode grows.
     """
     value, low, high = (
         format_with_unit(number, anomaly.unit)
         for number in (anomaly.value, anomaly.low, anomaly.high)
     )
-    if anomaly.unit == "ms":
-        is_outside = (values < anomaly.low) | (values > anomaly.high)
-        anomaly = replace(anomaly, runs=max(1, int(is_outside.sum())))
     return replace(anomaly, evidence=f"{value}, usual is {low} to {high}")
 
 

@@ -176,8 +176,16 @@ detectors: Registry[type[Detector]] = _DetectorRegistry(
 """Registry of all anomaly detectors, by name."""
 
 
+def examined_series(name: str, runs: Runs) -> list[Runs]:
+    """Return the series that the named detector judges: all for failures, or else the main one."""
+    signal, series = detectors.get(name).signal, runs.series()
+    if signal is Signal.DURATION:
+        return [series[0].longest_at_each_time()]
+    return series if signal is Signal.FAILURES else series[:1]
+
+
 def judge(name: str, runs: Runs) -> DetectorResult:
-    """Run the named detector, with the sensitivity of the runs' job.
+    """Run the named detector on one of its `examined_series`, with the sensitivity of the job.
 
     The sensitivity does not apply to missed runs, or to detectors that track their own episodes.
     """
@@ -192,7 +200,7 @@ def judge(name: str, runs: Runs) -> DetectorResult:
 def _run(detector: type[Detector], runs: Runs) -> DetectorResult:
     """Run a detector. Durations are those of successful runs, and a cadence needs a schedule."""
     is_examined = {
-        Signal.DURATION: runs.succeeded & runs.is_comparable,
+        Signal.DURATION: runs.succeeded,
         Signal.CADENCE: runs.is_scheduled,
     }.get(detector.signal)
     if is_examined is None or is_examined.all():

@@ -36,7 +36,7 @@ def format_with_unit(value: float, unit: str) -> str:
 
 
 def format_duration_change(before_ms: float, after_ms: float) -> str:
-    """Format two durations as "A to B", in the unit of the longer one.
+    """Format two durations as "A to B", in the unit of the longer one if both show in it.
 
     >>> format_duration_change(120_000, 192_000)
     '2.0 to 3.2 min'
@@ -44,11 +44,15 @@ def format_duration_change(before_ms: float, after_ms: float) -> str:
     '0.1 to 1.5 s'
     >>> format_duration_change(80, 150)
     '80 to 150 ms'
+    >>> format_duration_change(2_400_000, 2_000)
+    '40.0 min to 2.0 s'
     """
     size, name = _duration_unit(max(before_ms, after_ms) / 1000)
     before, after = (
         f"{value / 1000 / size:.{0 if name == 'ms' else 1}f}" for value in (before_ms, after_ms)
     )
+    if not (float(before) and float(after)):
+        return f"{format_with_unit(before_ms, 'ms')} to {format_with_unit(after_ms, 'ms')}"
     return f"{before} to {after} {name}"
 
 

@@ -69,18 +69,25 @@ class Runs:
         """Mask of the successful runs. A failed run's duration only shows how fast it failed."""
         return ~self.failed & ~np.isnan(self.duration_ms)
 
-    @property
-    def is_comparable(self) -> NDArray[np.bool_]:
-        """Mask of the runs whose durations are judged: the scheduled ones, unless they have ceased.
+    def series(self) -> list[Runs]:
+        """Split the runs into the scheduled ones and the others, which often do different work.
 
-        A run that an event starts often does different work than a scheduled run of the same job.
+        The first series is the main one: the scheduled runs, unless they have ceased.
         """
-        if self.is_scheduled is None or not self.is_scheduled.any():
-            return np.ones(len(self), dtype=np.bool_)
-        scheduled_us = self.at_us[self.is_scheduled]
-        quiet_us = max(_SCHEDULE_ENDED_US, 2 * int(np.diff(scheduled_us).max(initial=0)))
-        has_ceased = self.at_us[-1] - scheduled_us[-1] > quiet_us
-        return ~self.is_scheduled if has_ceased else self.is_scheduled
+        if self.is_scheduled is None or self.is_scheduled.all() or not self.is_scheduled.any():
+            return [self]
+        scheduled, others = self.only(self.is_scheduled), self.only(~self.is_scheduled)
+        quiet_us = max(_SCHEDULE_ENDED_US, 2 * int(np.diff(scheduled.at_us).max(initial=0)))
+        has_ceased = self.at_us[-1] - scheduled.at_us[-1] > quiet_us
+        return [others, scheduled] if has_ceased else [scheduled, others]
+
+    def longest_at_each_time(self) -> Runs:
+        """Return one run for each fire time. The items of a parallel step share theirs."""
+        is_last = np.append(np.diff(self.at_us) > 0, True)[: len(self)]
+        if is_last.all():
+            return self
+        order = np.lexsort((np.where(self.succeeded, self.duration_ms, -1), self.at_us))
+        return self.only(order[is_last])
 
     def only(self, chosen: NDArray[np.bool_] | NDArray[np.intp] | slice) -> Runs:
         """Return the runs selected by a mask, a slice or an array of indexes, which may repeat."""

@@ -116,6 +116,7 @@ def read_job_runs(
     by_hour: bool = False,
     with_injected: bool = False,
     scheduled_only: bool = True,
+    until_us: int | None = None,
 ) -> pa.Table:
     """Return the latest `most` runs of each job as an Arrow table, oldest first.
 
@@ -127,9 +128,11 @@ def read_job_runs(
         with_injected: whether to include the single runs that a chaos experiment affected.
         scheduled_only: whether to leave out the runs that events and workflows started. Forecasts
             and costs are about fire times, so only anomalies and statistics include those runs.
+            They get `most` rows of their own, so that they cannot crowd out the scheduled ones.
+        until_us: the latest fire time of single runs to include.
     """
     values = {"jobs": list(job_ids), "most": most, "scheduled_only": scheduled_only}
     if by_hour:
         return db.sql(sql("job_hours"), params=values).to_arrow_table()
-    values["with_injected"] = with_injected
+    values |= {"with_injected": with_injected, "until": until_us}
     return db.sql(sql("job_runs"), params=values).to_arrow_table()

@@ -223,11 +223,11 @@ def test_an_erratic_job_that_runs_often_needs_a_larger_ratio() -> None:
     assert list(np.flatnonzero(judge("duration_outlier", runs).flagged)) == [len(runs) - 1]
 
 
-def test_an_outlier_counts_the_runs_outside_the_range_that_it_states() -> None:
+def test_an_outlier_counts_the_runs_that_its_chart_flags() -> None:
     runs = history(140, HOUR_US)
     runs.duration_ms[90:] *= [20, *[5] * 48, 20]
     [anomaly] = watch("job", runs, int(runs.at_us[-1]), is_hourly=False)
-    assert anomaly.runs == (runs.duration_ms > anomaly.high).sum() == 50
+    assert anomaly.runs == judge("duration_outlier", runs).flagged.sum() == 32
 
 
 def test_the_recovery_from_a_slowdown_is_not_an_outlier() -> None:

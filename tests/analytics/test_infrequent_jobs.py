@@ -68,7 +68,7 @@ def test_a_weekly_pattern_is_normal_from_its_third_week(weekdays: list[int]) -> 
     runs.duration_ms[91] = 6_000_000  # a Monday that is far slower than the others
     [outlier] = latest(runs)
     assert (outlier.first_us, outlier.last_us) == (*runs.at_us[[86, 91]],)
-    assert outlier.runs == (runs.duration_ms[86:] > outlier.high).sum()
+    assert outlier.runs == 2
 
 
 def test_a_slow_week_is_not_a_weekly_pattern() -> None:

@@ -2,21 +2,26 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Final
 
+from analytics.anomaly_detection import runs_needed
 from analytics.feedback import FAILING_HOUR, anomaly_type, is_sustained
+from analytics.models.detector import current_name, examined_series, judge
+from analytics.models.runs import Runs
 from app.features.anomalies.reporting import SEVERAL_JOBS_UNIT
 from app.features.anomalies.schemas import AnomalyRuns
 from engine.core.clock import HOUR_US, rfc3339
-from engine.history.readable import Readable
+from engine.history.readable import Readable, read_job_runs
 from engine.history.storage.sqlfiles import sql
 from engine.model.finding import Finding
+from engine.model.jobs.job import Job
 
 LISTED_MAX: Final = 1_000
 
 
-def affected_runs(history: Readable, finding: Finding, timezone: str) -> AnomalyRuns:
-    """Return an anomaly's runs, and the failures of its period by hour in an IANA time zone."""
+def affected_runs(history: Readable, finding: Finding, job: Job | None) -> AnomalyRuns:
+    """Return an anomaly's runs, and the failures of its period by hour in its job's time zone."""
     last_us = finding.last_us
     if is_sustained(finding):  # it is dated by the first run of each hour
         last_us += HOUR_US - 1 - last_us % HOUR_US
@@ -24,10 +29,9 @@ def affected_runs(history: Readable, finding: Finding, timezone: str) -> Anomaly
         "job": finding.job_id,
         "first": finding.first_us,
         "last": last_us,
-        "zone": timezone,
+        "zone": job.spec.timezone if job else "UTC",
         "kind": _filter_kind(finding),
-        "low": finding.low,
-        "high": finding.high,
+        "outliers": _outliers(history, finding, job),
         "run": finding.execution_id,
         "most": LISTED_MAX,
     }
@@ -59,4 +63,20 @@ def _filter_kind(finding: Finding) -> str:
         return "level"
     if anomaly_type(finding) == "failures" and finding.unit != SEVERAL_JOBS_UNIT:
         return "failures"
-    return "outliers" if finding.unit == "ms" else "example"
+    return "listed"
+
+
+def _outliers(history: Readable, finding: Finding, job: Job | None) -> list[str]:
+    """Return the IDs of the runs that the chart of a duration outlier flags."""
+    name = current_name(finding.detector)
+    if name != "duration_outlier":
+        return []
+    with history.cursor() as db:
+        table = read_job_runs(
+            db, [finding.job_id], runs_needed(), scheduled_only=False, until_us=finding.last_us
+        )
+    runs = Runs.of_table(table, job.spec.timezone if job else "UTC")
+    if job:
+        runs = replace(runs, sensitivity=job.spec.anomaly_sensitivity)
+    [runs] = examined_series(name, runs)
+    return list(map(str, runs.ids[judge(name, runs).flagged]))

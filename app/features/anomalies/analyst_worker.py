@@ -13,12 +13,13 @@ from typing import Final
 import numpy as np
 
 from analytics.anomaly_detection import runs_needed, watch
+from analytics.feedback import is_same_episode
 from analytics.gaps import NAME as SHARED_GAP
 from analytics.gaps import shared_gaps
 from analytics.imported_history import is_recorded, mark_if_past
 from analytics.models.detector import SUSTAINED_DETECTORS, Signal, detectors, lookback_runs
 from analytics.models.runs import Runs
-from analytics.shared_failures import BIN_US, Failure, shared_failures
+from analytics.shared_failures import BIN_US, QUIET_BINS, Failure, shared_failures
 from app.features.anomalies.import_scanner import ImportScanner
 from app.features.anomalies.progress import AnalysisProgress
 from app.features.anomalies.run_cache import JobHistory, RunCache
@@ -71,14 +72,19 @@ def take_job_batches(
 
 
 def is_covered_by_shared_failure(
-    finding: Finding, shared: Sequence[tuple[Finding, frozenset[JobId]]]
+    finding: Finding,
+    shared: Sequence[tuple[Finding, frozenset[JobId]]],
+    recorded: Mapping[JobId, Sequence[Finding]],
 ) -> bool:
-    """Return whether a job's failure anomaly is covered by one for several jobs together."""
-    return finding.signal == Signal.FAILURES and any(
-        finding.job_id in jobs
-        and finding.first_us <= common.last_us + BIN_US
-        and common.first_us <= finding.last_us
-        for common, jobs in shared
+    """Return whether a job's failure anomaly is new, and ends with one for several jobs."""
+    return (
+        finding.signal == Signal.FAILURES
+        and any(
+            finding.job_id in jobs
+            and common.first_us <= finding.last_us <= common.last_us + QUIET_BINS * BIN_US
+            for common, jobs in shared
+        )
+        and not any(is_same_episode(old, finding) for old in recorded.get(finding.job_id, ()))
     )
 
 
@@ -128,12 +134,16 @@ class AnomalyScanner:
             for finding in self._scan(jobs, request.now_us, by_job):
                 if finding.signal == Signal.CADENCE:
                     gaps.append(finding)
-                elif not is_covered_by_shared_failure(finding, shared):
+                elif not is_covered_by_shared_failure(finding, shared, by_job):
                     yield finding
         yield from shared_gaps(gaps, recorded, self._jobs.names, self._jobs.namespaces)
         if self._imports.is_pending():
             past = self._imports.scan(request.now_us, self._jobs, self._cache.run_counts, by_job)
-            own = [finding for finding in past if not is_covered_by_shared_failure(finding, shared)]
+            own = [
+                finding
+                for finding in past
+                if not is_covered_by_shared_failure(finding, shared, by_job)
+            ]
             yield from self._past_reports(own, recorded, by_job, request.now_us)
 
     def progress(self) -> AnalysisProgress:

@@ -17,7 +17,13 @@ from starlette.requests import Request
 
 from analytics.anomaly_detection import RUNS_MAX, describe_detector, runs_needed
 from analytics.feedback import AnomalyType, anomaly_type, can_repeat, count_feedback
-from analytics.models.detector import SUSTAINED_DETECTORS, current_name, detectors, lookback_runs
+from analytics.models.detector import (
+    SUSTAINED_DETECTORS,
+    current_name,
+    detectors,
+    examined_series,
+    lookback_runs,
+)
 from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
 from app.api import body
@@ -305,8 +311,7 @@ async def list_anomaly_runs(request: Request, finding_id: str) -> Reply[AnomalyR
     services = services_of(request)
     finding = _find_anomaly(services, finding_id)
     job = services.view.job(finding.job_id)
-    zone = job.spec.timezone if job else "UTC"
-    return fetched(request, await run_in_threadpool(affected_runs, services.history, finding, zone))
+    return fetched(request, await run_in_threadpool(affected_runs, services.history, finding, job))
 
 
 def _finding_by_id(request: Request, finding_id: str) -> FindingShape:
@@ -414,7 +419,9 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     if name in SUSTAINED_DETECTORS:
         table = queries.job_hours(job_id, max(most, lookback_runs(name)), scheduled_only=False)
         past = Runs.of_table(table, zone)
-    run_count, judged = len(past), judge_runs(name, past).only(slice(-most, None))
+    scored = [(series, judge_runs(name, series)) for series in examined_series(name, past)]
+    past, judged = max(scored, key=lambda pair: pair[0].at_us[pair[1].flagged].max(initial=0))
+    run_count, judged = len(past), judged.only(slice(-most, None))
     past = past.only(slice(-most, None))
     flagged = judged.flagged
     job_findings = [finding for finding in services.view.findings() if finding.job_id == job_id]

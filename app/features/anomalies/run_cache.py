@@ -44,7 +44,7 @@ class JobHistory:
     records: RunRecords
 
     def extend(self, new: RunRecords, most: int) -> None:
-        """Add runs, and keep the latest `most`."""
+        """Add runs, and keep the latest `most` scheduled ones and as many others."""
         old = self.records
         if old.itemsize == new.itemsize:  # `concatenate` is ten times slower on structured arrays
             self.records = np.frombuffer(old.tobytes() + new.tobytes(), old.dtype)
@@ -53,7 +53,9 @@ class JobHistory:
         if len(old) and new["at_us"][0] <= old["at_us"][-1]:  # runs can end out of order
             self.records = self.records[np.argsort(self.records["at_us"], kind="stable")]
         if len(self.records) > most:
-            self.records = self.records[-most:].copy()
+            is_scheduled = self.records["is_scheduled"]
+            kept = [np.flatnonzero(mask)[-most:] for mask in (is_scheduled, ~is_scheduled)]
+            self.records = self.records[np.sort(np.concatenate(kept))]
 
     def runs(self, timezone: str) -> Runs:
         """Return the runs in the form that detectors take."""

@@ -42,7 +42,7 @@ async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
 def _statistics(queries: Queries, job: Job) -> JobStatistics:
     week = queries.week_profile(job.id)
     table = queries.job_runs(job.id, LATEST_RUNS, scheduled_only=False)
-    latest = Runs.of_table(table, job.spec.timezone)
+    latest = Runs.of_table(table, job.spec.timezone).only(slice(-LATEST_RUNS, None))
     durations, latenesses = queries.job_quantiles(job.id)
     stats = job_statistics(week, latest)
     return {

@@ -1,16 +1,12 @@
 -- For each of $jobs, the latest $most hours with analyzed runs, oldest first: the hour's first run (by ID, its
 -- first failed one), and the geometric mean duration of its successful runs. An hour fails if most of its runs do.
--- If an hour has scheduled runs, its duration is theirs alone.
+-- Scheduled runs and the others are two series, each with its own rows.
 SELECT
     job_id,
     arg_min(id, (is_success, scheduled_time)) AS id,
     epoch_us(min(scheduled_time)) AS at_us,
-    bool_or(trigger = 'schedule') AS is_scheduled,
-    exp(if(
-        is_scheduled,
-        avg(ln(duration_ms + 1)) FILTER (is_success AND trigger = 'schedule'),
-        avg(ln(duration_ms + 1)) FILTER (is_success)
-    )) - 1 AS duration_ms,
+    trigger = 'schedule' AS is_scheduled,
+    exp(avg(ln(duration_ms + 1)) FILTER (is_success)) - 1 AS duration_ms,
     avg(delay_ms) AS lateness_ms,
     avg((status <> 'success')::INTEGER) > 0.5 AS failed,
     count(*) AS run_counts,
@@ -18,8 +14,8 @@ SELECT
     max(attempts) AS attempts,
     max(job_version) AS job_version
 FROM {analyzed_runs}
-WHERE list_contains($jobs, job_id) AND (trigger = 'schedule' OR NOT $scheduled_only)
+WHERE list_contains($jobs, job_id) AND (is_scheduled OR NOT $scheduled_only)
     AND id NOT IN (SELECT execution_id FROM injections)
-GROUP BY job_id, date_trunc('hour', scheduled_time)
-QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY min(scheduled_time) DESC) <= $most
+GROUP BY job_id, is_scheduled, date_trunc('hour', scheduled_time)
+QUALIFY row_number() OVER (PARTITION BY job_id, is_scheduled ORDER BY min(scheduled_time) DESC) <= $most
 ORDER BY job_id, at_us

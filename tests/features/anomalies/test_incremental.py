@@ -54,7 +54,10 @@ def from_scratch(folder: Path, after: int, now_us: Instant, scanned: set[JobId])
         known = [finding for finding in recorded if finding.job_id == job]
         findings += watch(job, runs, now_us, hours, known, is_hourly=job in hourly)
     gaps = [finding for finding in findings if finding.signal == Signal.CADENCE]
-    others = [f for f in findings if f not in gaps and not is_covered_by_shared_failure(f, shared)]
+    by_job = {job: [f for f in recorded if f.job_id == job] for job in jobs}
+    others = [
+        f for f in findings if f not in gaps and not is_covered_by_shared_failure(f, shared, by_job)
+    ]
     return [*(f for f, _ in shared), *others, *shared_gaps(gaps, recorded, NAMES, NAMESPACES)]
 
 

@@ -95,20 +95,28 @@ def test_event_runs_are_analyzed_and_each_claim_lists_its_runs(
         imported_run("feed", hour, 30, fails=(hour % 24 == 5 and hour < 300) or hour == 100)
         for hour in range(2, 800)
     ]
+    # Two outliers, with a day between them on which the job is always quick.
+    seconds = {day: 20 if day % 7 == 3 else 600 for day in range(1, 100)} | {2: 3000, 4: 3000}
+    runs += [imported_run("backup", 24 * day, took, fails=False) for day, took in seconds.items()]
     with cluster(tmp_path, 1) as nodes:
         node = nodes.leader()
-        jobs = [job(name, node.url, enabled=False) for name in ("pushed", "feed")]
+        jobs = [job(name, node.url, enabled=False) for name in ("pushed", "feed", "backup")]
         node.request("POST", "/api/v1/jobs/batch", json={"jobs": jobs})
         node.request("POST", "/api/v1/history/import", json={"label": "old", "executions": runs})
         path = "/api/v1/findings/-/analysis"
         assert node.request("GET", path)["state"] in ("waiting", "running")
         wait_for(lambda: node.request("GET", path)["state"] == "current", 120, "the analysis")
-        assert node.request("GET", path)["summary"] == "2 of 2 jobs examined"
+        assert node.request("GET", path)["summary"] == "3 of 3 jobs examined"
         assert node.request("GET", f"{path}?namespace=other")["jobs"] == 0
         assert node.request("GET", "/api/v1/jobs/default/pushed/statistics")["runs"] == 99
 
         found = {row["detector"]: row for row in list_anomalies(node) if row["state"] == "open"}
-        assert found.keys() == {"lasting_change", "failure_spike", "failing_hour"}
+        assert found.keys() == {
+            "lasting_change",
+            "failure_spike",
+            "failing_hour",
+            "duration_outlier",
+        }
         assert found["failure_spike"]["evidence"].startswith("5 consecutive failures")
         assert " 13 of 13 runs failed " in found["failing_hour"]["evidence"]
         assert "at other hours 1 of " in found["failing_hour"]["evidence"]
@@ -118,6 +126,9 @@ def test_event_runs_are_analyzed_and_each_claim_lists_its_runs(
             assert affected["total"] == count
             assert found[detector]["execution_id"] == affected["runs"][0]["execution_id"]
         assert sum(hour["failed"] for hour in affected["hours"]) == 14
+        outliers = node.request("GET", f"/api/v1/findings/{found['duration_outlier']['id']}/runs")
+        assert [run["duration_ms"] for run in outliers["runs"]] == [3e6, 3e6]
+        assert found["duration_outlier"]["runs"] == 2
 
 
 def test_a_failing_workflow_step_gets_an_anomaly(

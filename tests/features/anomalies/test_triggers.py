@@ -38,7 +38,7 @@ def test_event_runs_do_not_change_the_level_of_scheduled_runs(reader: SegmentRea
     runs = Runs.of_table(reader.runs(["job"], 500, scheduled_only=False), "UTC")
     hours = Runs.of_table(reader.job_hours(["job"], 500, scheduled_only=False), "UTC")
     assert watch("job", runs, NIGHTS[-1], hours) == []
-    assert not judge("duration_outlier", runs).flagged.any()
+    assert not judge("duration_outlier", runs.series()[0]).flagged.any()
     runs.duration_ms[runs.at_us == NIGHTS[-1]] = 20_000
     [outlier] = watch("job", runs, NIGHTS[-1], hours)
     assert (outlier.first_us, outlier.runs) == (NIGHTS[-1], 1)
