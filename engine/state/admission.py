@@ -52,21 +52,25 @@ _REFUSALS: Final = (Reason.RESIDENCY, Reason.TOO_LATE)
 # ---- fire times ----------------------------------------------------------------------------------
 
 
-def starts_at_once(state: State, job: Job, fire_us: Instant) -> bool:
-    """Return whether no check applies to a job's fire time, as is usual."""
+def slots_to_start_at_once(state: State, job: Job, fire_us: Instant) -> tuple[str, ...] | None:
+    """Return the slots with which a fire time starts at once, or None if it needs a full check."""
     spec = job.spec
-    return not (
+    if (
         spec.window_us
         or spec.dependencies
         or spec.semaphores
         or spec.has_expressions
         or spec.inputs
         or job.needs_review
-        or spec.namespace in state.shares.quotas
         or (job.id in state.open_by_job and spec.concurrency is not _ALLOW)
         or (spec.target is not None and (spec.is_workflow or spec.labels))
         or (state.pauses and _is_paused_since(state, job, fire_us))
-    )
+    ):
+        return None
+    if spec.namespace not in state.shares.quotas:
+        return ()
+    capacity = capacity_for(state, job, state.now)
+    return None if capacity.shortage else capacity.slots
 
 
 def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:

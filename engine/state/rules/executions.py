@@ -16,7 +16,7 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.runs.reason import Obstacle, Reason
-from engine.state.admission import admit_fire, is_outdated, starts_at_once, why_skipped
+from engine.state.admission import admit_fire, is_outdated, slots_to_start_at_once, why_skipped
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.executions import (
     AttemptBegun,
@@ -87,7 +87,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
         if state.canaries:
             job = state.version_for_next_run(job)
         identity = execution_id(job.id, fire.generation, fire.fire_us)
-        if starts_at_once(state, job, fire.fire_us):
+        if (slots := slots_to_start_at_once(state, job, fire.fire_us)) is not None:
             # Built in one step: two copies would be a third of what a claim costs on every node.
             running = Execution(
                 id=identity,
@@ -100,6 +100,7 @@ def start(state: State, command: StartExecutions, context: Context) -> Decision:
                 attempt_started_us=context.at,
                 epoch=state.epoch,
                 node=state.leader,
+                permits=slots,
             )
             claim: Event = AttemptBegun(execution=running, claimed=True, next_us=fire.next_us)
         else:

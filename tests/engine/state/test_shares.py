@@ -9,6 +9,7 @@ import pytest
 
 from engine.model.runs.execution import AttemptOutcome, Status
 from engine.state.messages.executions import (
+    AttemptBegun,
     Begin,
     CancelExecution,
     ExecutionAdded,
@@ -22,8 +23,10 @@ from engine.state.messages.executions import (
 )
 from engine.state.messages.jobs import CreateJobs, DeleteJob, UpdateJob
 from engine.state.messages.resources import ApplyResources, Draft
+from engine.state.rules import executions
 from engine.state.slots import startable_queued_runs
 from engine.state.snapshot import decode_state, encode_state
+from tests.engine.state.machine import Machine
 from tests.engine.state.test_executions import lead, result
 from tests.kit.jobs import SECOND, Log, new_job, spec
 
@@ -239,3 +242,22 @@ def test_queued_claim_records_what_it_waits_for() -> None:
     due(log, lead(log))
     (added,) = [e for e in log.committed[-1].events if isinstance(e, ExecutionAdded)]
     assert (added.claimed, added.execution.waited) == (True, "the semaphore default/db")
+
+
+@pytest.mark.parametrize("on_full", ["wait", "skip"])
+@pytest.mark.parametrize("quota", ["max_concurrent_jobs", "max_executions_per_minute"])
+def test_the_shortcut_for_a_quota_with_room_equals_the_full_check(monkeypatch, quota, on_full):
+    def events():
+        machine = Machine()
+        machine.quotas({quota: 2})
+        machine.add(on_full=on_full)
+        first, *_ = (machine.fire() for _ in range(3))
+        machine.report(first)
+        for _ in range(6):
+            machine.fire()
+        return machine.history(AttemptBegun), list(encode_state(machine.state))
+
+    with_shortcut = events()
+    monkeypatch.setattr(executions, "slots_to_start_at_once", lambda *_: None)
+    assert events() == with_shortcut
+    assert 2 <= len(with_shortcut[0]) < 9
