@@ -308,10 +308,10 @@ class Resources:
         Raises:
             Refused: the resource no longer exists, or something refers to it.
         """
-        self.check_no_report_uses(resource, actor)
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
+        self.check_no_report_uses(resource, command, actor)
         try:
             await self._proposer.propose(command, actor, request_id)
         except Refused as refusal:
@@ -325,14 +325,15 @@ class Resources:
             problem = Problem("name", reason, "used_by lists those that you have permission to see")
             raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
 
-    def check_no_report_uses(self, resource: Resource, actor: str) -> None:
+    def check_no_report_uses(self, resource: Resource, change: ApplyResources, actor: str) -> None:
         """Refuse to remove a saved query or a report that a report or a report job needs.
 
         These are not `refs`, because a query may also be built in or from an earlier release.
+        Only an actor who may make the `change` learns what uses the resource.
         """
         if resource.kind not in ("query", "report"):
             return
-        self._proposer.check(ApplyResources(delete=(resource.key,)), actor)
+        self._proposer.check(change, actor)
         ref = f"{resource.namespace}/{resource.name}"
         users = [
             f"the report {report.namespace}/{report.name}"

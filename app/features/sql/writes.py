@@ -15,6 +15,7 @@ from engine.model.parameter import Parameter, ParameterType
 from engine.model.resource import Resource
 from engine.model.saved_query import Chart, SavedQuery
 from engine.state.messages.queries import DeleteQuery, SaveQuery
+from engine.state.messages.resources import ApplyResources, Draft
 
 
 class SavedQueryWrites:
@@ -37,7 +38,8 @@ class SavedQueryWrites:
         old = replaced.resource if replaced else None
         is_moved = old is not None and document["namespace"] != old.namespace
         if old and is_moved:
-            self._gate.resources.check_no_report_uses(old, actor)
+            draft = Draft(kind=KIND, namespace=old.namespace, name=old.name, body=old.body)
+            self._gate.resources.check_no_report_uses(old, ApplyResources(save=(draft,)), actor)
         if old and (query := self._in_earlier_format(old, document)):
             command = SaveQuery(query=query, if_version=if_version)
             await self._gate.proposer.propose(command, actor, request_id)
@@ -57,8 +59,8 @@ class SavedQueryWrites:
             comment=comment,
             previous_version=previous_version,
         )
-        if old and is_moved:
-            await self.delete(old, actor=actor, request_id=sub_request_id(request_id, "move"))
+        if old and is_moved:  # as a plain name, because a move needs no `query:delete`
+            await self.delete(old, actor=str(actor), request_id=sub_request_id(request_id, "move"))
         return saved
 
     async def delete(
@@ -71,7 +73,7 @@ class SavedQueryWrites:
         comment: str = "",
     ) -> None:
         _check_version(query, if_version)
-        self._gate.resources.check_no_report_uses(query, actor)
+        self._gate.resources.check_no_report_uses(query, ApplyResources(delete=(query.key,)), actor)
         earlier = self._gate.view.saved_query(query.name)
         if earlier and earlier.namespace == query.namespace:
             command = DeleteQuery(name=query.name)

@@ -7,6 +7,8 @@ import pytest
 from engine.model.saved_query import SavedQuery
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.queries import SaveQuery
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.door import open_door
 
 URL = "/api/v1/queries/mine"
 
@@ -41,6 +43,21 @@ async def test_an_applied_query_continues_the_versions_of_an_earlier_one(client,
     document = {"kind": "query", "name": "mine", "sql": "SELECT 4"}
     await client.post("/api/v1/apply", json={"documents": [document]})
     assert (await client.get(URL)).json()["data"]["version"] == 4
+
+
+async def test_moving_a_query_needs_the_permission_to_update_in_both_namespaces(tmp_path):
+    async with open_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        door.store.apply(SaveQuery(query=SavedQuery(name="mine", sql="SELECT 1")))
+        role = {"name": "editor", "permissions": ["execution:read", "query:update"]}
+        assert (await client.post("/api/v1/roles", json=role, headers=bearer(ADMIN))).is_success
+        outsider = await issue_key(client, "eve", ["editor"], "web")
+        editor = await issue_key(client, "ann", ["editor"], "default", "web")
+        moved = {"sql": "SELECT 2", "namespace": "web"}
+        assert (await client.put(URL, json=moved, headers=outsider)).is_client_error
+        response = await client.put(URL, json=moved, headers=editor)
+        assert response.is_success, response.text
+        assert (await client.get("/api/v1/queries/default/mine", headers=editor)).status_code == 404
+        assert (await client.delete(URL, headers=editor)).status_code == 403
 
 
 @pytest.mark.parametrize("fields", [{}, {"version": 1}, {"namespace": "web"}])
