@@ -6,4 +6,8 @@ queries:
     title: Error budget
     text: The budget is the number of failed and missed runs that the objective allows.
     table: days
-  - {query: error-budget-by-job, title: Jobs, table: jobs, limit: 100000}
+  - query: error-budget-by-job
+    title: Jobs
+    text: Each job has its own budget, in proportion to its runs.
+    table: jobs
+    limit: 100000
