@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
-from unittest.mock import MagicMock, Mock
+from unittest.mock import Mock
 
 import pytest
 from structlog.testing import capture_logs
@@ -69,7 +69,6 @@ async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(analyst, "ROUND_S_MAX", 0.01)
-    monkeypatch.setattr(analyst, "WorkerProcess", MagicMock())
     monkeypatch.setattr(analyst, "can_have_anomalies", lambda _: True)
     monkeypatch.setattr(AnomalyMonitor, "_round", lambda *_: asyncio.sleep(60))
     monitor = AnomalyMonitor("n1", Mock(), SystemClock(), export_dir=tmp_path, interval_us=1000)
