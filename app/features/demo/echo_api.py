@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+from contextlib import nullcontext
 from itertools import count
 from typing import Annotated, Final
+from weakref import WeakValueDictionary
 
 from fastapi import APIRouter, Query
 from starlette.requests import Request
@@ -20,6 +22,7 @@ router = APIRouter(tags=["echo"])
 DELAY_US_MAX: Final = 300_000_000
 BODY_BYTES_MAX: Final = 64 * 1024
 _calls = count(1)
+_locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
 
 
 @router.get("/echo", operation_id="echo")
@@ -34,6 +37,10 @@ async def echo(
         int,
         Query(ge=0, le=1_000_000, description="Respond with 500 to every Nth call. 0 means never."),
     ] = 0,
+    lock: Annotated[
+        str,
+        Query(max_length=64, description="Calls that name the same lock take turns to wait."),
+    ] = "",
 ) -> Response:
     """Echo the request back after `delay`, with the HTTP status `status`."""
     delay_us = parse_duration(delay, "delay")
@@ -45,7 +52,8 @@ async def echo(
             body += chunk[: BODY_BYTES_MAX - len(body)]
     number = next(_calls)
     if delay_us:
-        await asyncio.sleep(delay_us / 1e6)
+        async with _locks.setdefault(lock, asyncio.Lock()) if lock else nullcontext():
+            await asyncio.sleep(delay_us / 1e6)
     if fail_every and number % fail_every == 0:
         problem = Problem(
             "fail_every",

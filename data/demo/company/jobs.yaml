@@ -131,6 +131,20 @@ name: margin-report
 namespace: demo-data
 description: Computes the day's margins every evening.
 ---
+name: stock-count
+namespace: demo-shop
+description: Locks the stock table for six seconds. Enable it and order-totals to watch a trial.
+schedule: "0,15,45 * * * * *"
+webhook: {url: "{base_url}/echo?delay=6s&lock=stock", method: POST}
+enabled: false
+---
+name: order-totals
+namespace: demo-shop
+description: Takes a second, unless it has to wait for the lock that stock-count holds.
+schedule: "2-47/15 * * * * *"
+webhook: {url: "{base_url}/echo?delay=1s&lock=stock", method: POST}
+enabled: false
+---
 name: database-backup
 namespace: demo-data
 description: Dumps the shop's database on the host db1, which reports each run and its log.

@@ -1,5 +1,7 @@
 from __future__ import annotations
 
+import asyncio
+import time
 from pathlib import Path
 from typing import Any
 
@@ -128,6 +130,12 @@ async def test_echo_endpoint_simulates_delays_and_errors(client: httpx.AsyncClie
     assert (await client.get("/echo?status=204")).status_code == 204
     assert (await client.get("/echo?fail_every=1")).status_code == 500
     assert (await client.get("/echo?delay=6m")).status_code == 400
+
+
+async def test_echo_calls_with_the_same_lock_take_turns(client):
+    began = time.monotonic()
+    await asyncio.gather(*(client.get("/echo?delay=50ms&lock=a") for _ in range(3)))
+    assert time.monotonic() - began >= 0.14
 
 
 async def test_metrics_count_requests_by_route(client: httpx.AsyncClient) -> None:
