@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import httpx
@@ -77,8 +78,9 @@ def assert_unreadable(node, folder):
     tables = "executions attempts run_contexts replay_changes workflow_steps workflow_records audit"
     for table in tables.split():
         assert SECRET not in str(post(node, "sql", sql=f"SELECT * FROM {table}")), table
-    files = [path for path in folder.rglob("*") if path.is_file()]
-    assert [path for path in files if SECRET.encode() in path.read_bytes()] == []
+    for path in filter(Path.is_file, folder.rglob("*")):
+        with suppress(FileNotFoundError):  # the node replaces files meanwhile
+            assert SECRET.encode() not in path.read_bytes(), path
 
 
 @pytest.mark.parametrize(
