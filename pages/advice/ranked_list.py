@@ -32,15 +32,12 @@ def ranked_list(console: Console) -> None:
     if not jobs and not namespace:
         first_job(console)
         return
-    with st.spinner("Analyzing the run history"):
-        ranking = console.client.list_recommendations(namespace=namespace, all_parts=True)
+    ranking = _ranking(console, namespace)
     rows = ranking["recommendations"]
     if ranking["truncated"]:
         st.caption(
             f"Only the {len(rows)} recommendations with the largest gain are listed. To see "
             "others, choose a namespace in the sidebar, or a job above."
-            if rows
-            else "The analysis is still running. Open this page again in a minute."
         )
     if failed := ranking["failed"]:
         st.warning(f"The analysis of {plain(', '.join(failed))} failed. See the node's log.")
@@ -55,7 +52,7 @@ def ranked_list(console: Console) -> None:
     if len(rows) > FIRST_ROWS:
         st.toggle(f"Show all {len(rows)} recommendations", key="schedules_all")
     is_crowded = jobs <= BALANCED_JOBS_MAX and _crowded_minute(console, namespace)
-    if not (rows or is_crowded or ranking["truncated"] or ranking["trials"]):
+    if not (rows or is_crowded or ranking["trials"]):
         empty_state(
             "No recommendations",
             f"Chronos analyzed {counted(ranking['analyzed'], 'job')} with runs. It recommends a "
@@ -69,6 +66,18 @@ def ranked_list(console: Console) -> None:
         st.markdown("**Applied recommendations**")
     for done in earlier:
         applied_card(console, done)
+
+
+def _ranking(console: Console, namespace: str | None) -> types.RankedRecommendations:
+    """Wait for the first analysis to end. The node holds each request while it runs."""
+    note = st.empty()
+    with st.spinner("Analyzing the run history"):
+        while True:
+            ranking = console.client.list_recommendations(namespace=namespace, all_parts=True)
+            if ranking["recommendations"] or not ranking["truncated"]:
+                note.empty()
+                return ranking
+            note.caption("With thousands of jobs, this takes a few minutes.")
 
 
 def _crowded_minute(console: Console, namespace: str | None) -> bool:

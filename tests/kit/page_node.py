@@ -139,7 +139,7 @@ def buttons(app: AppTest) -> list[str]:
 
 def press(app: AppTest, label: str) -> AppTest:
     (button,) = (button for button in app.button if button.label == label)
-    return button.click().run(timeout=30)
+    return button.click().run(timeout=90)
 
 
 def field(app: AppTest, label: str) -> Any:

@@ -12,6 +12,7 @@ from typing import Final
 from analytics.reports.parameters import whole_days_before
 from app.node.services import Services
 from engine.core.clock import HOUR_US, rfc3339
+from engine.core.errors import NotReady
 from engine.core.ids import Instant
 from engine.history.sandbox.pool import QueryContext
 from engine.history.storage.views import COSTS, FORECASTS
@@ -98,7 +99,10 @@ def _costs(
 def _recommendations(services: Services) -> Iterator[Document]:
     from app.features.advice.ranking import rank
 
-    for row in rank(services, None).recommendations:
+    ranking = rank(services, None)
+    if ranking.truncated and not ranking.recommendations:
+        raise NotReady("the recommendations are still being analyzed; try again in a minute")
+    for row in ranking.recommendations:
         yield {
             **_job(row["job_id"], row["namespace"], row["job_name"]),
             "part": row["part"],

@@ -31,7 +31,7 @@ from tests.kit.page_node import (
     unescaped_texts,
 )
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
 JOB = f"{facts.NAMESPACE}/{facts.BEST_HOUR.name}"
 ZONE = "Asia/Tokyo"

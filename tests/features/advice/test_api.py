@@ -15,7 +15,7 @@ from app.features.advice import analysis, ranking
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
 from tests.kit.door import Door, open_door
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
 JOB = "/api/v1/jobs/demo/report-build"
 ADVICE = f"{JOB}/recommendations"
@@ -86,6 +86,9 @@ async def test_a_job_is_analyzed_alone_until_the_analysis_of_all_jobs_ends(
     monkeypatch.setattr(analysis, "WAIT_S", 0)
     with demo.context.get(analysis.Analyst)._one_at_a_time:
         assert (await client.get(RANKED)).json()["data"]["truncated"]
+        demo.export()
+        refused = await client.post("/api/v1/sql", json={"sql": "FROM recommendations"})
+        assert (refused.status_code, "still being analyzed" in refused.text) == (503, True)
         done = (await client.post(f"{ADVICE}/apply")).json()["data"]
     assert done["job"]["schedule"] == MOVED
 

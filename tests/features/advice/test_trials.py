@@ -18,7 +18,7 @@ from engine.scheduler.planner import plan
 from tests.kit.clocks import SetClock
 from tests.kit.door import Door, open_door
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
 JOB = "/api/v1/jobs/default/backup"
 ADVICE = f"{JOB}/recommendations"

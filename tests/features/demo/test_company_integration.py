@@ -83,7 +83,7 @@ def test_the_history_reaches_the_present_and_yields_recommendations(node: Node) 
     (latest,) = get(node, f"jobs/{job['id']}/executions?limit=1")["executions"]
     loaded_at, due = map(datetime.fromisoformat, (job["created_at"], latest["scheduled_time"]))
     assert loaded_at - due < timedelta(minutes=16)
-    recommended = get(node, "recommendations")["recommendations"]
+    recommended = wait_for(lambda: get(node, "recommendations")["recommendations"], 120)
     assert {(row["job_name"], row["part"]) for row in recommended} == {
         *((name, "schedule") for name in ("report-build", "price-feed", "margin-report")),
         *((name, "retry") for name in ("parcel-tracking", "address-check")),
