@@ -40,7 +40,6 @@ from app.features.advice.ranking import (
     JobAdvice,
     advice_for,
     dismissal_key,
-    repository_of,
 )
 from app.features.advice.schemas import (
     AdviceBackTest,
@@ -145,16 +144,13 @@ async def apply_recommendations(
 ) -> Reply[AppliedAdvice]:
     """Apply the recommendations as a new version of the job.
 
-    Roll back to the previous version to undo the change. Neither repeats or skips a run.
+    Roll back to the previous version to undo the change. Neither repeats or skips a run. For a job
+    that is managed in Git, the new version is drift, like any other edit.
     """
     services = services_of(request)
     job = find_job(services, ref)
     if (earlier := services.gate.proposer.earlier_result(key)) is not None:
         return answer(_applied_advice(services, job, earlier.value))
-    repository = repository_of(services.context.view, job)
-    if repository and repository.body.get("drift", "heal") == "heal":
-        message = f"{job.name} is managed in Git, which would undo the change; make it in its file"
-        raise Refusal("CONFLICT", message)
     advice = await run_in_threadpool(advice_for, services, job)
     rows = list(filter(None, map(advice.find, RELEASED_PARTS if part == "all" else [part])))
     if not rows:

@@ -1766,7 +1766,8 @@ class Jobs(Asking):
     ) -> types.AppliedAdvice:
         """Apply the recommendations as a new version of the job.
 
-        Roll back to the previous version to undo the change. Neither repeats or skips a run.
+        Roll back to the previous version to undo the change. Neither repeats or skips a run. For a
+        job that is managed in Git, the new version is drift, like any other edit.
 
         Args:
             part: Which recommendation to apply. `all` means schedule and retry.
