@@ -122,7 +122,9 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
     for own in series:
         of_other = [old for old in ended if old.execution_id not in own.ids]
         own_ended = [old for old in ended if old not in of_other]
-        found += (_after(of_other, new) for new in _judge_series(job_id, name, own, own_ended))
+        found += (
+            _starting_after(of_other, new) for new in _judge_series(job_id, name, own, own_ended)
+        )
     reported: list[Finding] = []
     for finding in sorted(found, key=_is_open, reverse=True):
         if not _is_known(finding, reported):
@@ -130,7 +132,7 @@ def _run_detector(job_id: JobId, name: str, runs: Runs, known: Sequence[Finding]
     return reported
 
 
-def _after(ended: Sequence[Finding], finding: Finding) -> Finding:
+def _starting_after(ended: Sequence[Finding], finding: Finding) -> Finding:
     """Return the part of an anomaly that outlasts the ended ones, so that it is recorded as new."""
     ends_us = [old.last_us + 1 for old in ended if old.last_us < finding.last_us]
     return replace(finding, first_us=max([finding.first_us, *ends_us]))

@@ -129,7 +129,7 @@ def read_job_runs(
         scheduled_only: whether to leave out the runs that events and workflows started. Forecasts
             and costs are about fire times, so only anomalies and statistics include those runs.
             They get `most` rows of their own, so that they cannot crowd out the scheduled ones.
-        until_us: the latest fire time of single runs to include.
+        until_us: leave out the runs that were due later. It does not apply with `by_hour`.
     """
     values = {"jobs": list(job_ids), "most": most, "scheduled_only": scheduled_only}
     if by_hour:

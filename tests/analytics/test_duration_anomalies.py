@@ -227,7 +227,9 @@ def test_an_outlier_counts_the_runs_that_its_chart_flags() -> None:
     runs = history(140, HOUR_US)
     runs.duration_ms[90:] *= [20, *[5] * 48, 20]
     [anomaly] = watch("job", runs, int(runs.at_us[-1]), is_hourly=False)
-    assert anomaly.runs == judge("duration_outlier", runs).flagged.sum() == 32
+    assert (
+        anomaly.runs == judge("duration_outlier", runs).flagged.sum() == 32
+    )  # then the level follows
 
 
 def test_the_recovery_from_a_slowdown_is_not_an_outlier() -> None:

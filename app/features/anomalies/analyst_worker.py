@@ -76,7 +76,7 @@ def is_covered_by_shared_failure(
     shared: Sequence[tuple[Finding, frozenset[JobId]]],
     recorded: Mapping[JobId, Sequence[Finding]],
 ) -> bool:
-    """Return whether a job's failure anomaly is new, and ends with one for several jobs."""
+    """Return whether a job's failure anomaly is unreported and ended with a shared failure."""
     return (
         finding.signal == Signal.FAILURES
         and any(

@@ -419,6 +419,7 @@ def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Ano
     if name in SUSTAINED_DETECTORS:
         table = queries.job_hours(job_id, max(most, lookback_runs(name)), scheduled_only=False)
         past = Runs.of_table(table, zone)
+    # Of a job's scheduled and event runs, show the series that was unusual most recently.
     scored = [(series, judge_runs(name, series)) for series in examined_series(name, past)]
     past, judged = max(scored, key=lambda pair: pair[0].at_us[pair[1].flagged].max(initial=0))
     run_count, judged = len(past), judged.only(slice(-most, None))

@@ -59,7 +59,8 @@ class SavedQueryWrites:
             comment=comment,
             previous_version=previous_version,
         )
-        if old and is_moved:  # as a plain name, because a move needs no `query:delete`
+        if old and is_moved:
+            # A move needs no `query:delete`, and a plain string skips the permission check.
             await self.delete(old, actor=str(actor), request_id=sub_request_id(request_id, "move"))
         return saved
 

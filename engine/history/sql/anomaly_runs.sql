@@ -1,6 +1,6 @@
 -- The runs of $job that were due from $first to $last (microseconds), by hour of the day in $zone, with the latest
 -- $most of those that an anomaly is about. $kind says which those are. As in detection, the scheduled runs and the
--- others are separate series, and the anomaly is about that of its example, $run.
+-- others are separate series, and only the series of the example run, $run, counts.
 WITH period AS (
     SELECT
         id, epoch_us(scheduled_time) AS at_us, status, duration_ms, error, is_failure,
