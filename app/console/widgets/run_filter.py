@@ -1,0 +1,107 @@
+"""The runs behind a figure or chart, as a request, as a link to the Runs page and as SQL."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any, Final
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.time_range import TimeRange
+from engine.history.storage.sqlfiles import quote_literal
+
+OUTCOMES: Final = ("failed", "missed")
+"""The values of `RunFilter.status` that select by outcome, as every figure counts them."""
+RUN_COLUMNS: Final = "id, job, status, scheduled_time, completed_at, duration_ms, error"
+
+
+@dataclass(frozen=True, slots=True)
+class RunFilter:
+    """A set of runs in the namespace that the sidebar selects.
+
+    Attributes:
+        period: the time range in which the runs ended.
+        job: the ID of a job, or its `namespace/name`.
+        status: a run status, or one of `OUTCOMES`.
+        search: words in the job's name, the error or the output of a failed run.
+        sort: the order of the Runs page, such as "-duration".
+    """
+
+    period: TimeRange
+    job: str = ""
+    status: str = ""
+    search: str = ""
+    sort: str = ""
+
+    @property
+    def has_steps(self) -> bool:
+        """Whether the inline steps of workflows are included. Figures do not count them."""
+        return bool(self.job or self.search)
+
+    def query(self, console: Console) -> dict[str, Any]:
+        """Return the parameters of `GET /api/v1/executions`."""
+        return {
+            "q": self.search or None,
+            "outcome" if self.status in OUTCOMES else "status": self.status or None,
+            "job_id": self.job or None,
+            "namespace": self._namespace(console) or None,
+            "steps": self.has_steps,
+            "since": self.period.since,
+            "until": self.period.until,
+        }
+
+    @property
+    def params(self) -> dict[str, str]:
+        """The URL parameters of the Runs page."""
+        named = {
+            "executions_job": self.job,
+            "executions_status": self.status,
+            "executions_q": self.search,
+            "sort": self.sort,
+        }
+        return {name: value for name, value in named.items() if value} | self.period.params
+
+    def sql(self, console: Console, columns: str = "", rest: str = "") -> str:
+        """Return a query that lists the runs, or selects `columns` from them and ends in `rest`."""
+        period, namespace = self.period, self._namespace(console)
+        comparisons = {
+            "completed_at >=": period.since,
+            "completed_at <": period.until,
+            "namespace =": namespace,
+            "job =" if "/" in self.job else "job_id =": self.job,
+            "outcome =" if self.status in OUTCOMES else "status =": self.status,
+        }
+        conditions = [
+            f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value
+        ]
+        conditions += map(_search_condition, self.search.casefold().split())
+        source = "(FROM runs UNION ALL FROM step_runs)" if self.search else "runs"
+        clauses = [
+            f"SELECT {columns or RUN_COLUMNS}",
+            f"FROM {source}",
+            "WHERE " + "\n  AND ".join(conditions) if conditions else "",
+            rest if columns else "ORDER BY completed_at DESC",
+        ]
+        return "\n".join(filter(None, clauses))
+
+    def _namespace(self, console: Console) -> str:
+        return "" if self.job else console.namespace
+
+
+def _search_condition(word: str) -> str:
+    output = "if(status IN ('failed', 'unknown'), response, '')"
+    text = f"lower(concat_ws(' ', id, job_name, reason, error, {output}))"
+    return f"id IN (SELECT id FROM executions WHERE contains({text}, {quote_literal(word)}))"  # noqa: S608  # quoted
+
+
+def open_in_sql(console: Console, sql: str) -> None:
+    """Show a link that opens a query in the SQL editor."""
+    console.link("Open in SQL", "sql", sql=sql)
+
+
+def run_links(console: Console, runs: RunFilter, sql: str = "") -> None:
+    """Show the links below a chart: to its runs, and to `sql` or else the query that lists them."""
+    with st.container(horizontal=True, horizontal_alignment="right", gap="xsmall"):
+        console.link("Show runs", "executions", **runs.params)
+        open_in_sql(console, sql or runs.sql(console))

@@ -1,0 +1,185 @@
+"""The time range of a page: its one control, and its form in the URL.
+
+`since` is a duration before now, such as `24h`, or `all`, or a time. `until` is a time, and is left
+out for a range that follows the current time.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Final
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import clock, format_time_range, plain
+from app.console.widgets.moments import HELP
+from engine.core.clock import SystemClock, from_datetime, rfc3339, to_datetime
+from engine.core.durations import parse_duration
+from engine.core.errors import InvalidDocument, Problem
+from engine.timing.moments import parse_moment
+
+SINCE: Final = "since"
+UNTIL: Final = "until"
+ALL_TIME: Final = "all"
+PRESETS: Final = {
+    "15m": "Last 15 minutes",
+    "1h": "Last hour",
+    "6h": "Last 6 hours",
+    "24h": "Last 24 hours",
+    "7d": "Last 7 days",
+    "30d": "Last 30 days",
+    "90d": "Last 90 days",
+    ALL_TIME: "All time",
+}
+FORMER_PARAMS: Final = {
+    SINCE: ("executions_since", "timeline_from", "timeline_window", "overview_window"),
+    UNTIL: ("executions_until", "timeline_to"),
+}
+"""The names that links of earlier releases use."""
+_MENU: Final = "time_range"
+
+
+@dataclass(frozen=True, slots=True)
+class TimeRange:
+    """A period that ends at `end`, and begins at `start` or else with the first record.
+
+    Attributes:
+        preset: `since` if it is relative to now, such as "24h" or "all", and otherwise "".
+        is_live: whether the range follows the current time, which `end` then holds.
+    """
+
+    start: datetime | None
+    end: datetime
+    preset: str = ""
+    is_live: bool = False
+
+    @classmethod
+    def parse(cls, since: str, until: str = "", zone: str = "UTC") -> TimeRange:
+        """Parse the two ends of a range, as they are typed or written in the URL.
+
+        Raises:
+            InvalidDocument: an end is not a time, or the range is empty.
+        """
+        now_us = SystemClock().now_us()
+        end = to_datetime(parse_moment(until, zone, now_us) if until else now_us)
+        if since == ALL_TIME:
+            return cls(None, end, "" if until else since, is_live=not until)
+        try:
+            start, preset = end - timedelta(microseconds=parse_duration(since)), since
+        except InvalidDocument:
+            start, preset = to_datetime(parse_moment(since, zone, now_us)), ""
+        if start >= end:
+            raise InvalidDocument([Problem(SINCE, "the range ends before it begins", "")])
+        return cls(start, end, "" if until else preset, is_live=not until)
+
+    @property
+    def since(self) -> str | None:
+        """The start in RFC 3339, or None if there is none."""
+        return rfc3339(from_datetime(self.start)) if self.start else None
+
+    @property
+    def until(self) -> str | None:
+        """The end in RFC 3339, or None if the range follows the current time."""
+        return None if self.is_live else rfc3339(from_datetime(self.end))
+
+    @property
+    def length(self) -> timedelta:
+        """The length of the range."""
+        return self.end - (self.start or to_datetime(0))
+
+    @property
+    def window(self) -> str:
+        """The length as the API's `window` parameter."""
+        return self.preset or f"{self.length // timedelta(milliseconds=1)}ms"
+
+    @property
+    def params(self) -> dict[str, str]:
+        """The URL parameters that open this range on any page."""
+        since = self.preset or self.since or ALL_TIME
+        return {SINCE: since} | ({UNTIL: self.until} if self.until else {})
+
+    def current(self) -> TimeRange:
+        """Return the range as of now, for a fragment that is redrawn without its page."""
+        return TimeRange.parse(**self.params)
+
+    def label(self, zone: str) -> str:
+        """Describe the range, as in "Last 24 hours"."""
+        if self.preset:
+            return PRESETS.get(self.preset, f"Last {self.preset}")
+        if self.since and self.until:
+            return format_time_range(self.since, self.until, zone)
+        ends = ("Since", self.since) if self.since else ("Until", self.until)
+        return f"{ends[0]} {clock(ends[1], zone)}"
+
+
+def time_range_control(console: Console, default: str, *, all_time: bool = False) -> TimeRange:
+    """Show the control for a page's time range, and return the range in the URL.
+
+    Args:
+        console: the context of the current page run.
+        default: the preset that applies if the URL has no range.
+        all_time: whether the page can show a range without a start.
+    """
+    since, until = (_from_url(name) for name in (SINCE, UNTIL))
+    try:
+        chosen = _parse(since or default, until, console.zone, all_time=all_time)
+    except InvalidDocument as error:
+        chosen = TimeRange.parse(default)
+        reason = plain(error.problems[0].reason)
+        st.markdown(f":red[The link's time range is ignored: {reason}.]", width="content")
+    label = chosen.label(console.zone)
+    with st.popover(label, icon=":material/date_range:", key=_MENU, on_change="rerun"):
+        presets, custom = st.columns([2, 3])
+        for preset, title in PRESETS.items():
+            if all_time or preset != ALL_TIME:
+                presets.button(title, type="tertiary", on_click=_choose, args=({SINCE: preset},))
+        with custom:
+            _custom_range(chosen, console.zone, all_time=all_time)
+    return chosen
+
+
+def show_range(params: dict[str, str]) -> None:
+    """Replace the range in the URL, for example after zooming. The caller then reruns the page."""
+    for name in (*FORMER_PARAMS[SINCE], *FORMER_PARAMS[UNTIL], UNTIL):
+        if name not in params:
+            st.query_params.pop(name, None)
+    st.query_params.update(params)
+
+
+def _from_url(name: str) -> str:
+    values = (st.query_params.get(param, "") for param in (name, *FORMER_PARAMS[name]))
+    return next(filter(None, values), "").strip()
+
+
+def _parse(since: str, until: str, zone: str, *, all_time: bool) -> TimeRange:
+    if since == ALL_TIME and not all_time:
+        raise InvalidDocument([Problem(SINCE, "this page needs a start time", "")])
+    return TimeRange.parse(since, until, zone)
+
+
+def _choose(params: dict[str, str]) -> None:
+    show_range(params)
+    st.session_state[_MENU] = False
+
+
+def _custom_range(chosen: TimeRange, zone: str, *, all_time: bool) -> None:
+    """Show fields for both ends. Typed times are stored in UTC, so that a link is exact."""
+    name = f"time_range_{chosen.params}"
+    ends = {"From": None if chosen.preset else chosen.since, "To": chosen.until}
+
+    def apply() -> None:
+        since, until = (st.session_state[f"{name}_{label}"].strip() for label in ends)
+        try:
+            _choose(_parse(since or ALL_TIME, until, zone, all_time=all_time).params)
+        except InvalidDocument as error:
+            st.session_state[f"{name}_error"] = error.problems[0].reason
+
+    with st.form(name, border=False):
+        for (label, end), example in zip(ends.items(), ("yesterday 22:00", "now"), strict=True):
+            value, hint = clock(end, zone) if end else "", HELP.format(zone=zone)
+            st.text_input(label, value, placeholder=example, help=hint, key=f"{name}_{label}")
+        if reason := st.session_state.pop(f"{name}_error", ""):
+            st.markdown(f":red[{plain(reason)}]")
+        st.form_submit_button("Apply range", on_click=apply)
