@@ -131,9 +131,13 @@ def check_new(client: ApiClient, documents: Sequence[Mapping[str, Any]]) -> list
 
 
 def jobs_of(client: ApiClient, ids: Sequence[str]) -> list[types.Job | types.ListedJob]:
-    """Fetch jobs by ID, in order. For many IDs, page through the job list instead."""
+    """Fetch the jobs with these IDs that still exist, in order. For many, use the job list."""
     if len(ids) <= _FETCH_SINGLY_MAX:
-        return [client.jobs.read(identity) for identity in ids]
+        try:
+            return [client.jobs.read(identity) for identity in ids]
+        except ApiError as error:
+            if error.code != "NOT_FOUND":
+                raise
     wanted_ids, jobs_by_id = set(ids), {}
     for job in client.jobs.list(limit=_PAGE, sort="-created_at"):
         if job["id"] in wanted_ids:

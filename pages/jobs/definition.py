@@ -15,14 +15,18 @@ from app.console.widgets.layout import card
 from app.console.widgets.schema_form import EMPTY_VALUES
 from app.console.widgets.target import MAIN_TYPES
 from app.formats.document import write_yaml
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.explicit_fields import ALWAYS_SHOWN_FIELDS
 from engine.model.jobs.job import unsaved_job
+from engine.model.validation.texts import texts_in
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 TARGET_LINES_MAX: Final = 8
+NODE_DEFAULT_FIELDS: Final = ("timeout", "missed_run_policy", "retry_policy")
+"""The fields whose defaults depend on a node's settings."""
 
 
 def protocol_of(job: types.Job) -> str:
@@ -31,9 +35,31 @@ def protocol_of(job: types.Job) -> str:
     return dispatch["type"] if dispatch else "http"
 
 
+def editable_fields(job: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a job's document without the fields that Chronos sets."""
+    return {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
+
+
+def portable_document(job: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a job's document without the values that are the default on every node."""
+    defaults = {
+        name: value for name, value in _job_defaults().items() if name not in NODE_DEFAULT_FIELDS
+    }
+    return _without_defaults(editable_fields(job), defaults)
+
+
+def redacted_fields(document: Mapping[str, Any]) -> list[str]:
+    """Return the paths of the fields in which `***` stands for a secret.
+
+    Only an HTTP request and a heartbeat's key can hold a secret. Other targets refer to them.
+    """
+    paths = ("webhook.", "dispatch.heartbeat.key")
+    return [path for path, text in texts_in(document) if HIDDEN in text and path.startswith(paths)]
+
+
 def definition_tab(console: Console, job: types.Job) -> None:
     """Show a job as YAML."""
-    document = {name: value for name, value in job.items() if name not in SET_BY_CHRONOS}
+    document = editable_fields(job)
     if not st.toggle("Show default values", key="job_defaults", bind="query-params"):
         document = _without_defaults(document, _job_defaults())
         if job.get("dispatch"):
