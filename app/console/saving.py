@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, Protocol, TypeVar
 
+import httpx
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
@@ -44,7 +45,7 @@ def save_form(
         form.errors = form.errors or [("", error.message)]
         st.rerun()
     except Unreachable as error:
-        form.errors = [("", f"Not saved: {error.reason}. Save again when the node responds.")]
+        form.errors = [("", _unreachable_message(error))]
         st.rerun()
     console.done(name)
     return saved, warnings
@@ -61,6 +62,12 @@ def save_resource(
     )
     if saved is not None:
         st.rerun()
+
+
+def _unreachable_message(error: Unreachable) -> str:
+    if isinstance(error.__cause__, httpx.ReadTimeout):
+        return "The node has not responded yet, and may still save this. It is safe to save again."
+    return f"Not saved: {error.reason}. Save again when the node responds."
 
 
 def _reason(detail: Mapping[str, Any]) -> str:

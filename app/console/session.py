@@ -6,9 +6,10 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
+import httpx
 import streamlit as st
 
-from app.client.api import ApiClient
+from app.client.api import TIMEOUT_S, ApiClient
 from app.client.errors import ApiError, Unreachable, manual_topic
 from app.client.policy_warnings import collect_warnings, format_warning
 from app.config.environment import client_environment
@@ -39,6 +40,12 @@ _IDENTIFYING_PARAMS = ("id", "run")
 """URL parameters that identify which resource or run a page shows."""
 SERVER_FAULT = 500
 """Lowest HTTP status at which a write may or may not have been applied."""
+WRITE_TIMEOUT_S = 120.0
+"""How long a page waits for the result of a write, which a busy node can be slow to return."""
+SLOW_WRITE = (
+    "**This may still complete.** The node received the request, but has not responded yet. "
+    "Reload the page to see the result before you try again."
+)
 
 
 class Console:
@@ -192,7 +199,10 @@ class Console:
             try:
                 result = action()
             except (ApiError, Unreachable) as error:
-                show_failure(error)
+                if isinstance(error.__cause__, httpx.ReadTimeout):
+                    st.warning(SLOW_WRITE, icon=":material/hourglass_top:")
+                else:
+                    show_failure(error)
                 return None
         st.session_state.pop(NAMESPACE_LIST, None)
         if success or warnings:
@@ -270,7 +280,15 @@ def shared_client(url: str, api_key: str | None) -> ApiClient:
 
     An httpx client is safe to share between threads.
     """
-    return ApiClient(url, api_key)
+    client = ApiClient(url, api_key)
+    client.http.event_hooks["request"].append(_extend_write_timeout)
+    return client
+
+
+def _extend_write_timeout(request: httpx.Request) -> None:
+    timeouts = request.extensions["timeout"]
+    if request.method != "GET" and timeouts["read"] == TIMEOUT_S:
+        timeouts["read"] = WRITE_TIMEOUT_S
 
 
 def connect() -> ApiClient:

@@ -16,6 +16,7 @@ from app.features.imports.calls import export_jobs
 from app.features.imports.detection import CRONTAB, HISTORY, detect_source
 from app.features.imports.importers.files import ImportFile, unpack_files
 from engine.core.errors import InvalidDocument
+from pages.imports.chronos_yaml import chronos_documents, show_chronos_yaml
 from pages.imports.crontab_preview import preview_crontab
 from pages.imports.history import import_history
 from pages.imports.job_options import job_options
@@ -68,6 +69,11 @@ def render(console: Console) -> None:
             import_history(console, file, right)
         return
     upload = ImportFile(file.name, file.getvalue()) if file else _pasted(text, source)
+    content = upload.data.decode("utf-8-sig", "replace")
+    if documents := chronos_documents(content):
+        with right:
+            show_chronos_yaml(console, content, documents)
+        return
     try:
         is_archive = unpack_files(upload.data, upload.name) != [upload]
     except InvalidDocument as error:

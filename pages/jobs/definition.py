@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from app.client.documents import SET_BY_CHRONOS
+from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
@@ -29,10 +30,27 @@ NODE_DEFAULT_FIELDS: Final = ("timeout", "missed_run_policy", "retry_policy")
 """The fields whose defaults depend on a node's settings."""
 
 
-def protocol_of(job: types.Job) -> str:
+def protocol_of(job: Mapping[str, Any]) -> str:
     """Return the name of a job's target type."""
     dispatch = job.get("dispatch")
     return dispatch["type"] if dispatch else "http"
+
+
+def find_job(console: Console, identity: str, param: str = "id") -> types.Job | None:
+    """Read the job that a URL parameter names, or return None if it does not exist.
+
+    A name in the URL is replaced with the ID, so that the page stays with this job even if another
+    one takes its name.
+    """
+    try:
+        job = console.client.jobs.read(identity)
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        return None
+    if identity != job["id"]:
+        st.query_params[param] = job["id"]
+    return job
 
 
 def editable_fields(job: Mapping[str, Any]) -> dict[str, Any]:
@@ -51,9 +69,9 @@ def portable_document(job: Mapping[str, Any]) -> dict[str, Any]:
 def redacted_fields(document: Mapping[str, Any]) -> list[str]:
     """Return the paths of the fields in which `***` stands for a secret.
 
-    Only an HTTP request and a heartbeat's key can hold a secret. Other targets refer to them.
+    Only these parts of a job are redacted. Other targets refer to their secrets by name.
     """
-    paths = ("webhook.", "dispatch.heartbeat.key")
+    paths = ("webhook.url", "webhook.headers.", "webhook.auth.", "dispatch.heartbeat.key")
     return [path for path, text in texts_in(document) if HIDDEN in text and path.startswith(paths)]
 
 
@@ -114,6 +132,7 @@ def _job_defaults() -> dict[str, Any]:
     spec, _ = parse_job({"name": "any", "schedule": "@daily", "webhook": {"url": "http://any"}})
     document = job_document(unsaved_job(spec))
     del document["webhook"]["url"]
+    document |= {"pause_after_failures": 0, "anomaly_sensitivity": "normal"}
     return {name: value for name, value in document.items() if name not in ALWAYS_SHOWN_FIELDS}
 
 

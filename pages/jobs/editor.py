@@ -1,114 +1,144 @@
-"""Console page for editing all fields of a job, with a preview of its schedule."""
+"""Console page for editing a job. Its form and its YAML are two views of one draft.
+
+The URL says where the draft starts: `id` edits a job, `copy` duplicates one, `restore` (with an
+optional `version`) creates a deleted job again, and `writes` schedules a report.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
-from contextlib import suppress
-from typing import TYPE_CHECKING, Any, cast
+from dataclasses import dataclass
+from typing import Any, Final
 
 import streamlit as st
 
-from app.client.errors import ApiError, Unreachable
-from app.client.policy_warnings import format_warning
-from app.console.drafts import Draft, draft_of, merge_concurrent_edits
+from app.console.drafts import Draft, draft_of, open_draft
 from app.console.page import Page
-from app.console.saving import save_form
 from app.console.session import Console
+from app.console.together.text import text_editor
 from app.console.widgets.format import plain
 from app.console.widgets.layout import header
-from app.console.widgets.target import (
-    error_belongs_to,
-    target,
-)
+from app.console.widgets.target import error_belongs_to
 from engine.core.english import counted
-from engine.model.jobs.job import COMMAND_PROTOCOLS, HEARTBEAT
-from engine.model.targets import PROTOCOLS
+from engine.model.jobs.job import HEARTBEAT
+from pages.jobs.definition import editable_fields, find_job, protocol_of, redacted_fields
+from pages.jobs.form_values import form_values
 from pages.jobs.job_alerts import alert_channels_card, save_job_alert_rule
-from pages.jobs.job_basics import basic_fields
-from pages.jobs.job_behaviour import behaviour_fields, success_condition_field
-from pages.jobs.job_inputs import INPUT_FIELDS, input_fields
+from pages.jobs.job_form import FIELDS, job_form
 from pages.jobs.job_preview import show_save_plan, show_schedule_preview
+from pages.jobs.job_saving import document_to_save, run_saved_job, save_job
 from pages.jobs.job_timing import TIMING
-from pages.jobs.natural_language import describes_existing_job, job_description_input
-from pages.jobs.new_job import new_job_document
+from pages.jobs.natural_language import (
+    describes_existing_job,
+    forget_description,
+    job_description_input,
+)
+from pages.jobs.new_job import (
+    copied_document,
+    new_job_document,
+    requested_report,
+    restored_document,
+)
 from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
 
-if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
-
 PAGE = Page("Job editor", ":material/edit:", 11, "Jobs", hidden=True)
-FIELDS = (
-    "name",
-    "namespace",
-    "description",
-    *TIMING,
-    "webhook.url",
-    "webhook.headers",
-    "webhook.body",
-    "webhook.success_codes",
-    "webhook.status_url",
-    "webhook.cloudevent",
-    "webhook.connection",
-    "webhook.retry_codes",
-    "webhook.follow_redirects",
-    "webhook.signing_keys",
-    "webhook.accepted",
-    "guarantee",
-    "success_condition",
-    "webhook.auth",
-    "dispatch.report.kind",
-    "dispatch.report.span",
-    "dispatch.report.namespace",
-    "dispatch.report.job",
-    "dispatch.report.tags",
-    "dispatch.report.slo",
-    *(f"dispatch.{name}" for name in PROTOCOLS),
-    "catch_up_window",
-    "timeout",
-    "retry_policy",
-    "semaphores",
-    "dependencies",
-    "region_config",
-    "tags",
-    *INPUT_FIELDS,
-)
+VIEW_KEY: Final = "view"
+FORM, YAML = "Form", "YAML"
+TEXT_HEIGHT_PX: Final = 560
+BLANK: Final = "new job"
+"""The name of the draft of a job that starts from an empty form."""
+PASTED: Final = "pasted"
+"""The name of the draft that another page has filled with a text, and its URL parameter."""
+_NO_FIELDS: Final = {"name": ""}
 
 
-def _requested_report() -> dict[str, Any]:
-    """Return the report that the URL asks a new job to generate, or {} if there is none."""
-    params = st.query_params
-    if not params.get("writes"):
-        return {}
-    report: dict[str, Any] = {"kind": params["writes"]}
-    report |= {
-        name: params[f"writes_{name}"]
-        for name in ("span", "namespace", "job")
-        if params.get(f"writes_{name}")
-    }
-    if key := params.get("writes_tag", "").partition(":")[0]:
-        report["tags"] = {key: params["writes_tag"].partition(":")[2]}
-    with suppress(KeyError, ValueError):
-        report["slo"] = min(max(float(params["writes_slo"]), 0.5), 0.99999)
-    return report
+@dataclass(frozen=True, slots=True)
+class Origin:
+    """Where the editor's draft comes from.
+
+    Attributes:
+        name: the name of the draft.
+        stored: the job that saving replaces, or None if it creates one.
+        source: the job that is being edited, duplicated or restored.
+    """
+
+    name: str
+    title: str
+    caption: str
+    document: Mapping[str, Any]
+    stored: Mapping[str, Any] | None = None
+    source: Mapping[str, Any] | None = None
 
 
 def render(console: Console) -> None:
     identity = st.query_params.get("id", "")
-    report = _requested_report()
-    stored: Mapping[str, Any] = (
-        console.client.jobs.read(identity) if identity else new_job_document(report, console)
-    )
-    draft = draft_of(f"job_{identity}{''.join(map(str, report.values()))}", stored)
-    base = draft.base
-    if not identity and not report and describes_existing_job():
+    stored = find_job(console, identity) if identity else None
+    if identity and stored is None:
+        _deleted_notice(console, identity)
+        return
+    origin = _origin(console, stored)
+    draft = draft_of(origin.name, origin.document, stored["version"] if stored else 0)
+    if origin.name == BLANK and describes_existing_job():
         with header("Change a job"):
             pass
         job_description_input(console, draft)
-        return
-    with header(f"Edit {base['name']}" if identity else "New job"):
-        if identity and st.button("Edit as YAML", icon=":material/code:"):
-            console.go("job_text", id=identity)
-        summary = st.container(horizontal=True, vertical_alignment="center", width="content")
+    else:
+        _editor(console, origin, draft)
+
+
+def open_in_editor(console: Console, text: str) -> None:
+    """Open the editor with the YAML of a new job."""
+    draft_of(PASTED, _NO_FIELDS).close()
+    draft_of(PASTED, _NO_FIELDS).text = text
+    console.go("editor", pasted="true", view=YAML)
+
+
+def _origin(console: Console, stored: Mapping[str, Any] | None) -> Origin:
+    params = st.query_params
+    if stored:
+        # All fields are shown, because any that are left out get the node's defaults when saved.
+        title, document = f"Edit {stored['name']}", editable_fields(stored)
+        return Origin(f"job {stored['id']}", title, "", document, stored, stored)
+    if identity := params.get("copy"):
+        job = find_job(console, identity, "copy") or _recorded_job(console, identity)
+        caption = "The duplicate starts disabled, so that the same work is not done twice."
+        title = f"Duplicate {job['name']}"
+        return Origin(f"copy {job['id']}", title, caption, copied_document(job), source=job)
+    if identity := params.get("restore"):
+        job = _recorded_job(console, identity, params.get("version", ""))
+        caption = f"Creates a new job from version {job['version']}. It starts disabled."
+        name, title = f"restore {identity} {job['version']}", f"Restore {job['name']}"
+        return Origin(name, title, caption, restored_document(job), source=job)
+    if PASTED in params:
+        return Origin(PASTED, "New job", "", _NO_FIELDS)
+    if report := requested_report():
+        return Origin(
+            f"report {report}", "Schedule a report", "", new_job_document(report, console)
+        )
+    return Origin(BLANK, "New job", "", new_job_document({}, console))
+
+
+def _recorded_job(console: Console, identity: str, number: str = "") -> Mapping[str, Any]:
+    """Return a version of a job from the history, by default the last one."""
+    versions = console.client.jobs.list_versions(identity)["versions"]
+    chosen = next((entry for entry in versions if str(entry["version"]) == number), versions[0])
+    return {**chosen["config"], "id": identity, "version": chosen["version"]}
+
+
+def _deleted_notice(console: Console, identity: str) -> None:
+    job = _recorded_job(console, identity)
+    with header(f"Edit {job['name']}"):
+        console.link("Open its history", "job", id=identity)
+    st.warning("This job was deleted, so it cannot be saved.", icon=":material/warning:")
+    if (draft := open_draft(f"job {identity}")) and draft.is_changed:
+        st.caption("To keep your changes, paste this into the YAML of a new job.")
+        st.code(draft.text, language="yaml")
+
+
+def _editor(console: Console, origin: Origin, draft: Draft) -> None:
+    stored = origin.stored
+    may_write = console.may("job:update", stored["namespace"]) if stored else True
+    with header(origin.title, origin.caption):
         run_button = st.container(width="content")
         save = st.button(
             "Save",
@@ -116,110 +146,145 @@ def render(console: Console) -> None:
             icon=":material/check:",
             shortcut="Ctrl+Enter",
             key=draft.button_key,
+            disabled=not may_write,
         )
-    _draft_notice(draft, stored)
-    _general_errors(draft)
-    if not identity and not report:
-        job_description_input(console, draft)
+    if draft.read()[1]:  # the form needs valid YAML
+        st.session_state[VIEW_KEY] = YAML
+    # Both containers are always drawn, so that nothing below moves while the user types.
+    toolbar = st.container(horizontal=True, vertical_alignment="center", key="draft")
+    view = toolbar.segmented_control(
+        "View",
+        (FORM, YAML),
+        default=FORM,
+        required=True,
+        key=VIEW_KEY,
+        bind="query-params",
+        label_visibility="collapsed",
+    )
+    notices = st.container()
     left, right = st.columns([2, 1])
     with left:
-        document = basic_fields(console, draft)
-        document |= target(console, draft, document["namespace"])
-        protocol = document.get("dispatch", {}).get("type", "http")
-        document |= success_condition_field(draft, protocol)
-        if protocol not in (HEARTBEAT, "report"):
-            document |= input_fields(draft)
-        document |= behaviour_fields(
-            draft, is_new_command=not identity and protocol in COMMAND_PROTOCOLS
-        )
-        notify_channels = alert_channels_card(console, draft)
-    with right:
-        if missing := missing_prerequisite(console, document):
-            show_prerequisite(missing)
-        timing = {name: document[name] for name in TIMING}
-        show_schedule_preview(console, timing, identity, can_run=not missing)
-        show_save_plan(console, document, identity, can_run=not missing)
-    with summary:
-        if missing:
-            st.markdown(":orange-badge[:material/warning: Cannot run yet]", width="content")
-        if protocol != HEARTBEAT:
-            attempts = counted(document["retry_policy"]["max_attempts"], "attempt")
-            st.caption(plain(f"{attempts}, timeout {document['timeout']}"), width="content")
-    may_run = protocol != HEARTBEAT and console.may("job:trigger", document["namespace"])
-    save_and_run = may_run and run_button.button(
-        "Save and run now", icon=":material/play_arrow:", disabled=bool(missing), key="save_and_run"
-    )
+        _draft_view(console, origin, draft, is_form=view == FORM, may_write=may_write)
+        channels = alert_channels_card(console, draft, origin.source)
     draft.record_initial_values()
+    with toolbar:
+        _unsaved_notice(origin, draft)
+    with notices:
+        _show_errors(draft, FIELDS if view == FORM else ())
+    save_and_run = False
+    if problem := draft.read()[1]:
+        right.error(f"{plain(problem)}\n\nCorrect this to save, or to use the form.")
+    else:
+        document, _ = document_to_save(draft, stored)
+        values, _ = form_values(document, stored)
+        with right:
+            can_run = _previews(console, stored, document, values)
+        if protocol_of(values) != HEARTBEAT:
+            attempts = counted(values["retry_policy"]["max_attempts"], "attempt")
+            toolbar.caption(
+                plain(f"{attempts}, timeout {values['timeout']}"), text_alignment="right"
+            )
+            save_and_run = console.may("job:trigger", values["namespace"]) and run_button.button(
+                "Save and run now",
+                icon=":material/play_arrow:",
+                disabled=not (can_run and may_write),
+                key=f"run_{draft.identity}",
+            )
     if save or save_and_run:
-        job, warnings = _save(console, stored, document, draft, notify_channels)
-        console.flash_with_warnings("Job saved", warnings)
-        if save_and_run:
-            _run(console, job, warnings)
-        console.go("job", id=job["id"])
+        _save(console, origin, draft, channels, stays=view == YAML, runs=save_and_run)
 
 
-def _draft_notice(draft: Draft, stored: Mapping[str, Any]) -> None:
-    """Show a notice if the form holds an unsaved draft rather than the stored job."""
-    newest = stored.get("version")
-    if not draft.changed or not (draft.returned or draft.version != newest):
-        return
-    note = "Unsaved draft restored" if draft.returned else "Unsaved draft"
-    if draft.version != newest:
-        note += f" of version {draft.version}; version {newest} was saved meanwhile"
-    with st.container(horizontal=True, vertical_alignment="center", gap="xsmall", key="draft"):
-        st.markdown(f":orange-badge[:material/edit_note: {note}]", width="content")
-        if st.button("Discard", type="tertiary", key="draft_discard"):
-            draft.discard()
+def _draft_view(
+    console: Console, origin: Origin, draft: Draft, *, is_form: bool, may_write: bool
+) -> None:
+    """Show the form or the YAML, and apply the user's input to the draft."""
+    if is_form or draft.base:  # input can arrive together with the click that leaves the form
+        if origin.name == BLANK:
+            job_description_input(console, draft)
+        job_form(console, draft, origin.stored)
+        if not is_form:
+            draft.restart_form()
             st.rerun()
+        return
+    if draft.browser_text is None and draft.text != draft.initial_text:
+        draft.browser_text = draft.initial_text  # the browser merges the form's changes from there
+    room = f"job/{origin.stored['id']}" if origin.stored else f"new/job/{draft.identity}"
+    text_editor(draft, room=room, label="Job", height=TEXT_HEIGHT_PX, read_only=not may_write)
 
 
-def _general_errors(draft: Draft) -> None:
-    """Show server errors that concern the whole job or fields which the form does not show."""
+def _unsaved_notice(origin: Origin, draft: Draft) -> None:
+    """Show whether the draft differs from the stored job, with a button that discards it."""
+    newest = draft.stored[0]
+    notes = ["Not saved yet"] if draft.is_changed else []
+    if draft.version < newest:
+        notes.append(f"Version {newest} was saved meanwhile")
+    if not notes:
+        return
+    st.markdown(f":orange-badge[:material/edit_note: {'. '.join(notes)}]", width="content")
+    if st.button("Discard" if draft.is_changed else "Reload", type="tertiary", key="draft_discard"):
+        _discard(origin, draft)
+        st.rerun()
+
+
+def _discard(origin: Origin, draft: Draft) -> None:
+    draft.discard()
+    if origin.name == BLANK:
+        forget_description()
+
+
+def _show_errors(draft: Draft, shown_fields: tuple[str, ...]) -> None:
+    """Show that saving failed, with the errors that are not shown beside a field."""
     if draft.errors:
-        count = counted(len(draft.errors), "error")
-        st.markdown(f":red-badge[:material/error: Not saved: {count}, shown at the fields]")
+        st.markdown(
+            f":red-badge[:material/error: Not saved: {counted(len(draft.errors), 'error')}]"
+        )
     for name, text in draft.errors:
-        if not any(error_belongs_to(name, field) for field in FIELDS):
+        if not any(error_belongs_to(name, field) for field in shown_fields):
             st.error(plain(f"{name} {text}".strip()), icon=":material/error:")
+
+
+def _previews(
+    console: Console,
+    stored: Mapping[str, Any] | None,
+    document: dict[str, Any],
+    values: Mapping[str, Any],
+) -> bool:
+    """Show what the job lacks, its schedule and the effect of saving. Return whether it can run."""
+    if stored is None and (redacted := redacted_fields(document)):
+        st.warning(
+            f"**Enter the secrets again.** They are not copied: {plain(', '.join(redacted))}.",
+            icon=":material/key:",
+        )
+    if missing := missing_prerequisite(console, values):
+        show_prerequisite(missing)
+    timing = {name: values[name] for name in TIMING}
+    show_schedule_preview(console, timing, stored["id"] if stored else "", can_run=not missing)
+    show_save_plan(console, document, stored, can_run=not missing)
+    return not missing
 
 
 def _save(
     console: Console,
-    stored: Mapping[str, Any],
-    document: dict[str, Any],
+    origin: Origin,
     draft: Draft,
-    notify_channels: list[str] | None,
-) -> tuple[types.Job, list[dict[str, Any]]]:
-    """Save the job and its alert rule, and return the job and any policy warnings."""
-    identity, version = stored.get("id", ""), draft.version
-    if stored.get("version") != version:
-        merged = merge_concurrent_edits(draft.base, document, stored)
-        if merged is not None:
-            document, version = merged, stored["version"]
-
-    def write(key: str) -> types.Job:
-        edited = cast("types.JobDocument", document)
-        if not identity:
-            return console.client.jobs.create(edited, idempotency_key=key)
-        return console.client.jobs.update(identity, edited, if_match=version, idempotency_key=key)
-
-    intent = f"save_{identity}_{version}_{hash(str(document))}"
-    job, warnings = save_form(console, draft, intent, write)
-    save_job_alert_rule(console, draft.base, job, notify_channels)
-    draft.discard()
-    return job, warnings
-
-
-def _run(console: Console, job: types.Job, warnings: list[dict[str, Any]]) -> None:
-    """Start a run of the job that was just saved and open it, or report why that failed."""
-    try:
-        run = console.client.jobs.trigger(job["id"])
-    except ApiError as error:
-        problem = f"the run was refused: {error.message}"
-    except Unreachable as error:
-        problem = f"the run may not have started: {error.reason}"
+    channels: list[str] | None,
+    *,
+    stays: bool,
+    runs: bool,
+) -> None:
+    """Save the job and its alert rule. The shared YAML of a stored job `stays` open."""
+    stored = origin.stored
+    is_merged = draft.version != draft.stored[0]
+    job, warnings = save_job(console, draft, stored)
+    save_job_alert_rule(console, stored or job, job, channels)
+    if stored:
+        draft.is_saved(job["version"])
     else:
-        console.go("execution", id=run["id"])
-        return
-    messages = [f"Job saved, but {problem}", *map(format_warning, warnings)]
-    console.flash("\n\n".join(map(plain, messages)), ":material/error:")
+        _discard(origin, draft)
+    if stored and stays and not runs:
+        console.flash_with_warnings(f"Saved as version {job['version']}", warnings)
+        st.rerun()
+    console.flash_with_warnings("Job saved", warnings)
+    if runs:
+        run_saved_job(console, job, warnings, is_merged=is_merged)
+    console.go("job", id=job["id"])

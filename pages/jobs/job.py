@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
+from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, health_label, plain, status_badge
@@ -17,8 +18,10 @@ from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
 from app.formats.document import write_yaml
 from pages.jobs.canaries import canary_card, canary_form
-from pages.jobs.definition import definition_tab, protocol_of
+from pages.jobs.definition import definition_tab, editable_fields, find_job, protocol_of
+from pages.jobs.deleted_job import deleted_job_page
 from pages.jobs.enable_switch import toggle_enabled
+from pages.jobs.job_template import template_dialog
 from pages.jobs.overview_tab import overview_tab
 from pages.jobs.review import review_notice
 from pages.jobs.runs_tab import runs_tab
@@ -40,16 +43,12 @@ FORMER_TABS: Final = {
     "Repairs": "Troubleshoot",
 }
 """The tab names that older URLs contain, and the tabs that replaced them."""
-VOLATILE_FIELDS = (
-    "version",
-    "updated_at",
-    "updated_by",
-    "next_run",
-    "last_run",
-    "last_status",
-    "health",
-    "ping",
-)
+MORE_ACTIONS: Final = {
+    "Duplicate": "job:create",
+    "Save as template": "template:create",
+    "Delete": "job:delete",
+}
+"""The entries of the More menu, and the permission that each needs."""
 
 
 def render(console: Console) -> None:
@@ -59,7 +58,10 @@ def render(console: Console) -> None:
         return
     if renamed := FORMER_TABS.get(st.query_params.get(TAB_KEY, "")):
         console.go("job", **{**st.query_params.to_dict(), TAB_KEY: renamed})
-    job = console.client.jobs.read(identity)
+    job = find_job(console, identity)
+    if job is None:
+        deleted_job_page(console, identity)
+        return
     schedule_text = console.client.jobs.next_fires(job["id"], count=1)["words"]
     dialect = "" if job["dialect"] == "debian" else f" ({job['dialect']})"
     with header(job["name"], f"{schedule_text} · {job['schedule']}{dialect}"):
@@ -113,22 +115,36 @@ def _actions(console: Console, job: types.Job) -> None:
             console.go("workflow", id=ref, workflow_tab="Editor")
         console.go("editor", id=ref)
     label, icon = ("Disable", "toggle_off") if job["enabled"] else ("Enable", "toggle_on")
-    if (
-        console.may(f"job:{label.lower()}", namespace)
-        and st.button(label, icon=f":material/{icon}:")
-        and toggle_enabled(console, job)
+    drawn = st.session_state.get("_job_drawn")
+    st.session_state["_job_drawn"] = ref, job["version"]
+    if console.may(f"job:{label.lower()}", namespace) and st.button(
+        label, icon=f":material/{icon}:"
     ):
-        st.rerun()
+        if not job["enabled"] and drawn != (ref, job["version"]):  # enabling approves a version
+            st.toast("Not enabled: the job was edited meanwhile. Check it, and enable it again.")
+        elif toggle_enabled(console, job):
+            st.rerun()
     if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
-    if console.may("job:delete", namespace) and st.button("Delete", icon=":material/delete:"):
+    _more_actions(console, job)
+    if protocol_of(job) != "heartbeat" and console.may("job:trigger", namespace):
+        is_requested = st.query_params.pop("action", None) == "run"  # by Save and run now
+        is_clicked = st.button(
+            "Run now", type="primary", icon=":material/play_arrow:", shortcut="X"
+        )
+        if is_clicked or is_requested:
+            _confirm_run(console, job)
+
+
+def _more_actions(console: Console, job: types.Job) -> None:
+    allowed = [name for name, needs in MORE_ACTIONS.items() if console.may(needs, job["namespace"])]
+    chosen = st.menu_button("More", allowed, key="job_more") if allowed else None
+    if chosen == "Duplicate":
+        console.go("editor", copy=job["id"])
+    elif chosen == "Save as template":
+        template_dialog(console, job)
+    elif chosen == "Delete":
         _confirm_delete(console, job)
-    if (
-        protocol_of(job) != "heartbeat"
-        and console.may("job:trigger", namespace)
-        and st.button("Run now", type="primary", icon=":material/play_arrow:", shortcut="X")
-    ):
-        _confirm_run(console, job)
 
 
 @st.dialog("Run this job now?")
@@ -137,12 +153,15 @@ def _confirm_run(console: Console, job: types.Job) -> None:
     st.caption("The job runs once now. Its schedule is not affected.")
     inputs = changed_inputs(job, key=job["id"])
     body: types.RunInputs | None = {"inputs": inputs} if inputs else None
+
+    def start(key: str) -> types.Execution:
+        if console.client.jobs.read(job["id"])["version"] != job["version"]:
+            message = "The job was edited meanwhile. Close this dialog and check it first."
+            raise ApiError("CONFLICT", message, [], 409)
+        return console.client.jobs.trigger(job["id"], body, idempotency_key=key)
+
     if st.button("Run", type="primary", icon=":material/play_arrow:", key="really_run"):
-        started = console.carry_out(
-            f"run_{job['id']}_{hash(str(inputs))}",
-            lambda key: console.client.jobs.trigger(job["id"], body, idempotency_key=key),
-            "Started",
-        )
+        started = console.carry_out(f"run_{job['id']}_{hash(str(inputs))}", start, "Started")
         if started is not None:
             console.go("execution", id=started["id"])
 
@@ -150,11 +169,16 @@ def _confirm_run(console: Console, job: types.Job) -> None:
 @st.dialog("Delete this job?")
 def _confirm_delete(console: Console, job: types.Job) -> None:
     st.markdown(f"**{plain(job['name'])}** in {plain(job['namespace'])}")
-    st.caption("The job stops running and its open runs are cancelled. Its history is retained.")
+    st.caption(
+        "The job stops running and its open runs are cancelled. Its page keeps its history, and "
+        "you can restore it there."
+    )
     if st.button("Delete", type="primary", key="really_delete"):
         deleted = console.carry_out(
             f"delete_{job['id']}",
-            lambda key: console.client.jobs.delete(job["id"], idempotency_key=key),
+            lambda key: console.client.jobs.delete(
+                job["id"], if_match=job["version"], idempotency_key=key
+            ),
             "Job deleted",
         )
         if deleted is not None:
@@ -181,8 +205,7 @@ def _versions(console: Console, job: types.Job) -> None:
 
 def _version_lines(config: Mapping[str, Any]) -> list[str]:
     """Return a job version's YAML lines, without the fields that change in every version."""
-    fields = {key: value for key, value in config.items() if key not in VOLATILE_FIELDS}
-    return write_yaml(fields).splitlines()
+    return write_yaml(editable_fields(config)).splitlines()
 
 
 def _troubleshoot(console: Console, job: types.Job) -> None:

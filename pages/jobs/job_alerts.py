@@ -22,8 +22,13 @@ if TYPE_CHECKING:
 NAME_MAX: Final = 128
 
 
-def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
-    """Show the notification card, and return the selected channels, or None if unavailable."""
+def alert_channels_card(
+    console: Console, draft: Draft, job: Mapping[str, Any] | None
+) -> list[str] | None:
+    """Show the notification card, and return the selected channels, or None if unavailable.
+
+    The selection starts with the channels of `job`, which is being edited, copied or restored.
+    """
     try:
         channels = console.client.channels.list()
         rules = console.client.rules.list()
@@ -35,15 +40,17 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
             st.caption("There are no notification channels yet, so no alerts are sent.")
             new_resource_button(console, "channel", "New channel", channel_form)
             return None
-        job_rule = _rule_of(rules, draft.base)
+        job_rule = _rule_of(rules, job) if job else None
         names = [f"{channel['namespace']}/{channel['name']}" for channel in channels]
         names += [f"@{rota['namespace']}/{rota['name']}" for rota in rotas]
         notified = job_rule.get("channels", []) if job_rule else []
+        initial_key = draft.field("initial_channels", is_in_text=False)["key"]
+        initial = st.session_state.setdefault(initial_key, notified)
         chosen = st.multiselect(
             "Channels to notify",
-            list(dict.fromkeys([*names, *notified])),
-            notified,
-            **draft.field("tell"),
+            list(dict.fromkeys([*names, *initial])),
+            initial,
+            **draft.field("channels", is_in_text=False),
         )
         if all((rule["namespace"], rule["name"]) != ("default", "default") for rule in rules):
             st.caption(
@@ -53,7 +60,7 @@ def alert_channels_card(console: Console, draft: Draft) -> list[str] | None:
         elif chosen:
             st.caption("These channels replace those of the rule named default for this job.")
         new_resource_button(console, "channel", "New channel", channel_form)
-    return chosen
+    return notified if chosen == initial else chosen  # another user may have changed the rule
 
 
 def save_job_alert_rule(
@@ -61,7 +68,7 @@ def save_job_alert_rule(
 ) -> None:
     """Create, update or delete a job's alert rule to match the selected channels.
 
-    `before` is the job as it was before the edit.
+    `before` is the job as it was before the edit, or the same as `job` if that is new.
     """
     if chosen is None:
         return

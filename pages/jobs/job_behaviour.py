@@ -9,11 +9,16 @@ import streamlit as st
 from app.console.drafts import Draft
 from app.console.widgets.target import show_field_error
 from engine.model.jobs.document import ATTEMPTS_MAX, FAILURES_MAX
-from engine.model.jobs.job import COMMAND_ATTEMPTS, COMMAND_TIMEOUT, Sensitivity
+from engine.model.jobs.job import (
+    COMMAND_ATTEMPTS,
+    COMMAND_TIMEOUT,
+    Concurrency,
+    MissedRunPolicy,
+    Sensitivity,
+)
 from engine.model.jobs.success_condition import has_response
 from pages.jobs.dependencies import dependencies
 from pages.jobs.job_defaults import NEW_JOB, needs_attention
-from pages.jobs.natural_language import described_job
 from pages.jobs.regions import region_config
 
 BEHAVIOUR = (
@@ -47,15 +52,11 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
     """Show the job editor's Behaviour section, and return its values by job field."""
     stored = draft.base
     policy = stored["retry_policy"]
-    described = (
-        described_job()
-    )  # keep the values that came from the user's plain-English description
-    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" not in described else None
-    command_attempts = (
-        COMMAND_ATTEMPTS if is_new_command and "retry_policy" not in described else None
-    )
-    overlap = ["forbid", "allow", "replace", "queue"]
-    missed = ["execute_one", "execute_all", "ignore"]
+    usual = {name for name in ("timeout", "retry_policy") if stored[name] == NEW_JOB[name]}
+    command_timeout = COMMAND_TIMEOUT if is_new_command and "timeout" in usual else None
+    command_attempts = COMMAND_ATTEMPTS if is_new_command and "retry_policy" in usual else None
+    overlap = [choice.value for choice in Concurrency]
+    missed = [choice.value for choice in MissedRunPolicy]
     about = "Retries, timeout, concurrency and missed runs"
     with st.expander(about, expanded=needs_attention(draft, BEHAVIOUR)):
         doubts = st.columns(2)
@@ -167,11 +168,11 @@ def success_condition_field(draft: Draft, protocol: str) -> dict[str, Any]:
             ),
         )
         show_field_error(draft, "success_condition")
-    return {"success_condition": condition} if condition or stored else {}
+    return {"success_condition": condition} if condition else {}
 
 
 def _monitoring_fields(draft: Draft) -> dict[str, Any]:
-    """Draw the fields for anomalies and automatic pauses, which documents omit by default."""
+    """Draw the fields for anomalies and automatic pauses."""
     row = st.columns(2)
     levels = [level.value for level in Sensitivity]
     level = row[0].selectbox(
@@ -191,12 +192,7 @@ def _monitoring_fields(draft: Draft) -> dict[str, Any]:
             help="The job stays paused until you resume it. With 0, failures never pause it.",
         )
         show_field_error(draft, "pause_after_failures")
-    values = {"anomaly_sensitivity": level, "pause_after_failures": limit}
-    return {
-        name: value
-        for name, value in values.items()
-        if value != NEW_JOB[name] or name in draft.base
-    }
+    return {"anomaly_sensitivity": level, "pause_after_failures": limit}
 
 
 def _semaphore_fields(draft: Draft) -> dict[str, Any]:

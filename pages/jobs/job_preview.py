@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any
 
 import pandas as pd
@@ -12,6 +13,7 @@ from app.console.session import Console
 from app.console.widgets.format import fire_times, manual_link, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
+from pages.jobs.definition import editable_fields
 from pages.jobs.plans import show_plan
 
 
@@ -33,7 +35,7 @@ def show_schedule_preview(
         except Unreachable:
             st.caption("The node is not responding.")
             return
-        st.markdown(f"**{preview['words']}**")
+        st.markdown(f"**{plain(preview['words'])}**")
         if not can_run:
             return
         effect = preview.get("effect")
@@ -47,13 +49,23 @@ def show_schedule_preview(
 
 
 def show_save_plan(
-    console: Console, document: dict[str, Any], identity: str, *, can_run: bool
+    console: Console, document: dict[str, Any], stored: Mapping[str, Any] | None, *, can_run: bool
 ) -> None:
     """Show what saving the job would change, if the node can compute that."""
+    patch = _with_removals(document, editable_fields(stored or {}))
+    identity = stored["id"] if stored else ""
     try:
-        plan = console.client.assistant.plan_job({"document": document, "job": identity})
+        plan = console.client.assistant.plan_job({"document": patch, "job": identity})
     except (ApiError, Unreachable):
         return
     if can_run or plan["differences"] or plan["warnings"] or not plan["allowed"]:
         with card("Effect of saving", key="plan"):
             show_plan(plan, can_run=can_run)
+
+
+def _with_removals(document: Any, stored: Any) -> Any:
+    """Return the merge patch that replaces a stored value: null for each key that was removed."""
+    if not (isinstance(document, dict) and isinstance(stored, dict)):
+        return document
+    written = {name: _with_removals(value, stored.get(name)) for name, value in document.items()}
+    return dict.fromkeys(stored) | written

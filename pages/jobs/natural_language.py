@@ -46,22 +46,30 @@ def describes_existing_job() -> bool:
     return plan.get("action") in ("update", "none")
 
 
+def forget_description() -> None:
+    """Remove the user's sentence, so that the next new job starts from an empty form."""
+    for key in (_SENTENCE_KEY, _PARSED_KEY):
+        st.session_state.pop(key, None)
+
+
 def job_description_input(console: Console, draft: Draft) -> None:
     """Read a plain-English job description, and refill the form from it without saving.
 
     A change to an existing job is shown as a plan.
     """
+    parsed = st.session_state.get(_PARSED_KEY, {"input": ""})
+    if not describes_existing_job():  # Streamlit drops the field while it is not shown
+        st.session_state.setdefault(_SENTENCE_KEY, parsed["input"])
     with card("Describe the job", "optional; press Enter to fill in the form", key="said"):
         sentence = st.text_input(
             "What should happen, and when?",
             key=_SENTENCE_KEY,
             placeholder="call https://example.com/run every weekday at 9am, retry twice",
         )
-        parsed = st.session_state.get(_PARSED_KEY, {"input": ""})
         if sentence != parsed["input"]:
             response = _parse(console, sentence) if sentence.strip() else {}
             st.session_state[_PARSED_KEY] = {**response, "input": sentence}
-            draft.discard()
+            draft.close()
             st.rerun()
         if parsed.get("provider", "grammar") != "grammar":
             notice = (

@@ -40,7 +40,7 @@ def missing_prerequisite(console: Console, job: Mapping[str, Any]) -> Prerequisi
     options = dispatch.get(kind) or {}
     mode = options.get("mode", "host")
     try:
-        if kind == "command" and options.get("labels"):
+        if kind == "command" and options.get("labels") and isinstance(options["labels"], dict):
             return _missing_worker(console, options["labels"], mode)
         node = console.client.list_protocols()
     except (ApiError, Unreachable):

@@ -9,12 +9,12 @@ from typing import Any, Final, NoReturn, TypeVar
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
+from app.console.drafts import yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console, show_failure
 from app.console.widgets.format import plain
 from app.console.widgets.layout import confirm_button
 from app.console.widgets.resource_form import FormBody, ResourceForm, is_form_open, ref_of
-from app.console.yaml_drafts import yaml_draft_for
 from app.formats.document import write_yaml
 from engine.model.kinds import KINDS
 

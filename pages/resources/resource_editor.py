@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from app.client.documents import as_written, name_of
+from app.console.drafts import Draft, new_yaml_draft, yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
@@ -27,7 +28,6 @@ from app.console.widgets.schema_form import (
 from app.console.widgets.started_by import unwatched_folder_warning
 from app.console.widgets.suspension import suspension_notice
 from app.console.widgets.versions import earlier_version
-from app.console.yaml_drafts import YamlDraft, new_yaml_draft, yaml_draft_for
 from app.formats.document import write_yaml
 from engine.core.errors import InvalidDocument
 from engine.model.kinds import KINDS
@@ -165,7 +165,7 @@ def _initial_yaml(console: Console, kind: types.ResourceKind, prefilled: dict[st
     )
 
 
-def _notes(writing: YamlDraft, stored: Json | None, kind: types.ResourceKind) -> None:
+def _notes(writing: Draft, stored: Json | None, kind: types.ResourceKind) -> None:
     """Show the unsaved-changes notice, and any errors that belong to no visible field."""
     newest = stored["version"] if stored else 0
     if writing.is_changed:
@@ -186,7 +186,7 @@ def _notes(writing: YamlDraft, stored: Json | None, kind: types.ResourceKind) ->
             st.error(plain(f"{field} {text}".strip()), icon=":material/error:")
 
 
-def _identity_fields(writing: YamlDraft, kind: types.ResourceKind) -> None:
+def _identity_fields(writing: Draft, kind: types.ResourceKind) -> None:
     """Show the name and namespace fields, which cannot change once the resource is saved."""
     document, unreadable = writing.read()
     names = ("name",) if kind["is_global"] else ("name", "namespace")
@@ -208,7 +208,7 @@ def _identity_fields(writing: YamlDraft, kind: types.ResourceKind) -> None:
             show_field_errors(writing, name)
 
 
-def _room(kind: types.ResourceKind, writing: YamlDraft, stored: Json | None) -> str:
+def _room(kind: types.ResourceKind, writing: Draft, stored: Json | None) -> str:
     """Return the resource's shared editing session, or "" if its kind has secret fields.
 
     Each user edits resources with secrets alone.
@@ -221,7 +221,7 @@ def _room(kind: types.ResourceKind, writing: YamlDraft, stored: Json | None) -> 
     )
 
 
-def _text(writing: YamlDraft, room: str) -> None:
+def _text(writing: Draft, room: str) -> None:
     with card("YAML", "kept in sync with the fields", key="resource_text"):
         if room:
             text_editor(writing, room=room, label="YAML")
@@ -231,7 +231,7 @@ def _text(writing: YamlDraft, room: str) -> None:
             st.caption(f":red[:material/error: {plain(unreadable)}]")
 
 
-def _private_text_area(writing: YamlDraft) -> None:
+def _private_text_area(writing: Draft) -> None:
     key = f"{writing.identity}_yaml"
     if st.session_state.get(key) != writing.text:
         st.session_state[key] = writing.text
@@ -243,9 +243,7 @@ def _private_text_area(writing: YamlDraft) -> None:
     st.text_area("YAML", key=key, on_change=take, height=height, label_visibility="collapsed")
 
 
-def _save(
-    console: Console, kind: types.ResourceKind, writing: YamlDraft, stored: Json | None
-) -> None:
+def _save(console: Console, kind: types.ResourceKind, writing: Draft, stored: Json | None) -> None:
     client = console.client
     writing.errors = []
     try:

@@ -8,6 +8,7 @@ import pandas as pd
 import streamlit as st
 
 from app.client.documents import as_written
+from app.console.drafts import Draft, yaml_draft_for
 from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
@@ -22,7 +23,6 @@ from app.console.widgets.resource_form import (
 )
 from app.console.widgets.rows import linked_table
 from app.console.widgets.schema_form import more_options, schema_form, with_fields
-from app.console.yaml_drafts import YamlDraft, yaml_draft_for
 from app.formats.document import write_yaml
 from engine.core.english import counted
 from engine.model.kinds.connection import ConnectionSpec
@@ -100,7 +100,7 @@ def _table(console: Console, connections: dict[str, types.Connection]) -> None:
     linked_table(console, table, "connections", [*connections], key="connections", alt=alt_text)
 
 
-def _main_fields(draft: YamlDraft) -> dict[str, dict[str, Any]]:
+def _main_fields(draft: Draft) -> dict[str, dict[str, Any]]:
     """Return the schema keywords of the address, and of the credentials for the chosen method."""
     credentials = CREDENTIALS[draft.read()[0].get("auth") or "password"]
     return {
@@ -154,7 +154,7 @@ def _editor(console: Console, connection: types.Connection) -> None:
                 show_connection_test(console, lambda: console.client.connections.test(ref))
 
 
-def _fields(draft: YamlDraft) -> None:
+def _fields(draft: Draft) -> None:
     schema, main = ConnectionSpec.model_json_schema(), _main_fields(draft)
     for name, keywords in main.items():
         schema["properties"][name] |= keywords
@@ -166,7 +166,7 @@ def _fields(draft: YamlDraft) -> None:
             st.error(plain(f"{field} {reason}".strip()), icon=":material/error:")
 
 
-def _save(console: Console, ref: str, draft: YamlDraft) -> None:
+def _save(console: Console, ref: str, draft: Draft) -> None:
     path, document = f"/api/v1/connections/{ref}", draft.document()
 
     def write(key: str) -> Any:

@@ -11,12 +11,12 @@ import streamlit as st
 from analytics.charts.units import milliseconds
 from app.client.actors import done_by
 from app.client.errors import ApiError, Unreachable
+from app.console.drafts import Draft, new_yaml_draft, yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
 from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card
-from app.console.yaml_drafts import YamlDraft, new_yaml_draft, yaml_draft_for
 from app.formats.workflow_text import workflow_document_from_text, workflow_source_text
 from engine.core.errors import InvalidDocument
 from engine.model.targets.workflow import CONFIGS
@@ -47,7 +47,7 @@ edges: []
 """
 
 
-def workflow_draft(console: Console, stored: types.Workflow | None) -> YamlDraft:
+def workflow_draft(console: Console, stored: types.Workflow | None) -> Draft:
     """Return the unsaved text of an existing workflow, or of a new one if `stored` is None."""
     if stored:
         text = workflow_source_text(stored)
@@ -58,7 +58,7 @@ def workflow_draft(console: Console, stored: types.Workflow | None) -> YamlDraft
 
 
 @st.fragment(key="workflow_drawing")
-def workflow_editor(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> None:
+def workflow_editor(console: Console, writing: Draft, stored: types.Workflow | None) -> None:
     """Show a workflow's main fields, graph and YAML. Only this fragment reruns during editing."""
     drawing = canvas_state_for(writing)
     room = f"job/{stored['id']}" if stored else f"new/workflow/{writing.identity}"
@@ -111,7 +111,7 @@ def edit_step_link(
         console.link("Edit step", PAGE, id=workflow["id"], workflow_tab="Editor", step=name, **run)
 
 
-def _resume_bar(console: Console, writing: YamlDraft, stored: types.Workflow, run: str) -> None:
+def _resume_bar(console: Console, writing: Draft, stored: types.Workflow, run: str) -> None:
     """Show a link back to a failed run, and a button that saves the workflow and resumes it."""
     with st.container(border=True, horizontal=True, vertical_alignment="center"):
         st.markdown("Resuming the failed run uses the version that you save.", width="stretch")
@@ -173,7 +173,7 @@ def _bind_to_yaml(drawing: CanvasState, field: str, *, empty: str) -> dict[str, 
 
 
 def _plan(
-    console: Console, writing: YamlDraft, deadline: str
+    console: Console, writing: Draft, deadline: str
 ) -> tuple[types.WorkflowPlan | None, list[tuple[str, str]]]:
     """Return the forecast for a workflow run, and the errors that saving would report."""
     document, unreadable = writing.read()
@@ -245,7 +245,7 @@ def _show_plan(plan: types.WorkflowPlan | None, zone: str) -> None:
             st.warning(plain(localize_timestamps(f"{warning[0].upper()}{warning[1:]}.", zone)))
 
 
-def _save(console: Console, writing: YamlDraft, stored: types.Workflow | None) -> types.Workflow:
+def _save(console: Console, writing: Draft, stored: types.Workflow | None) -> types.Workflow:
     """Save the workflow and return it. If that fails, show the editor again with the errors."""
     writing.errors = []
     try:

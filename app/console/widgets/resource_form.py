@@ -16,12 +16,12 @@ import streamlit as st
 from app.client.documents import name_of
 from app.client.errors import ApiError, Unreachable
 from app.client.saving import create_or_replace
+from app.console.drafts import yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console, show_failure
 from app.console.widgets.format import plain
 from app.console.widgets.references import reference_choices
 from app.console.widgets.schema_form import Choices, more_options, schema_form
-from app.console.yaml_drafts import yaml_draft_for
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION
 

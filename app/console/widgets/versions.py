@@ -42,7 +42,7 @@ def earlier_version(
         "Compare with version",
         numbers,
         key=f"{key}_version",
-        format_func=lambda number: _version_label(by_number[number], zone),
+        format_func=lambda number: version_label(by_number[number], zone),
     )
     earlier = by_number[chosen]
     authorship = f"{clock(earlier['created_at'], zone)} by {plain(earlier['created_by'])}"
@@ -78,6 +78,15 @@ def earlier_version(
             key=f"{key}_rollback",
             disabled=texts[0] == texts[1],
         )
+    drawn_key = f"_{key}_newest_version"
+    drawn, st.session_state[drawn_key] = st.session_state.get(drawn_key), newest
+    if is_asked and drawn != newest:
+        st.warning(
+            f"Nothing was rolled back, because version {newest} was saved meanwhile. Check the "
+            "differences above, and roll back again.",
+            icon=":material/warning:",
+        )
+        return 0
     return int(chosen) if is_asked else 0
 
 
@@ -90,7 +99,7 @@ def _changed_secrets(
     return sorted(name for name in changed if earlier["config"].get(name) == HIDDEN)
 
 
-def _version_label(version: Mapping[str, Any], zone: str) -> str:
+def version_label(version: Mapping[str, Any], zone: str) -> str:
     """Return a version's label: its number, time, author and, if known, what it changed."""
     summary = version["comment"] or ", ".join(version.get("fields", ()))
     label = f"{version['version']} · {clock(version['created_at'], zone)} · {version['created_by']}"

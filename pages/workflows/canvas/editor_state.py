@@ -8,7 +8,7 @@ from typing import Any, Final
 
 import streamlit as st
 
-from app.console.yaml_drafts import YamlDraft
+from app.console.drafts import Draft
 from app.formats.yaml_editing import YamlPath, with_values, without_values
 from engine.core.errors import InvalidDocument
 from pages.workflows.canvas.edits import with_edit
@@ -31,7 +31,7 @@ class CanvasState:
         error: the reason why the last edit was rejected.
     """
 
-    writing: YamlDraft
+    writing: Draft
     drawn_text: str
     past: list[tuple[str, str]] = field(default_factory=list)
     future: list[tuple[str, str]] = field(default_factory=list)
@@ -110,7 +110,7 @@ class CanvasState:
         }
 
 
-def canvas_state_for(writing: YamlDraft) -> CanvasState:
+def canvas_state_for(writing: Draft) -> CanvasState:
     """Return this tab's canvas state for a text, creating a new one if the text is new."""
     state: CanvasState | None = st.session_state.get(_SESSION_KEY_PREFIX + writing.name)
     if state is None or state.writing is not writing:

@@ -6,8 +6,8 @@ import pytest
 
 from app.cli.documents import read_documents
 from app.cli.files import read_objects
+from app.console.drafts import Draft
 from app.console.widgets.schema_form import read_yaml
-from app.console.yaml_drafts import YamlDraft
 
 WORKFLOW = "name: w\ninputs: {country: no, dry: false}\nenabled: no\nnodes: {a: {type: join}}\n"
 WARNING = ":2: the unquoted value no is read as false"
@@ -35,7 +35,7 @@ async def test_the_api_warns_about_data_and_refuses_a_boolean_as_text(client):
 
 
 def test_a_draft_in_the_console_has_the_warning():
-    (warning,) = YamlDraft("w", "", 0, WORKFLOW).warnings()
+    (warning,) = Draft("w", "", 0, WORKFLOW).warnings()
     assert WARNING in warning["message"]
 
 

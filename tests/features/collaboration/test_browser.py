@@ -37,7 +37,7 @@ def test_concurrent_edits_are_merged(two: tuple[Page, Page], node: Node, console
     job = node.request("POST", "/api/v1/jobs", json=document | {"enabled": False})
     first, second = two
     for page in two:
-        page.goto(f"{console}/job_text?id={job['id']}")
+        page.goto(f"{console}/editor?id={job['id']}&view=YAML")
         expect(page.locator(".cm-content")).to_contain_text("schedule: '@daily'")
         expect(page.locator(".people li")).to_have_count(0 if page is first else 1)
     expect(first.locator(".people li")).to_have_text("AN")

@@ -18,7 +18,7 @@ def create_job(pages: Pages, name: str) -> str:
 
 def test_a_job_is_saved_as_text_at_the_version_of_its_draft(module_pages: Pages) -> None:
     jobs, identity = module_pages.client.jobs, create_job(module_pages, "text")
-    at = module_pages.open("jobs.job_text", id=identity)
+    at = module_pages.open("jobs.editor", id=identity, view="YAML")
     assert "schedule: " in written(at)
     assert "next_run" not in written(at)
     write(at, f"name: text\nschedule: '@hourly'  # mine\n{WEBHOOK}")
@@ -36,13 +36,13 @@ def test_a_job_is_saved_as_text_at_the_version_of_its_draft(module_pages: Pages)
     assert "schedule: " in written(at)
 
     write(at, f"name: text\nschedule: '@weekly'\n{WEBHOOK}")
-    jobs.patch(identity, {"timeout": "77s"})
-    assert press(at, "Save").error, "the draft is older than the job"
-    assert jobs.read(identity)["schedule"] == "@hourly"
+    jobs.patch(identity, {"schedule": "@monthly"})
+    assert press(at, "Save").error, "both changed the schedule"
+    assert jobs.read(identity)["schedule"] == "@monthly"
 
 
 def test_validation_error_is_shown_next_to_the_text(module_pages: Pages) -> None:
-    at = module_pages.open("jobs.job_text", id=create_job(module_pages, "invalid"))
+    at = module_pages.open("jobs.editor", id=create_job(module_pages, "invalid"), view="YAML")
     write(at, f"name: invalid\nschedule: never\n{WEBHOOK}")
     press(at, "Save")
     assert at.error[0].value.startswith("schedule ")
@@ -74,7 +74,7 @@ def test_comments_are_escaped_and_unreachable_mentions_are_reported(module_pages
 
 
 def test_resource_has_the_same_room_on_every_page() -> None:
-    for page in ("job", "editor", "job_text", "workflow"):
+    for page in ("job", "editor", "workflow"):
         assert room_of(page, {"id": "job_1"}) == "job/job_1"
     assert room_of("workflow", {"new": "1"}) == "page/workflow"
     assert room_of("resources", {"id": "rota/default/week"}) == "rota/default/week"

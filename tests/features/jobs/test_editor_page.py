@@ -24,7 +24,7 @@ from tests.kit.page_node import (
 
 pytestmark = pytest.mark.slow
 
-DRAFT = "Unsaved draft restored"
+DRAFT = "Not saved yet"
 WEBHOOK = {"url": URL, "auth": {"type": "bearer", "token": "stored-token"}}
 
 
@@ -121,7 +121,6 @@ def test_draft_survives_a_visit_to_another_page_until_it_is_discarded(node: Page
     app = node.pages.open("jobs.editor", id=node.create_job("discarded", webhook=WEBHOOK)["id"])
     field(app, "Description").set_value("half a thought")
     field(app, "Token").set_value("hunter2").run()
-    assert DRAFT not in texts(app)  # the user has not left the page yet
     leave_and_return(node, app)
     assert field(app, "Description").value == "half a thought"
     assert DRAFT in texts(app)
@@ -153,8 +152,8 @@ def test_form_follows_other_edits_but_a_draft_does_not_overwrite_them(node: Page
     field(app, "Description").set_value("mine").run()
     node.client.jobs.patch(job, {"description": "by a third"})
     assert field(leave_and_return(node, app), "Description").value == "mine"
-    assert "version 3 was saved meanwhile" in texts(app)
-    assert "Not saved" in texts(press(app, "Save"))
+    assert "Version 3 was saved meanwhile" in texts(app)
+    assert "Not saved:" in texts(press(app, "Save"))
     assert node.client.jobs.read(job)["description"] == "by a third"
 
 

@@ -100,7 +100,9 @@ export class TextEditor {
     if (data.anew && !done.has(data.anew)) {
       done.add(data.anew)
       draft.begin(data.stored)
-    } else if (data.heard !== null) {
+    }
+    // A form can have changed the text since the reset, while no editor was shown.
+    if (data.heard !== null) {
       const base = last?.heard === data.heard ? last.text : data.heard
       this.last = { heard: data.heard, text: data.text }
       if (data.text !== base) {

@@ -1,0 +1,96 @@
+"""The dialog that publishes a job as a template."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Mapping
+from contextlib import suppress
+from typing import Any, Final
+
+import streamlit as st
+
+from app.console.session import Console
+from app.console.widgets.format import plain
+from app.features.templates.calls import publish_yaml
+from app.features.templates.marketplace import TAGS
+from app.formats.document import write_yaml
+from engine.model.credentials.redaction import HIDDEN, Change, map_url_secrets, redacted_body
+from engine.model.templates.template import CATEGORIES
+from engine.model.templates.template_rendering import PLACEHOLDER
+from engine.model.validation.texts import map_texts
+from pages.jobs.new_job import restored_document
+
+_NAME_MAX: Final = 64
+_VARIABLE_MAX: Final = 36
+
+
+@st.dialog("Save as template", width="medium")
+def template_dialog(console: Console, job: Mapping[str, Any]) -> None:
+    """Publish the job, as it was when the dialog opened, in its namespace."""
+    st.caption(
+        f"Publishes version {job['version']} of {plain(job['name'])} in the marketplace of the "
+        f"namespace {plain(job['namespace'])}. The template asks for the schedule and any secrets."
+    )
+    title = st.text_input("Title", job["name"])
+    left, right = st.columns(2)
+    name = left.text_input("Name", _slug(job["name"], "-")[:_NAME_MAX])
+    category = right.selectbox("Category", CATEGORIES, CATEGORIES.index("maintenance"))
+    description = st.text_input("Description", job["description"])
+    about = {"category": category, "name": name, "version": "1.0.0", "title": title}
+    text = write_yaml(about | {"description": description} | template_body(job))
+    with st.expander("YAML"):
+        st.code(text, language="yaml", wrap_lines=True)
+    if st.button("Publish template", type="primary"):
+        published = console.carry_out(
+            f"publish_{job['namespace']}_{hash(text)}",
+            lambda key: publish_yaml(console.client, text, job["namespace"], idempotency_key=key),
+            "Template published",
+        )
+        if published is not None:
+            console.go("template", ref=f"{category}/{name}", namespace=job["namespace"])
+
+
+def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the `variables` and `job` of a template that creates jobs like this one."""
+    document = restored_document(job)
+    for name in ("name", "namespace", "enabled", "tags"):
+        document.pop(name, None)
+    if tags := {key: value for key, value in job["tags"].items() if key not in TAGS}:
+        document["tags"] = tags
+    taken = PLACEHOLDER.findall(str(document))
+    variables: dict[str, Any] = {}
+
+    def declare(name: str, variable: dict[str, Any]) -> str:
+        while name in variables or name in taken:
+            name += "_2"
+        variables[name] = variable
+        return f"{{{{{name}}}}}"
+
+    def secret(path: str, value: str) -> str:
+        if value != HIDDEN:
+            return value
+        label = path.rpartition(".")[2]
+        name = f"secret_{_slug(label, '_')}"[:_VARIABLE_MAX]
+        return declare(name, {"type": "secret", "title": label, "required": True})
+
+    if job["dialect"] == "debian" and "schedule_inputs" not in job:
+        schedule = {"type": "cron", "title": "Schedule", "default": job["schedule"]}
+        document["schedule"] = declare("schedule", schedule)
+    if webhook := document.get("webhook"):
+        webhook["url"] = map_url_secrets(webhook["url"], secret)
+        if (body := redacted_body(webhook.get("body", ""))) != webhook.get("body", ""):
+            webhook["body"] = _body_with_variables(body, secret)
+        document["webhook"] = map_texts(webhook, secret, "webhook")
+    return {"variables": variables, "job": document}
+
+
+def _body_with_variables(body: str, secret: Change) -> Any:
+    """Return a redacted body as an object if it is JSON, which a template encodes correctly."""
+    with suppress(ValueError):
+        return json.loads(body)
+    return re.sub(re.escape(HIDDEN), lambda _: secret("body", HIDDEN), body)
+
+
+def _slug(text: str, separator: str) -> str:
+    return re.sub("[^a-z0-9]+", separator, text.lower()).strip(separator)
