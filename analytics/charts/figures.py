@@ -32,7 +32,10 @@ SPIKE_SHARE: Final = 0.3
 """Failure rate above which a job is considered to have a failure spike."""
 BEST_SHOWN: Final = 3
 """Number of hours that are highlighted as the best."""
-_COMPARISON_COLORS: Final = {"today": STATUS_COLOR["unknown"], "suggested": STATUS_COLOR["success"]}
+_COMPARISON_COLORS: Final = {
+    "current": STATUS_COLOR["unknown"],
+    "suggested": STATUS_COLOR["success"],
+}
 _AXES: Final = {
     "exact": {},
     "share": {"tickformat": ".0%", "hoverformat": ".2%"},
@@ -311,13 +314,13 @@ def _slot_hover_text(slot: Json) -> str:
 def what_if(preview: Json) -> Figure:
     """Build a chart of 30 days of fire times by hour, for the current and suggested schedule."""
     hours = [f"{hour:02}" for hour in range(24)]
-    sides = [(name, preview[name]["by_hour"], color) for name, color in _COMPARISON_COLORS.items()]
+    counts = {"current": preview["today"]["by_hour"], "suggested": preview["suggested"]["by_hour"]}
     bars = [
-        {"type": "bar", "name": name, "x": hours, "y": list(fires), "marker": {"color": color}}
-        for name, fires, color in sides
+        {"type": "bar", "name": name, "x": hours, "y": counts[name], "marker": {"color": color}}
+        for name, color in _COMPARISON_COLORS.items()
     ]
     figure = category_figure(bars, height=200)
-    most = max(max(fires) for _, fires, _ in sides)
+    most = max(map(max, counts.values()))
     figure["layout"]["yaxis"] |= count_axis(most) | {"title": {"text": "fires"}}
     return figure
 
@@ -382,14 +385,14 @@ def report_chart(chart: Json) -> Figure:
     figure["layout"]["yaxis"] |= _AXES.get(unit, {"title": {"text": unit}, "hoverformat": ".3~g"})
     if unit == "count":
         figure["layout"]["yaxis"] |= count_axis(most)
-    if days := _parse_day_labels(labels):
+    if days := parse_day_labels(labels):
         figure["layout"]["xaxis"] |= day_axis(min(days), max(days))
     elif axis := chart.get("axis"):
         figure["layout"]["xaxis"]["type"] = "date" if axis == "time" else "linear"
     return figure
 
 
-def _parse_day_labels(labels: Sequence[str]) -> list[date]:
+def parse_day_labels(labels: Sequence[str]) -> list[date]:
     """Parse chart labels as ISO dates, or return an empty list if any label is not a date."""
     try:
         days = [date.fromisoformat(label) for label in labels]

@@ -14,6 +14,7 @@ from engine.timing.zones import find_zone
 
 EPOCH: Final = date(1970, 1, 1)
 PERIOD_KINDS: Final = ("day", "week", "month", "quarter", "year")
+RANGE_DAYS_MAX: Final = 366
 _DATE_PATTERN: Final = re.compile(r"(\d{4})(?:-(\d\d))?(?:-(\d\d))?")
 
 
@@ -44,13 +45,17 @@ class Period(NamedTuple):
         begin = EPOCH + timedelta(self.first)
         if self.kind in ("month", "year"):
             return begin.strftime("%B %Y" if self.kind == "month" else "%Y")
+        if self.kind == "range":
+            return f"{begin} to {format_day(self.end - 1)}"
         if self.kind == "quarter":
             return f"quarter {(begin.month + 2) // 3} of {begin.year}"
         return f"{'week of ' if self.kind == 'week' else ''}{begin.isoformat()}"
 
     @property
     def before(self) -> Period:
-        """The previous period of the same kind."""
+        """The previous period of the same kind, or the same number of days before a range."""
+        if self.kind == "range":
+            return self._replace(first=2 * self.first - self.end, end=self.first)
         return _period_containing(self.kind, EPOCH + timedelta(self.first - 1), self.zone)
 
     def days(self, since: Instant) -> list[tuple[int, Instant, Instant]]:
@@ -91,6 +96,8 @@ def day_start(zone: str, day: int) -> Instant:
 def period_of(text: str, zone: str, now: Instant) -> Period:
     """Parse a period such as `month` (the current month) or `2026-11` (a specific one).
 
+    Two dates, as in `2026-11-03..2026-11-09`, are the first and the last day of a range.
+
     >>> from engine.core.clock import DAY_US
     >>> period_of("month", "UTC", 20_600 * DAY_US).name, period_of("2026-01", "UTC", 0).name
     ('May 2026', 'January 2026')
@@ -104,13 +111,20 @@ def period_of(text: str, zone: str, now: Instant) -> Period:
     match = _DATE_PATTERN.fullmatch(text)
     kind = "day" if match and match[3] else "month" if match and match[2] else "year"
     try:
-        if match:
+        if ".." in text:
+            first, last = ((date.fromisoformat(day) - EPOCH).days for day in text.split(".."))
+            if 0 <= first <= last < min(first + RANGE_DAYS_MAX, (today - EPOCH).days + 36_500):
+                return Period("range", first, last + 1, zone)
+        elif match:
             begin = date(int(match[1]), int(match[2] or 1), int(match[3] or 1))
             if 1970 <= begin.year <= today.year + 100:
                 return _period_containing(kind, begin, zone)
     except ValueError:
         pass
-    hint = f"use one of {', '.join(PERIOD_KINDS)}, or a date such as 2026, 2026-11 or 2026-11-30"
+    hint = (
+        f"use one of {', '.join(PERIOD_KINDS)}, a date such as 2026, 2026-11 or 2026-11-30, or a "
+        f"range of up to {RANGE_DAYS_MAX} days such as 2026-11-03..2026-11-09"
+    )
     raise InvalidDocument([Problem("period", f"{text[:40]!r} is not a valid period", hint)])
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
-from typing import TYPE_CHECKING, Final, Protocol
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 import duckdb
 
@@ -108,6 +108,16 @@ class VisibleHistory:
             yield cursor
 
 
+class Ended(NamedTuple):
+    """The range in which runs ended, in microseconds. The fields are SQL parameters."""
+
+    ended_since: int | None = None
+    ended_until: int | None = None
+
+
+ANY_TIME: Final = Ended()
+
+
 def read_job_runs(
     db: duckdb.DuckDBPyConnection,
     job_ids: Sequence[JobId],
@@ -117,6 +127,7 @@ def read_job_runs(
     with_injected: bool = False,
     scheduled_only: bool = True,
     until_us: int | None = None,
+    ended: Ended = ANY_TIME,
 ) -> pa.Table:
     """Return the latest `most` runs of each job as an Arrow table, oldest first.
 
@@ -130,9 +141,10 @@ def read_job_runs(
             and costs are about fire times, so only anomalies and statistics include those runs.
             They get `most` rows of their own, so that they cannot crowd out the scheduled ones.
         until_us: leave out the runs that were due later. It does not apply with `by_hour`.
+        ended: leave out the runs that ended at other times. It does not apply with `by_hour`.
     """
     values = {"jobs": list(job_ids), "most": most, "scheduled_only": scheduled_only}
     if by_hour:
         return db.sql(sql("job_hours"), params=values).to_arrow_table()
-    values |= {"with_injected": with_injected, "until": until_us}
+    values |= {"with_injected": with_injected, "until": until_us, **ended._asdict()}
     return db.sql(sql("job_runs"), params=values).to_arrow_table()

@@ -61,7 +61,7 @@ def _moves(console: Console, plan: types.BalancePlan, switched_off: bool) -> Non
             "job": [move["job_name"] for move in moves],
             "namespace": [move["namespace"] for move in moves],
             "later by": [f"{move['minutes']} min" for move in moves],
-            "today": [move["schedule"] for move in moves],
+            "current schedule": [move["schedule"] for move in moves],
             "suggested": [move["new_schedule"] for move in moves],
             "window": [move["window"] for move in moves],
             "window left": [move["new_window"] for move in moves],

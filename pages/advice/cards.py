@@ -12,6 +12,8 @@ from analytics.charts.units import describe_gain
 from app.console.session import Console
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
+from app.console.widgets.run_filter import RunFilter, run_links
+from app.console.widgets.time_range import ALL_TIME, TimeRange
 from engine.core.english import counted
 from pages.advice import evidence
 
@@ -41,13 +43,13 @@ def recommendation_card(
             with st.container(horizontal=True, vertical_alignment="center"):
                 if console.may("job:update", row["namespace"]):
                     _buttons(console, row, name)
-                if found and st.button("Show the runs", type="tertiary", key=f"runs_{name}"):
-                    console.go("sql", sql=found["sql"])
                 if has_details and st.button("Show details", type="tertiary", key=f"more_{name}"):
                     console.go("schedules", job=row["job_id"])
         if chart:
             with columns[1]:
                 explore(chart[0], key=f"evidence_{name}", alt=chart[1])
+                runs = RunFilter(TimeRange.parse(ALL_TIME), job=row["job_id"])
+                run_links(console, runs, found["sql"] if found else "")
 
 
 def _summary(row: types.RankedRecommendation) -> None:

@@ -172,7 +172,7 @@ def _what_if(preview: types.WhatIf, zone: str) -> None:
         st.dataframe(
             pd.DataFrame(
                 {
-                    "": ["today", "suggested"],
+                    "": ["current", "suggested"],
                     "schedule": [today["schedule"], after["schedule"]],
                     "fires": [today["fires"], after["fires"]],
                     "expected to fail": [percent(variant["failing"]) for variant in (today, after)],

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
@@ -20,8 +19,8 @@ from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
+from app.console.widgets.time_range import ALL_TIME, TimeRange, time_range_control
 from app.features.audit.client import describe_protection, export_lines
-from engine.core.clock import SystemClock, to_datetime
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -37,7 +36,6 @@ PAGE = Page(
 )
 RECORDS_SHOWN: Final = 200
 """Maximum number of lines in a browser export. `chronosctl access audit export` has no limit."""
-PERIODS: Final = {"1 day": 1, "7 days": 7, "90 days": 90, "all": None}
 OUTCOMES: Final = {"done": True, "refused": False}
 REFUSALS: Final = {"FORBIDDEN": "not permitted", "UNAUTHENTICATED": "not logged in"}
 VERDICTS: Final = {
@@ -50,8 +48,9 @@ _KIND: Final = re.compile(r"^([a-z_]+)//?")
 
 def render(console: Console) -> None:
     with header("Audit log", f"who did what · {console.times}"):
+        period = time_range_control(console, ALL_TIME, all_time=True)
         exporting = st.container(width="content")
-    filters = _filters(console)
+    filters = _filters(console, period)
     with exporting:
         _export(console, filters)
     response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
@@ -74,7 +73,7 @@ def render(console: Console) -> None:
         _holds(console)
 
 
-def _filters(console: Console) -> dict[str, Any]:
+def _filters(console: Console, period: TimeRange) -> dict[str, Any]:
     """Show the audit log filters, which are stored in the URL, and return their values."""
     with st.container(horizontal=True):
         filters: dict[str, Any] = {
@@ -91,20 +90,16 @@ def _filters(console: Console) -> dict[str, Any]:
                 ),
             ),
             "namespace": console.namespace,
+            "start_time": period.since or "",
+            "end_time": period.until or "",
         }
         outcome = st.segmented_control(
             "Outcome", list(OUTCOMES), key="audit_outcome", bind="query-params"
-        )
-        period = st.segmented_control(
-            "Period", list(PERIODS), default="all", key="audit_period", bind="query-params"
         )
     if filters["namespace"]:
         st.caption(f"Only records of the namespace {plain(filters['namespace'])} are shown.")
     if outcome:
         filters["success"] = OUTCOMES[outcome]
-    if days := PERIODS.get(period or "all"):
-        now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
-        filters["start_time"] = (now - timedelta(days=days)).isoformat()
     return {name: value for name, value in filters.items() if value != ""}
 
 

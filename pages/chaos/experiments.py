@@ -11,6 +11,7 @@ import streamlit as st
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
 from app.console.widgets.resource_form import edit_link, in_chosen_namespace, status_actions
@@ -124,10 +125,9 @@ def _report(console: Console, name: str, runs: bool) -> None:
     last, label = plain(status["notes"][-1]["text"]), LABELS.get(status["state"], status["state"])
     st.markdown(f":{STATES[status['state']]}-badge[{label}] {last}")
     if over_time["since"]:
-        st.echarts_chart(
+        explore(
             experiment_chart(over_time, console.zone),
             key="experiment_chart",
-            height=240,
             alt=describe_experiment_chart(over_time),
         )
     st.dataframe(

@@ -8,18 +8,24 @@ from typing import TYPE_CHECKING, Any, Final
 import pandas as pd
 import streamlit as st
 
-from analytics.charts import figures
 from analytics.charts.units import dollars
 from app.client.saving import create_or_replace
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets import descriptions
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
 from app.console.widgets.rows import link_column
+from app.console.widgets.run_filter import RunFilter, run_links
+from app.console.widgets.time_range import (
+    CALENDAR_PRESETS,
+    DAY_PRESETS,
+    TimeRange,
+    time_range_control,
+)
 from engine.core.english import counted
+from engine.core.sql_text import quote_literal
 from pages.costs.bill import compare_bill
 
 if TYPE_CHECKING:
@@ -33,7 +39,6 @@ PAGE = Page(
     keywords="money bill price budget spend expensive dearer cheaper chargeback finops cloud",
     kinds=("rate", "budget"),
 )
-PERIODS: Final = {"This month": "month", "This week": "week", "This year": "year"}
 GROUPS: Final = {
     "Team": "team",
     "Namespace": "namespace",
@@ -56,17 +61,11 @@ STATE_LABELS: Final = {"kept": "within budget"}
 
 def render(console: Console) -> None:
     with header("Costs", f"times in {console.zone}"):
-        chosen = st.segmented_control(
-            "Period",
-            [*PERIODS],
-            default="This month",
-            required=True,
-            label_visibility="collapsed",
-            key="cost_period",
-            bind="query-params",
-        )
+        chosen = time_range_control(console, "month", presets=DAY_PRESETS)
         new_resource_button(console, "rate", "New price", _new_price)
-    period = PERIODS[chosen]
+    first, last = chosen.days
+    period = chosen.preset if chosen.preset in CALENDAR_PRESETS else f"{first}..{last}"
+    runs = RunFilter(TimeRange.of_days(first, last, console.zone))
     summary = console.client.cost.summary(
         period=period, timezone=console.zone, namespace=console.namespace
     )
@@ -76,8 +75,8 @@ def render(console: Console) -> None:
     _totals(summary)
     _change_reasons(console, period, summary)
     if summary["trend"]["days"]:
-        _days(summary)
-    _groups(console, period)
+        _days(console, summary, runs)
+    _groups(console, period, runs)
     if console.may("budget:read"):
         _budgets(console)
     _savings(console)
@@ -87,10 +86,10 @@ def render(console: Console) -> None:
     if notice := summary.get("notice"):
         st.warning(notice, icon=":material/history:")
     if summary["unpriced_jobs"]:
-        runs = counted(summary["unpriced_executions"], "run")
+        unpriced = counted(summary["unpriced_executions"], "run")
         jobs = counted(summary["unpriced_jobs"], "job")
         st.caption(
-            f":material/info: {runs} of {jobs} have no cost, because no price applies to them."
+            f":material/info: {unpriced} of {jobs} have no cost, because no price applies to them."
         )
 
 
@@ -165,8 +164,9 @@ def _change_reasons(console: Console, period: str, summary: types.CostSummary) -
     change = summary["trend"]["change"]
     if not change:
         return
+    name = period if period in CALENDAR_PRESETS else "period"
     is_open = st.toggle(
-        f"Explain this {period}'s cost {'increase' if change > 0 else 'decrease'}",
+        f"Explain this {name}'s cost {'increase' if change > 0 else 'decrease'}",
         key="cost_why",
         bind="query-params",
     )
@@ -200,7 +200,7 @@ def _name(entry: types.CostReason | types.Saving) -> str:
     return f"{entry['namespace']}/{entry['job_name']}" if entry["namespace"] else entry["job_name"]
 
 
-def _days(summary: types.CostSummary) -> None:
+def _days(console: Console, summary: types.CostSummary, runs: RunFilter) -> None:
     days = summary["trend"]["days"]
     chart = {
         "title": "Cost by day",
@@ -211,10 +211,26 @@ def _days(summary: types.CostSummary) -> None:
         "tones": ["calm"],
     }
     with card("Cost by day", "in US dollars", key="cost_days"):
-        explore(figures.report_chart(chart), key="cost_days", alt=descriptions.report_chart(chart))
+        explore_days(console, chart, runs, key="cost_days")
+        run_links(
+            console, runs, _costs_sql(console, runs.period, "day", "day"), {"zone": console.zone}
+        )
 
 
-def _groups(console: Console, period: str) -> None:
+def _costs_sql(console: Console, period: TimeRange, group: str, order: str) -> str:
+    """Return a query for the costs of each group. `$zone` defines the table's days."""
+    first, last = period.days
+    scope = f" AND namespace = {quote_literal(console.namespace)}" if console.namespace else ""
+    return (
+        "-- The table has the last 366 days.\n"  # quoted
+        f"SELECT {group}, sum(cost) AS cost, sum(runs) AS runs, sum(retries_cost) AS retries_cost\n"
+        f"FROM costs\nWHERE day BETWEEN '{first}' AND '{last}'{scope}\n"
+        f"  AND $zone IS NOT NULL -- the time zone in which days begin\n"
+        f"GROUP BY 1\nORDER BY {order}"
+    )
+
+
+def _groups(console: Console, period: str, runs: RunFilter) -> None:
     """Show the cost by group: by team at first, or by job if no run belongs to a team."""
 
     @cache
@@ -242,6 +258,9 @@ def _groups(console: Console, period: str) -> None:
             bind="query-params",
         )
         _group_table(console, group, costs_by(group))
+        if group in ("Job", "Namespace"):  # the table `costs` has no other groups
+            sql = _costs_sql(console, runs.period, GROUPS[group], "cost DESC")
+            run_links(console, runs, sql, {"zone": console.zone})
 
 
 def _group_table(console: Console, group: str, all_entries: list[types.ChargebackEntry]) -> None:

@@ -20,7 +20,10 @@ from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
+from app.console.widgets.run_filter import RunFilter, run_links
+from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
+from engine.core.sql_text import quote_literal
 from pages.forecasts.accuracy import past_forecasts
 
 if TYPE_CHECKING:
@@ -126,8 +129,21 @@ def _load(console: Console) -> None:
     caption = f"{jobs}{young} · {console.shared_axis_zone_caption()}"
     with card("Load forecast", caption, key="load"):
         _load_chart(selected, console.zone, f"load_{measure}_{horizon}")
+        if selected["points"]:
+            _links(console, measure.replace(" ", "_"))
     fetch = partial(console.client.forecasts.load_accuracy, kind=MEASURES[measure])
     past_forecasts(fetch, console.zone, selected["unit"])
+
+
+def _links(console: Console, measure: str, job_id: str = "") -> None:
+    """Link to the recent runs, and to the query for a job's forecast or else the cluster's."""
+    of_job = f" AND job_id = {quote_literal(job_id)}" if job_id else ""
+    sql = (
+        "-- The table has the next 48 hours.\n"  # quoted
+        "SELECT forecast_for, mean, low, high\nFROM forecasts\n"
+        f"WHERE measure = {quote_literal(measure)}{of_job}\nORDER BY forecast_for"
+    )
+    run_links(console, RunFilter(TimeRange.parse("7d"), job=job_id), sql)
 
 
 def _load_chart(measure: types.Load, zone: str, key: str) -> None:
@@ -358,6 +374,7 @@ def _job(console: Console, identity: str) -> None:
                 alt=descriptions.upcoming_runs(forecast["runs"], zone),
             )
             st.caption(_accuracy_text(forecast["duration_card"]))
+            _links(console, "duration_ms", forecast["job_id"])
         else:
             _no_forecast_notice(forecast["duration_card"])
     past_forecasts(partial(console.client.jobs.accuracy, identity), zone, "durations")

@@ -10,7 +10,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.clock import format_in_zone, moment
-from analytics.charts.colors import STATUS_COLOR
+from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR
 from analytics.charts.units import milliseconds
 from pages.overview.charts import SUCCESS_OPACITY, Spec
 from pages.overview.time_axis import TimeAxis
@@ -34,9 +34,6 @@ Markers that are closer together are drawn as a dotted line.
 AROUND_PX: Final = 78
 """Height that the legend and the axis need."""
 LATE_MS: Final = 1_000
-_GREY: Final = "#7C8794"
-_LATE: Final = "#C77E05"
-_NOW: Final = "#6366F1"
 _STATUSES_BY_SEVERITY: Final = ("failed", "unknown", "skipped", "cancelled", "running", "success")
 
 Json = dict[str, Any]
@@ -85,7 +82,7 @@ def gantt(board: types.Timeline, zone: str) -> Spec:
     layers = [
         _rules(leads, {"strokeWidth": 2}, colored=True),
         _bar_layer(bars),
-        _rules(dotted_lines, {"strokeDash": [2, 4], "color": _GREY, "opacity": 0.7}),
+        _rules(dotted_lines, {"strokeDash": [2, 4], "color": GREY, "opacity": 0.7}),
         _planned_layer(planned),
     ]
     if 0 <= now_x <= frame.span_ms:
@@ -226,7 +223,7 @@ def _lateness_line(mark: types.Mark, y: float, frame: Frame) -> Json | None:
     late = (begin or 0.0) - fire
     if late <= 0 or begin is None or begin <= 0:
         return None
-    color = _LATE if late >= LATE_MS else _GREY
+    color = STATUS_COLOR["unknown"] if late >= LATE_MS else GREY
     return {
         "begin": max(0.0, fire),
         "end": begin,
@@ -291,7 +288,7 @@ def _bar_layer(bars: list[Json]) -> Json:
                 "legend": {
                     "orient": "top",
                     "title": None,
-                    "labelColor": _GREY,
+                    "labelColor": GREY,
                     "symbolType": "square",
                     "symbolOpacity": 1,
                 },
@@ -314,7 +311,7 @@ def _planned_layer(planned: list[Json]) -> Json:
             "filled": False,
             "size": 46,
             "strokeWidth": 1.5,
-            "color": _GREY,
+            "color": GREY,
             "opacity": 1,
             "cursor": "pointer",
         },
@@ -337,7 +334,7 @@ def _rules(rows: list[Json], style: Json, *, colored: bool = False) -> Json:
 def _now_layer(x: float) -> Json:
     return {
         "data": {"values": [{"begin": x}]},
-        "mark": {"type": "rule", "color": _NOW, "strokeWidth": 1.5, "strokeDash": [4, 3]},
+        "mark": {"type": "rule", "color": ACCENT, "strokeWidth": 1.5, "strokeDash": [4, 3]},
         "encoding": {"y": None},
     }
 
@@ -351,7 +348,7 @@ def _lane_axis(lanes: list[types.Lane]) -> Json:
         "values": [row + 0.5 for row in range(len(lanes))],
         "labelExpr": f"{names}[floor(datum.value)]",
         "labelLimit": 190,
-        "labelColor": _GREY,
+        "labelColor": GREY,
         "labelPadding": 8,
         "labelOverlap": False,
         "ticks": False,

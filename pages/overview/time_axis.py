@@ -17,6 +17,7 @@ from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 from analytics.charts.clock import moment
+from analytics.charts.colors import GREY, GRID
 
 TICKS_MAX: Final = 11
 PADDING_FRACTION: Final = 0.015
@@ -72,10 +73,10 @@ class TimeAxis:
                 "values": [round(x) for x, _ in marks],
                 "labelExpr": f"{labels}[datum.value]",
                 "labelOverlap": "greedy",
-                "labelColor": "#7C8794",
-                "gridColor": "#7C879422",
-                "domainColor": "#7C879455",
-                "tickColor": "#7C879455",
+                "labelColor": GREY,
+                "gridColor": GRID,
+                "domainColor": GRID,
+                "tickColor": GRID,
             },
         }
 

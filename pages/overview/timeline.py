@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
 
-from analytics.charts.clock import moment
 from analytics.charts.units import milliseconds
 from app.client.errors import Unreachable
 from app.console.page import Page
@@ -16,74 +15,52 @@ from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.format import clock, format_time_range
 from app.console.widgets.layout import card, empty_state, header, unreachable
+from app.console.widgets.run_filter import BY_FIRST_COLUMN, STARTED, RunFilter, run_links
+from app.console.widgets.time_range import (
+    RECENT_PRESETS,
+    SINCE,
+    TimeRange,
+    show_range,
+    time_range_control,
+)
 from engine.core.english import counted
+from engine.core.sql_text import quote_literal, tag_condition
+from engine.model.jobs.tags import split_tag
 from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Timeline", ":material/view_timeline:", 2, "Runs")
-WINDOWS: Final = {
-    "15m": timedelta(minutes=15),
-    "1h": timedelta(hours=1),
-    "6h": timedelta(hours=6),
-    "24h": timedelta(hours=24),
-    "7d": timedelta(days=7),
-    "30d": timedelta(days=30),
-}
 STATUSES: Final = ["failed", "unknown", "running", "pending", "skipped", "success", "planned"]
 LOOKAHEAD_DIVISOR: Final = 6
 """A window that follows the current time also shows a sixth of its length into the future."""
 SPAN_MIN: Final = timedelta(seconds=5)
 SPAN_MAX: Final = timedelta(days=366)
-FROM, TO = "timeline_from", "timeline_to"
+MOVES: Final = (
+    ("Earlier", "chevron_left", "Left", -0.5, -0.5),
+    ("Later", "chevron_right", "Right", 0.5, 0.5),
+    ("Zoom in", "zoom_in", "Up", 0.25, -0.25),
+    ("Zoom out", "zoom_out", "Down", -0.5, 0.5),
+)
+"""Each button's label, icon and key, and how far it moves each end, as a share of the length."""
 COLORS: Final = ["red", "orange", "blue", "gray", "violet", "green", "gray"]
 
-Window = tuple[datetime, datetime]
 _HINT: Final = "click a bar to open it, drag to zoom in · an orange line shows a late start"
 
 
 def render(console: Console) -> None:
-    chosen = _window_from_url()
     with header("Timeline", console.shared_axis_zone_caption()):
-        name = st.segmented_control(
-            "Window",
-            list(WINDOWS),
-            default="1h",
-            key="timeline_window",
-            bind="query-params",
-            label_visibility="collapsed",
-            required=True,
-            on_change=_follow_now,
-        )
-    filters = _filters(console)
-    follow = chosen is None
-    draw = st.fragment(run_every="10s" if follow else None, key="timeline_live")(_board)
-    draw(console, chosen, WINDOWS[name or "1h"], filters)
-
-
-def _window_from_url() -> Window | None:
-    """Return the time window in the URL, or None to follow the current time."""
-    try:
-        since, until = (moment(st.query_params.get(name)) for name in (FROM, TO))
-    except ValueError:
-        return None
-    if since is None or until is None or since.tzinfo is None or until.tzinfo is None:
-        return None
-    return (since, until) if since < until else None
-
-
-def _follow_now() -> None:
-    for name in (FROM, TO):
-        if name in st.query_params:
-            del st.query_params[name]
+        period = time_range_control(console, "1h")
+    draw = st.fragment(run_every="10s" if period.is_live else None, key="timeline_live")(_board)
+    draw(console, period, _filters(console))
 
 
 def _show_window(since: datetime, until: datetime) -> None:
-    """Switch to another time window, clamped to the minimum and maximum length."""
+    """Switch to another time range, clamped to the minimum and maximum length."""
     middle, span = since + (until - since) / 2, min(max(until - since, SPAN_MIN), SPAN_MAX)
-    for name, at in ((FROM, middle - span / 2), (TO, middle + span / 2)):
-        st.query_params[name] = at.astimezone(UTC).isoformat(timespec="seconds")
+    start, end = (at.replace(microsecond=0) for at in (middle - span / 2, middle + span / 2))
+    show_range(TimeRange(start, end).params)
     st.rerun()
 
 
@@ -119,12 +96,12 @@ def _filters(console: Console) -> dict[str, Any]:
     }
 
 
-def _board(
-    console: Console, chosen: Window | None, length: timedelta, filters: dict[str, Any]
-) -> None:
-    now = datetime.now(UTC)  # noqa: TID251  # the viewer's clock, only used to position the window
-    since, until = chosen or (now - length, now + length / LOOKAHEAD_DIVISOR)
-    _navigation(since, until, follow=chosen is None)
+def _board(console: Console, period: TimeRange, filters: dict[str, Any]) -> None:
+    period = period.current()
+    since = period.end - period.length
+    ahead = min(period.length / LOOKAHEAD_DIVISOR, SPAN_MAX - period.length)
+    until = period.end + ahead if period.is_live else period.end
+    _navigation(since, until, follow=period.is_live)
     try:
         board = console.client.timeline(since=since.isoformat(), until=until.isoformat(), **filters)
     except Unreachable as error:
@@ -132,8 +109,8 @@ def _board(
         return
     if not board["lanes"]:
         empty_state(
-            "Nothing in this window",
-            "No run or upcoming fire time matches. Choose a longer window, or remove some filters.",
+            "Nothing in this time range",
+            "No run or upcoming fire time matches. Choose a longer range, or remove some filters.",
             key="timeline",
         )
         return
@@ -147,7 +124,7 @@ def _board(
     ):
         event = st.vega_lite_chart(
             gantt(board, console.zone),
-            key=f"timeline_chart_{st.query_params.get(FROM)}_{st.query_params.get(TO)}_{length}",
+            key="_".join(["timeline_chart", *period.params.values()]),
             width="stretch",
             on_select="rerun",
             alt=descriptions.board(board, span),
@@ -157,8 +134,32 @@ def _board(
             "planned fire time. A bar with several colours represents many runs: click "
             "it to zoom in."
         )
+        _links(console, period, board, filters)
     _handle_selection(console, board, event["selection"])
     _table(console, board)
+
+
+def _links(
+    console: Console, period: TimeRange, board: types.Timeline, filters: dict[str, Any]
+) -> None:
+    """Link to the runs in the timeline, and to a query that counts the finished ones by job."""
+    lanes, statuses = board["lanes"], (filters["status"] or "").split(",")
+    search = (filters["q"] or "").strip()
+    where = [tag_condition(*split_tag(tag)) for tag in filters["tag"] or []]
+    if search:
+        where.append(f"contains(lower(job), {quote_literal(search.lower())})")
+    if filters["status"]:
+        where.append(f"status IN ({', '.join(map(quote_literal, statuses))})")
+    drawn = RunFilter(period, where=tuple(where), times=("completed_at", STARTED), with_steps=True)
+    counts = "job, count(*) AS runs, count(*) FILTER (is_failure) AS failed"
+    is_one_job = board["by"] == "job" and len(lanes) == 1
+    runs = RunFilter(
+        period,
+        job=lanes[0]["key"] if is_one_job else "",
+        status=statuses[0] if len(statuses) == 1 and statuses != ["planned"] else "",
+        search="" if is_one_job else search.rpartition("/")[2],
+    )
+    run_links(console, runs, drawn.sql(console, counts, BY_FIRST_COLUMN))
 
 
 def _navigation(since: datetime, until: datetime, *, follow: bool) -> None:
@@ -167,16 +168,12 @@ def _navigation(since: datetime, until: datetime, *, follow: bool) -> None:
     with st.container(
         horizontal=True, vertical_alignment="center", gap="xsmall", key="filters_window"
     ):
-        if st.button("Earlier", icon=":material/chevron_left:", shortcut="Left"):
-            _show_window(since - span / 2, until - span / 2)
-        if st.button("Later", icon=":material/chevron_right:", shortcut="Right"):
-            _show_window(since + span / 2, until + span / 2)
-        if st.button("Zoom in", icon=":material/zoom_in:", shortcut="Up"):
-            _show_window(since + span / 4, until - span / 4)
-        if st.button("Zoom out", icon=":material/zoom_out:", shortcut="Down"):
-            _show_window(since - span / 2, until + span / 2)
+        for label, icon, shortcut, start_shift, end_shift in MOVES:
+            if st.button(label, icon=f":material/{icon}:", shortcut=shortcut):
+                _show_window(since + span * start_shift, until + span * end_shift)
         if st.button("Now", icon=":material/my_location:", shortcut="T", disabled=follow):
-            _follow_now()
+            nearest = min(RECENT_PRESETS, key=lambda name: abs(TimeRange.parse(name).length - span))
+            show_range({SINCE: nearest})
             st.rerun()  # rerun the whole page, or it would not resume following the current time
         if follow:
             st.caption("following the current time")

@@ -3,22 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING, Any
-from zoneinfo import ZoneInfo
 
 import orjson
 import pandas as pd
 import streamlit as st
 
-from analytics.charts import figures
 from analytics.charts.units import format_cell, report_scope
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
-from app.console.widgets import descriptions
-from app.console.widgets.explore import explore
+from app.console.widgets.explore import explore_days
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import (
@@ -29,6 +26,8 @@ from app.console.widgets.resource_form import (
 )
 from app.console.widgets.row_selection import url_row_selection
 from app.console.widgets.rows import link_column
+from app.console.widgets.run_filter import RunFilter, links_row, open_in_sql
+from app.console.widgets.time_range import DAY_PRESETS, TimeRange, time_range_control
 from app.features.reports.downloads import generate_report, written_report
 from engine.core.clock import SECOND_US, SystemClock, to_datetime
 from engine.core.english import counted
@@ -44,7 +43,6 @@ FORMS = {
     "csv": ("CSV", "csv.zip", "application/zip"),
     "parquet": ("Parquet", "parquet.zip", "application/zip"),
 }
-SPANS = {"Last 7 days": 7, "Last 30 days": 30, "Last 90 days": 90, "Chosen days": 0}
 TAB = "reports_tab"
 CREATE, SCHEDULED = "Create", "Scheduled"
 FORMER_TAB, FORMER_SCHEDULED = "reports_view", "Written by jobs"
@@ -109,41 +107,40 @@ def _on_demand_report(console: Console) -> None:
     else:
         kind = top.segmented_control("Report", names, default="weekly", required=True, **options)
     st.caption(plain(kinds[kind]["explanation"]))
-    params, days = _parameters(console, kind)
+    params, period = _parameters(console, kind)
     if top.button("Schedule report", icon=":material/schedule:"):
         chosen = {
             f"writes_{name}": str(params.get(name) or "")
             for name in ("namespace", "job", "tag", "slo")
         }
         console.go(
-            "editor", writes=kind, writes_span=f"{days}d", **{k: v for k, v in chosen.items() if v}
+            "editor",
+            writes=kind,
+            writes_span=f"{max(round(period.length / timedelta(days=1)), 1)}d",
+            **{k: v for k, v in chosen.items() if v},
         )
     if "/" in kind:
         edit_link(console, "report", kind)
     is_live = st.session_state.get("report_live", False) and not is_form_open()
     st.fragment(_dashboard, run_every=LIVE_US / SECOND_US if is_live else None)(
-        console, kind, params, days
+        console, kind, params, period
     )
 
 
-def _dashboard(console: Console, kind: str, params: dict[str, Any], days: int) -> None:
-    """Show a report. One without a fixed period covers the days up to now, or up to midnight."""
+def _dashboard(console: Console, kind: str, params: dict[str, Any], period: TimeRange) -> None:
+    """Show a report. The last days of the weekly report end at midnight, unless it is live."""
+    period = period.current()
     now = to_datetime(SystemClock().now_us()).replace(second=0, microsecond=0)
-    is_live = st.session_state.get("report_live", False)
-    if "to" not in params:
-        since, until = now - timedelta(days=days), now
-        if kind == "weekly" and not is_live:
-            today = now.astimezone(ZoneInfo(console.zone)).date()
-            since, until = (_midnight(today - timedelta(back), console.zone) for back in (days, 0))
-        params = params | {"from": since.isoformat(), "to": until.isoformat()}
+    until = now if period.is_live else period.end  # whole minutes, so that the cache applies
+    since = until - period.length if period.is_rolling else period.end - period.length
+    is_days = period.is_rolling and period.length.days
+    if kind == "weekly" and is_days and not st.session_state.get("report_live"):
+        first, last = (day - timedelta(days=1) for day in period.days)
+        whole = TimeRange.of_days(first, last, console.zone)
+        since, until = whole.end - whole.length, whole.end
+    params = params | {"from": since.isoformat(), "to": until.isoformat()}
     fetch = partial(generate_report, console.client, kind, params)
-    try:
-        document = _cached_report((console.client.url, kind, params, now), fetch)
-    except ApiError as error:
-        show_error(error)
-        return
-    _downloads(f"chronos-{kind.replace('/', '-')}", fetch)
-    _preview(document)
+    _report(console, (kind, params, now), fetch)
 
 
 def _scheduled_reports(console: Console) -> None:
@@ -186,37 +183,30 @@ def _scheduled_reports(console: Console) -> None:
         if st.button("Open run", icon=":material/open_in_new:", type="tertiary"):
             console.go("execution", id=report["execution_id"])
     fetch = partial(written_report, console.client, report["execution_id"])
-    try:
-        document = _cached_report((console.client.url, report["execution_id"]), fetch)
-    except ApiError as error:
-        show_error(error)
-        return
-    _downloads(f"chronos-{report['kind'].replace('/', '-')}", fetch)
-    _preview(document)
+    _report(console, report["execution_id"], fetch)
 
 
-def _cached_report(cache_key: object, fetch: Callable[[str], bytes]) -> types.ReportDocument:
-    """Return the report, cached by request because it runs several queries."""
-    cached = st.session_state.get("report_cache")
-    if cached is None or cached[0] != cache_key:
-        with st.spinner("Generating the report"):
-            cached = (cache_key, orjson.loads(fetch("json"))["data"])
-        st.session_state["report_cache"] = cached
-    document: types.ReportDocument = cached[1]
-    return document
+def _report(console: Console, request: object, fetch: Callable[[str], bytes]) -> None:
+    """Show a report and its downloads. It is cached by request, because it runs several queries."""
+    cache_key = console.client.url, request
+    cached_key, document = st.session_state.get("report_cache", (None, None))
+    if cached_key != cache_key:
+        try:
+            with st.spinner("Generating the report"):
+                document = orjson.loads(fetch("json"))["data"]
+        except ApiError as error:
+            show_error(error)
+            return
+        st.session_state["report_cache"] = cache_key, document
+    _downloads(f"chronos-{document['kind'].replace('/', '-')}", fetch)
+    _preview(console, document)
 
 
-def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], int]:
-    """Show the filters, and return them with the period's length in days."""
+def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], TimeRange]:
+    """Show the filters, and return them with the time range."""
     params: dict[str, Any] = {"zone": console.zone, "namespace": console.namespace}
     with st.container(horizontal=True, vertical_alignment="bottom"):
-        span = st.selectbox(
-            "Period", list(SPANS), key="report_span", bind="query-params", width=180
-        )
-        if not (days := SPANS[span]):
-            since, until = _days(console.zone, to_datetime(SystemClock().now_us()))
-            params |= {"from": since.isoformat(), "to": until.isoformat()}
-            days = round((until - since) / timedelta(days=1))
+        period = time_range_control(console, "7d", presets=DAY_PRESETS)
         job = st.text_input(
             "Job", key="report_job", bind="query-params", placeholder="namespace/name", width=220
         )
@@ -238,21 +228,7 @@ def _parameters(console: Console, kind: str) -> tuple[dict[str, Any], int]:
             bind="query-params",
             help="Include today, and refresh every minute.",
         )
-    return params, days
-
-
-def _days(zone: str, now: datetime) -> tuple[datetime, datetime]:
-    """Return the selected days, inclusive, as instants. The default is the last week."""
-    today = now.astimezone(ZoneInfo(zone)).date()
-    # Start with no selection: a default would not be in the URL, and this one changes every day.
-    chosen = st.date_input("Days", [], key="report_days", bind="query-params", width=240)
-    week = (today - timedelta(days=6), today)
-    first, last = chosen if isinstance(chosen, tuple) and len(chosen) == 2 else week
-    return _midnight(first, zone), _midnight(last + timedelta(days=1), zone)
-
-
-def _midnight(day: date, zone: str) -> datetime:
-    return datetime.combine(day, time(), ZoneInfo(zone)).astimezone(UTC)
+    return params, period
 
 
 def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
@@ -268,9 +244,10 @@ def _downloads(name: str, fetch: Callable[[str], bytes]) -> None:
             )
 
 
-def _preview(document: types.ReportDocument) -> None:
+def _preview(console: Console, document: types.ReportDocument) -> None:
+    period = document["since"], document["until"], document["zone"]
+    runs = RunFilter(TimeRange.parse(*period), job=document["filters"].get("job", ""))
     with card(document["title"], "", key="report"):
-        period = document["since"], document["until"], document["zone"]
         st.caption(plain(report_scope(*period, document["filters"])))
         st.markdown(plain(document["summary"]))
         columns = st.columns(len(document["figures"])) if document["figures"] else []
@@ -280,6 +257,9 @@ def _preview(document: types.ReportDocument) -> None:
                     plain(figure["title"]), plain(format_cell(figure["value"], figure["unit"]))
                 )
                 st.caption(plain(figure["note"]))
+        with links_row():
+            console.link("Show runs", "executions", **runs.params)
+            _query_links(console, document, None)
     sections = sorted(document["sections"], key=lambda section: not section.get("leading"))
     for number, section in enumerate(sections):
         with card(section["title"], "", key=f"report_section_{number}"):
@@ -288,14 +268,19 @@ def _preview(document: types.ReportDocument) -> None:
             for index, chart in enumerate(section["charts"]):
                 if chart["labels"]:
                     st.caption(plain(chart["title"]))
-                    alt_text = descriptions.report_chart(chart)
-                    explore(
-                        figures.report_chart(chart),
-                        key=f"report_chart_{number}_{index}",
-                        alt=alt_text,
-                    )
+                    explore_days(console, chart, runs, key=f"report_chart_{number}_{index}")
             for table in section["tables"]:
                 _table(table, section["title"])
+            with links_row():
+                _query_links(console, document, section["title"])
+
+
+def _query_links(console: Console, document: types.ReportDocument, section: str | None) -> None:
+    """Link to the queries of a section, or to those of the figures if it is None."""
+    queries = [query for query in document.get("queries", []) if query["section"] == section]
+    for query in queries:
+        label = f"Open {plain(query['title'])} in SQL" if len(queries) > 1 else "Open in SQL"
+        open_in_sql(console, query["sql"], query["parameters"], label)
 
 
 def _table(table: dict[str, Any], heading: str) -> None:

@@ -24,7 +24,7 @@ URL = "http://127.0.0.1:9/run"
 BAD_GATEWAY = Response("Bad Gateway", 502)
 """What a proxy returns for a node that does not respond."""
 _CHARTS_AND_TABLES = (
-    *("vega_lite_chart", "echarts_chart", "plotly_chart"),
+    *("vega_lite_chart", "plotly_chart"),
     *("dataframe", "arrow_table", "table"),
 )
 

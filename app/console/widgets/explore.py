@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Any, Final
 
 import pandas as pd
 import streamlit as st
 
-from analytics.charts.parts import CONFIG, Figure
+from analytics.charts import figures
+from analytics.charts.parts import CONFIG, Figure, Json
 from app.console.session import Console
+from app.console.widgets import descriptions
 from app.console.widgets.rows import linked_table
+from app.console.widgets.run_filter import RunFilter
 from engine.core.english import counted
 
 USAGE_HINT: Final = (
@@ -22,6 +26,25 @@ USAGE_HINT: Final = (
 def explore(figure: Figure | Any, *, key: str, alt: str) -> None:
     """Show an interactive Plotly figure, including one from Plotly Express."""
     st.plotly_chart(figure, key=key, alt=alt, config=CONFIG)
+
+
+def clicked_point(figure: Figure, *, key: str, alt: str) -> dict[str, Any]:
+    """Show a figure, and return the bar or point that the user clicked, or an empty dict."""
+    event: Any = st.plotly_chart(
+        figure, key=key, alt=alt, config=CONFIG, on_select="rerun", selection_mode="points"
+    )
+    return dict(next(iter(event["selection"]["points"]), {}))
+
+
+def explore_days(console: Console, chart: Json, runs: RunFilter, *, key: str) -> None:
+    """Show a report's chart. If its labels are days, a click opens the runs of that day."""
+    figure, alt = figures.report_chart(chart), descriptions.report_chart(chart)
+    if not figures.parse_day_labels(chart["labels"]):
+        explore(figure, key=key, alt=alt)
+    elif point := clicked_point(figure, key=key, alt=alt):
+        is_failures = [*chart["series"]][point["curve_number"]].lower() == "failed"
+        shown = replace(runs, status="failed") if is_failures else runs
+        console.go("executions", **shown.on_day(point["x"][:10]).params)
 
 
 def explore_runs(

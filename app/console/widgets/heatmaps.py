@@ -1,175 +1,179 @@
-"""Converts responses of `GET /api/v1/calendar` to ECharts heat maps.
+"""Heatmaps of runs by day and by hour of the week, in which a click opens a cell's runs.
 
-One hue at several opacities works in both light and dark themes. Cells without data are left out
-rather than drawn pale.
+One hue at several opacities works in both light and dark themes. The cells are drawn as bars,
+because Plotly cannot select the cells of its own heatmaps.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
-from datetime import date
-from typing import Any, Final
+from collections.abc import Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from typing import Final, Literal, NamedTuple
 
+import streamlit as st
+
+from analytics.charts.colors import GRID, STATUS_COLOR
+from analytics.charts.parts import Figure, Json, layout
 from analytics.charts.units import milliseconds
+from app.console.session import Console
+from app.console.widgets.explore import clicked_point
+from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from engine.core.english import SHORT_WEEKDAYS
+from engine.core.sql_text import quote_literal
 
-Spec = dict[str, Any]
-
-MEASURES: Final = {
-    "Load": "runs",
-    "Failures": "failed",
-    "Duration": "duration_p95_ms",
-    "Lateness": "lateness_p95_ms",
-}
-"""The measures that a calendar heat map can show, each with its response field."""
-WEEK_MEASURES: Final = {
-    "Duration": "duration_mean_ms",
-    "Lateness": "lateness_mean_ms",
-    "Runs": "runs",
-    "Failures": "failed",
-}
-"""The measures that a job's weekly heat map can show, each with its response field."""
 WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
-_HUES: Final = {
-    "runs": (31, 169, 113),
-    "failed": (229, 72, 77),
-    "duration_p95_ms": (59, 130, 246),
-    "duration_mean_ms": (59, 130, 246),
-    "lateness_p95_ms": (199, 126, 5),
-    "lateness_mean_ms": (199, 126, 5),
-}
-_GREY: Final = "#7C8794"
-_LINE: Final = "#7C879430"
-_OPACITIES: Final = (0.12, 0.22, 0.4, 0.66, 1.0)
+CELL_SIZE: Final = 0.86
+"""The share of its row and of its column that a cell fills."""
+OPACITY_MIN: Final = 0.2
+WEEKS_MIN: Final = 27
+"""The fewest columns of a heatmap of days, so that a short range does not get wide cells."""
 
 
-def year_map(year: Mapping[str, Any], measure: str) -> Spec:
-    """Return a heat map of a year's days, a column per week. `name` is a cell's tooltip."""
-    cells = [
-        {"name": _describe_day(day), "value": [day["date"], day[measure]]}
-        for day in days_with(year, measure)
-    ]
-    return {
-        **_base_options(cells, measure),
-        "calendar": {
-            "range": str(year["year"]),
-            "left": 40,
-            "right": 8,
-            "top": 24,
-            "cellSize": ["auto", 17],
-            "itemStyle": {"color": "transparent", "borderColor": _LINE, "borderWidth": 1},
-            "splitLine": {"lineStyle": {"color": "#7C879480", "width": 1}},
-            "dayLabel": {"firstDay": 1, "nameMap": ["Sun", *WEEKDAYS[:6]], "color": _GREY},
-            "monthLabel": {"color": _GREY, "nameMap": "en"},
-            "yearLabel": {"show": False},
+class Measure(NamedTuple):
+    """What a heatmap shows: a field of its cells, its SQL, and the status of the runs behind it."""
+
+    title: str
+    field: str
+    aggregate: str
+    color: str
+    status: str = ""
+
+    @property
+    def sql(self) -> str:
+        """The measure as a column of a query."""
+        return f"{self.aggregate} AS {self.field}"
+
+    def peak(self, cells: Sequence[Json]) -> str:
+        """Format the value that the strongest colour represents."""
+        value = max((cell[self.field] or 0 for cell in cells), default=0)
+        return milliseconds(value) if self.field.endswith("_ms") else f"{value:,}"
+
+
+class Cell(NamedTuple):
+    """A cell's column and weekday, the start of its tooltip, and its numbers from the API."""
+
+    column: int
+    weekday: int
+    title: str
+    numbers: Json
+
+
+def choose_measure(key: str, default: str, statistic: Literal["p95", "mean"]) -> Measure:
+    """Show the choice of a measure. `statistic` says how times are summarized."""
+    aggregate = "avg({})" if statistic == "mean" else "quantile_cont({}, 0.95)"
+    measures = {
+        "Runs": Measure("Runs", "runs", "count(*) FILTER (is_run)", STATUS_COLOR["success"]),
+        "Failures": Measure(
+            "Failures", "failed", "count(*) FILTER (is_failure)", STATUS_COLOR["failed"], "failed"
+        ),
+    } | {
+        name.title(): Measure(
+            f"{name.title()} ({statistic})",
+            f"{name}_{statistic}_ms",
+            aggregate.format(f"{name}_ms"),
+            STATUS_COLOR[status],
+        )
+        for name, status in (("duration", "running"), ("lateness", "unknown"))
+    }
+    label = st.segmented_control(
+        "Show",
+        list(measures),
+        default=default,
+        key=key,
+        bind="query-params",
+        label_visibility="collapsed",
+        required=True,
+    )
+    return measures[label]
+
+
+def week_heatmap(
+    console: Console, hours: Sequence[Json], runs: RunFilter, measure: Measure, local_time: str
+) -> None:
+    """Show a heatmap of the hours of the week, with links to its runs and its query.
+
+    A click opens the cell's runs in SQL, because the Runs page cannot filter by the hour.
+    `local_time` is the SQL expression that places a run in its cell.
+    """
+    most, hour = measure.peak(hours), f"strftime({local_time}, '%a %H')"
+    alt = f"{measure.title} by hour of the week: at most {most}"
+    if point := clicked_point(week_map(hours, measure), key="week_heatmap", alt=alt):
+        where = (*runs.where, f"{hour} = {quote_literal(point['customdata'][0])}")
+        console.go("sql", sql=replace(runs, status=measure.status, where=where).sql(console))
+    st.caption(f"The strongest colour represents {most}.")
+    sql = runs.sql(console, f"{hour} AS hour,\n  {measure.sql}", BY_FIRST_COLUMN)
+    run_links(console, replace(runs, status=measure.status), sql)
+
+
+def day_map(days: Sequence[Json], first: date, last: date, measure: Measure) -> Figure:
+    """Build a heatmap of days, with a column per week. A cell's `customdata` is its date."""
+    monday, by_date = first - timedelta(first.weekday()), {day["date"]: day for day in days}
+    dates = [first + timedelta(offset) for offset in range((last - first).days + 1)]
+    cells = {
+        str(day): Cell(
+            (day - monday).days // 7, day.weekday(), f"{day:%a %-d %b}", by_date.get(str(day), {})
+        )
+        for day in dates
+    }
+    months = {cells[str(day)].column: f"{day:%b}" for day in dates if day.day == 1 or day == first}
+    return _heatmap(cells, measure, months, max(cells[str(last)].column + 1, WEEKS_MIN), 170)
+
+
+def week_map(hours: Sequence[Json], measure: Measure) -> Figure:
+    """Build a heatmap of the hours of the week. `customdata` is as in "Mon 09"."""
+    by_hour = {(hour["weekday"], hour["hour"]): hour for hour in hours}
+    cells = {
+        f"{name} {hour:02}": Cell(
+            hour, weekday, f"{name} {hour:02}:00", by_hour.get((weekday, hour), {})
+        )
+        for weekday, name in enumerate(WEEKDAYS)
+        for hour in range(24)
+    }
+    return _heatmap(cells, measure, {hour: f"{hour:02}" for hour in range(0, 24, 3)}, 24, 230)
+
+
+def _heatmap(
+    cells: dict[str, Cell], measure: Measure, ticks: dict[int, str], columns: int, height: int
+) -> Figure:
+    values = [cell.numbers.get(measure.field) or 0 for cell in cells.values()]
+    peak = max(values)
+    opacities = [1 - (1 - OPACITY_MIN) * (1 - value / peak) if value else 1 for value in values]
+    bars = {
+        "type": "bar",
+        "x": [cell.column for cell in cells.values()],
+        "base": [cell.weekday - CELL_SIZE / 2 for cell in cells.values()],
+        "y": [CELL_SIZE] * len(cells),
+        "width": CELL_SIZE,
+        "marker": {
+            "color": [measure.color if value else GRID for value in values],
+            "opacity": opacities,
+            "cornerradius": 2,
+            "line": {"width": 0},
         },
-        "series": [_series(cells) | {"coordinateSystem": "calendar", "selectedMode": "single"}],
+        "customdata": [[name] for name in cells],
+        "hovertext": [*map(_tooltip, cells.values())],
+        "hoverinfo": "text",
     }
+    frame = layout(height) | {"barmode": "overlay", "hovermode": "closest"}
+    for axis, labels, ends in (
+        ("xaxis", ticks, [-0.5, columns - 0.5]),
+        ("yaxis", dict(enumerate(WEEKDAYS)), [6.5, -0.5]),
+    ):
+        frame[axis] |= {"tickvals": [*labels], "ticktext": [*labels.values()], "range": ends}
+        frame[axis] |= {"showgrid": False, "fixedrange": True}
+    return {"data": [bars], "layout": frame}
 
 
-def week_map(year: Mapping[str, Any], measure: str) -> Spec:
-    """Return a heat map of the hours of the week, aggregated over the whole year."""
-    return _hours(year["hours"], measure, _describe_cell)
-
-
-def profile_map(week: Sequence[Mapping[str, Any]], measure: str) -> Spec:
-    """Return a job's heat map by hour of the week, from `GET /api/v1/jobs/{ref}/statistics`."""
-    return _hours(week, measure, _describe_profile_hour)
-
-
-def _hours(
-    hours: Sequence[Mapping[str, Any]], measure: str, describe: Callable[[Mapping[str, Any]], str]
-) -> Spec:
-    cells = [
-        {
-            "name": f"{WEEKDAYS[hour['weekday']]} {hour['hour']:02}:00: {describe(hour)}",
-            "value": [hour["hour"], hour["weekday"], hour[measure]],
-        }
-        for hour in hours
-        if hour[measure]
+def _tooltip(cell: Cell) -> str:
+    """Describe a cell, as in "Tue 24 Nov<br>12 runs<br>1 failed<br>duration p95 1.5 s"."""
+    numbers = cell.numbers
+    counts = [
+        f"{numbers[name]:,} {name}" for name in ("runs", "failed", "skipped") if numbers.get(name)
     ]
-    axis: Spec = {
-        "type": "category",
-        "splitArea": {"show": False},
-        "splitLine": {"show": True, "lineStyle": {"color": _LINE}},
-        "axisLine": {"show": False},
-        "axisTick": {"show": False},
-        "axisLabel": {"color": _GREY},
-    }
-    return {
-        **_base_options(cells, measure),
-        "grid": {"left": 40, "right": 8, "top": 8, "bottom": 26},
-        "xAxis": {**axis, "data": [f"{hour:02}" for hour in range(24)]},
-        "yAxis": {**axis, "data": list(WEEKDAYS), "inverse": True},
-        "series": [_series(cells)],
-    }
-
-
-def days_with(year: Mapping[str, Any], measure: str) -> list[Mapping[str, Any]]:
-    """Return the days that the heat map draws, in order: those with a non-zero value."""
-    return [day for day in year["days"] if day[measure]]
-
-
-def picked_day(year: Mapping[str, Any], measure: str, selection: Any) -> str | None:
-    """Return the date of the heat map cell that the user clicked, or None."""
-    days = days_with(year, measure)
-    for group in selection.get("selected") or []:
-        for index in group["data_indices"]:
-            if index < len(days):
-                return str(days[index]["date"])
-    return None
-
-
-def _series(cells: Sequence[Mapping[str, Any]]) -> Spec:
-    return {
-        "type": "heatmap",
-        "data": cells,
-        "itemStyle": {"borderRadius": 3, "borderWidth": 0},
-        "emphasis": {"itemStyle": {"borderColor": _GREY, "borderWidth": 2}},
-        "select": {"itemStyle": {"borderColor": "#6366F1", "borderWidth": 2}},
-    }
-
-
-def _base_options(cells: Sequence[Mapping[str, Any]], measure: str) -> Spec:
-    strongest = max((cell["value"][-1] for cell in cells), default=0)
-    red, green, blue = _HUES[measure]
-    return {
-        "animation": False,
-        "aria": {"enabled": True},
-        "tooltip": {"formatter": "{b}"},
-        "visualMap": {
-            "show": False,  # the legend would draw the colour ramp on white in every theme
-            "type": "continuous",
-            "min": 0,
-            "max": max(strongest, 1),
-            "inRange": {"color": [f"rgba({red},{green},{blue},{step})" for step in _OPACITIES]},
-        },
-    }
-
-
-def format_peak_value(cells: Sequence[Mapping[str, Any]], measure: str) -> str:
-    """Format the value that a heat map's strongest colour represents."""
-    value = max((cell[measure] or 0 for cell in cells), default=0)
-    return milliseconds(value) if measure.endswith("_ms") else f"{value:,}"
-
-
-def _describe_day(day: Mapping[str, Any]) -> str:
-    return f"{date.fromisoformat(day['date']):%a %-d %b}: {_describe_cell(day)}"
-
-
-def _describe_cell(numbers: Mapping[str, Any]) -> str:
-    parts = [f"{numbers['runs']:,} runs", f"{numbers['failed']:,} failed"]
-    if numbers["skipped"]:
-        parts.append(f"{numbers['skipped']:,} skipped")
-    for field, label in (("duration_p95_ms", "p95"), ("lateness_p95_ms", "late p95")):
-        if numbers[field] is not None:
-            parts.append(f"{label} {milliseconds(numbers[field])}")
-    return ", ".join(parts)
-
-
-def _describe_profile_hour(hour: Mapping[str, Any]) -> str:
-    parts = [f"{hour['runs']:,} runs, {hour['failed']:,} failed"]
-    for field, label in (("duration_mean_ms", "mean"), ("lateness_mean_ms", "late")):
-        if hour[field] is not None:
-            parts.append(f"{label} {milliseconds(hour[field])}")
-    return ", ".join(parts)
+    times = [
+        f"{name.removesuffix('_ms').replace('_', ' ')} {milliseconds(value)}"
+        for name, value in numbers.items()
+        if name.endswith(("_p95_ms", "_mean_ms")) and value is not None
+    ]
+    return "<br>".join([cell.title, *(counts or ["no runs"]), *times])

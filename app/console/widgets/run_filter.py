@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from datetime import date
 from typing import Any, Final
 
 import streamlit as st
 
+from analytics.charts.parts import Json
 from app.console.session import Console
 from app.console.widgets.time_range import TimeRange
-from engine.history.storage.sqlfiles import quote_literal
+from engine.core.sql_text import quote_literal
 
 OUTCOMES: Final = ("failed", "missed")
 """The values of `RunFilter.status` that select by outcome, as every figure counts them."""
 RUN_COLUMNS: Final = "id, job, status, scheduled_time, completed_at, duration_ms, error"
+STARTED: Final = "coalesce(started_at, scheduled_time)"
+BY_FIRST_COLUMN: Final = "GROUP BY 1\nORDER BY 1"
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,6 +30,9 @@ class RunFilter:
         status: a run status, or one of `OUTCOMES`.
         search: words in the job's name, the error or the output of a failed run.
         sort: the order of the Runs page, such as "-duration".
+        where: further conditions. Like the next two attributes, it applies only to the SQL.
+        times: the expressions that are compared with the start and the end of the period.
+        with_steps: whether the inline steps of workflows are included in any case.
     """
 
     period: TimeRange
@@ -33,6 +40,9 @@ class RunFilter:
     status: str = ""
     search: str = ""
     sort: str = ""
+    where: tuple[str, ...] = ()
+    times: tuple[str, str] = ("completed_at", "completed_at")
+    with_steps: bool = False
 
     @property
     def has_steps(self) -> bool:
@@ -62,21 +72,27 @@ class RunFilter:
         }
         return {name: value for name, value in named.items() if value} | self.period.params
 
+    def on_day(self, day: str) -> RunFilter:
+        """Return the same filter for one day, given as in `2026-11-25`."""
+        first = date.fromisoformat(day)
+        return replace(self, period=TimeRange.of_days(first, first, self.period.zone))
+
     def sql(self, console: Console, columns: str = "", rest: str = "") -> str:
         """Return a query that lists the runs, or selects `columns` from them and ends in `rest`."""
-        period, namespace = self.period, self._namespace(console)
         comparisons = {
-            "completed_at >=": period.since,
-            "completed_at <": period.until,
-            "namespace =": namespace,
+            f"{self.times[0]} >=": self.period.since,
+            f"{self.times[1]} <": self.period.until,
+            "namespace =": self._namespace(console),
             "job =" if "/" in self.job else "job_id =": self.job,
             "outcome =" if self.status in OUTCOMES else "status =": self.status,
         }
         conditions = [
-            f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value
+            *(f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value),
+            *self.where,
         ]
         conditions += map(_search_condition, self.search.casefold().split())
-        source = "(FROM runs UNION ALL FROM step_runs)" if self.search else "runs"
+        reads_steps = self.with_steps or self.search or "." in self.job  # a step's ID has a dot
+        source = "(FROM runs UNION ALL FROM step_runs)" if reads_steps else "runs"
         clauses = [
             f"SELECT {columns or RUN_COLUMNS}",
             f"FROM {source}",
@@ -95,13 +111,28 @@ def _search_condition(word: str) -> str:
     return f"id IN (SELECT id FROM executions WHERE contains({text}, {quote_literal(word)}))"  # noqa: S608  # quoted
 
 
-def open_in_sql(console: Console, sql: str) -> None:
-    """Show a link that opens a query in the SQL editor."""
-    console.link("Open in SQL", "sql", sql=sql)
+def local_time(column: str, zone: str) -> str:
+    """Return the SQL expression for a time column in a time zone."""
+    return f"timezone({quote_literal(zone)}, {column})"
 
 
-def run_links(console: Console, runs: RunFilter, sql: str = "") -> None:
+def open_in_sql(
+    console: Console, sql: str, parameters: Json | None = None, label: str = "Open in SQL"
+) -> None:
+    """Show a link that opens a query in the SQL editor, with the values of its `$parameters`."""
+    values = {f"p_{name}": str(value) for name, value in (parameters or {}).items()}
+    console.link(label, "sql", sql=sql, **values)
+
+
+def links_row() -> Any:
+    """Return the container for the links below a chart."""
+    return st.container(horizontal=True, horizontal_alignment="right", gap="xsmall")
+
+
+def run_links(
+    console: Console, runs: RunFilter, sql: str = "", parameters: Json | None = None
+) -> None:
     """Show the links below a chart: to its runs, and to `sql` or else the query that lists them."""
-    with st.container(horizontal=True, horizontal_alignment="right", gap="xsmall"):
+    with links_row():
         console.link("Show runs", "executions", **runs.params)
-        open_in_sql(console, sql or runs.sql(console))
+        open_in_sql(console, sql or runs.sql(console), parameters)

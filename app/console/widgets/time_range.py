@@ -1,14 +1,17 @@
 """The time range of a page: its one control, and its form in the URL.
 
-`since` is a duration before now, such as `24h`, or `all`, or a time. `until` is a time, and is left
-out for a range that follows the current time.
+`since` is a duration before now such as `24h`, the current `week`, `month` or `year`, `all`, or a
+time. `until` is a time, and is left out for a range that follows the current time.
 """
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import dataclass
-from datetime import datetime, timedelta
+from datetime import UTC, date, datetime, time, timedelta
 from typing import Final
+from zoneinfo import ZoneInfo
 
 import streamlit as st
 
@@ -19,6 +22,7 @@ from engine.core.clock import SystemClock, from_datetime, rfc3339, to_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.timing.moments import parse_moment
+from engine.timing.time_ranges import start_of
 
 SINCE: Final = "since"
 UNTIL: Final = "until"
@@ -31,13 +35,28 @@ PRESETS: Final = {
     "7d": "Last 7 days",
     "30d": "Last 30 days",
     "90d": "Last 90 days",
+    "week": "This week",
+    "month": "This month",
+    "year": "This year",
     ALL_TIME: "All time",
 }
+CALENDAR_PRESETS: Final = ("week", "month", "year")
+RECENT_PRESETS: Final = ("15m", "1h", "6h", "24h", "7d", "30d", "90d")
+DAY_PRESETS: Final = ("7d", "30d", "90d", *CALENDAR_PRESETS)
+"""The presets of a page that counts by day."""
 FORMER_PARAMS: Final = {
-    SINCE: ("executions_since", "timeline_from", "timeline_window", "overview_window"),
+    SINCE: (
+        *("executions_since", "timeline_from", "timeline_window", "overview_window"),
+        *("audit_period", "cost_period", "report_span"),
+    ),
     UNTIL: ("executions_until", "timeline_to"),
 }
 """The names that links of earlier releases use."""
+_FORMER_VALUES: Final = {"1 day": "24h", "7 days": "7d", "90 days": "90d", "Chosen days": ""} | {
+    title: preset for preset, title in PRESETS.items()
+}
+_FORMER_DAYS, _FORMER_YEAR = "report_days", "calendar_year"
+_LATEST_US: Final = from_datetime(datetime(2400, 1, 1, tzinfo=UTC))
 _MENU: Final = "time_range"
 
 
@@ -48,12 +67,14 @@ class TimeRange:
     Attributes:
         preset: `since` if it is relative to now, such as "24h" or "all", and otherwise "".
         is_live: whether the range follows the current time, which `end` then holds.
+        zone: the time zone in which its days begin.
     """
 
     start: datetime | None
     end: datetime
     preset: str = ""
     is_live: bool = False
+    zone: str = "UTC"
 
     @classmethod
     def parse(cls, since: str, until: str = "", zone: str = "UTC") -> TimeRange:
@@ -62,17 +83,27 @@ class TimeRange:
         Raises:
             InvalidDocument: an end is not a time, or the range is empty.
         """
-        now_us = SystemClock().now_us()
-        end = to_datetime(parse_moment(until, zone, now_us) if until else now_us)
-        if since == ALL_TIME:
-            return cls(None, end, "" if until else since, is_live=not until)
-        try:
-            start, preset = end - timedelta(microseconds=parse_duration(since)), since
-        except InvalidDocument:
-            start, preset = to_datetime(parse_moment(since, zone, now_us)), ""
-        if start >= end:
+        end = _parse_time(until or "now", zone)
+        start, preset = None, "" if until else since
+        if since in CALENDAR_PRESETS:
+            start = start_of(end.astimezone(ZoneInfo(zone)), since).astimezone(UTC)
+        elif since != ALL_TIME:
+            try:
+                start = max(end - timedelta(microseconds=parse_duration(since)), to_datetime(0))
+            except InvalidDocument:
+                start, preset = _parse_time(since, zone), ""
+        if start and start >= end:
             raise InvalidDocument([Problem(SINCE, "the range ends before it begins", "")])
-        return cls(start, end, "" if until else preset, is_live=not until)
+        return cls(start, end, preset, is_live=not until, zone=zone)
+
+    @classmethod
+    def of_days(cls, first: date, last: date, zone: str) -> TimeRange:
+        """Return the range from the start of one day to the end of another."""
+        start, end = (
+            datetime.combine(day, time(), ZoneInfo(zone)).astimezone(UTC)
+            for day in (first, last + timedelta(days=1))
+        )
+        return cls(start, end, zone=zone)
 
     @property
     def since(self) -> str | None:
@@ -85,6 +116,11 @@ class TimeRange:
         return None if self.is_live else rfc3339(from_datetime(self.end))
 
     @property
+    def is_rolling(self) -> bool:
+        """Whether the range is a duration before now, so that its start moves too."""
+        return self.preset not in ("", ALL_TIME, *CALENDAR_PRESETS)
+
+    @property
     def length(self) -> timedelta:
         """The length of the range."""
         return self.end - (self.start or to_datetime(0))
@@ -92,7 +128,19 @@ class TimeRange:
     @property
     def window(self) -> str:
         """The length as the API's `window` parameter."""
-        return self.preset or f"{self.length // timedelta(milliseconds=1)}ms"
+        exact = f"{self.length // timedelta(milliseconds=1)}ms"
+        return self.preset if self.is_rolling else exact
+
+    @property
+    def days(self) -> tuple[date, date]:
+        """The first and the last day. "Last 7 days" are today and the six days before it."""
+        start, last = (
+            moment.astimezone(ZoneInfo(self.zone)).date()
+            for moment in (self.end - self.length, self.end - timedelta.resolution)
+        )
+        if self.is_rolling:
+            start = last - timedelta(days=max(self.length.days - 1, 0))
+        return start, last
 
     @property
     def params(self) -> dict[str, str]:
@@ -102,7 +150,7 @@ class TimeRange:
 
     def current(self) -> TimeRange:
         """Return the range as of now, for a fragment that is redrawn without its page."""
-        return TimeRange.parse(**self.params)
+        return TimeRange.parse(**self.params, zone=self.zone)
 
     def label(self, zone: str) -> str:
         """Describe the range, as in "Last 24 hours"."""
@@ -114,27 +162,34 @@ class TimeRange:
         return f"{ends[0]} {clock(ends[1], zone)}"
 
 
-def time_range_control(console: Console, default: str, *, all_time: bool = False) -> TimeRange:
+def time_range_control(
+    console: Console,
+    default: str,
+    *,
+    all_time: bool = False,
+    presets: Sequence[str] = RECENT_PRESETS,
+) -> TimeRange:
     """Show the control for a page's time range, and return the range in the URL.
 
     Args:
         console: the context of the current page run.
         default: the preset that applies if the URL has no range.
         all_time: whether the page can show a range without a start.
+        presets: the keys of `PRESETS` to offer.
     """
-    since, until = (_from_url(name) for name in (SINCE, UNTIL))
+    since, until = _range_in_url()
     try:
         chosen = _parse(since or default, until, console.zone, all_time=all_time)
     except InvalidDocument as error:
-        chosen = TimeRange.parse(default)
+        chosen = TimeRange.parse(default, zone=console.zone)
         reason = plain(error.problems[0].reason)
         st.markdown(f":red[The link's time range is ignored: {reason}.]", width="content")
     label = chosen.label(console.zone)
     with st.popover(label, icon=":material/date_range:", key=_MENU, on_change="rerun"):
-        presets, custom = st.columns([2, 3])
-        for preset, title in PRESETS.items():
-            if all_time or preset != ALL_TIME:
-                presets.button(title, type="tertiary", on_click=_choose, args=({SINCE: preset},))
+        left, custom = st.columns([2, 3])
+        menu = left.container(gap=None)
+        for preset in [*presets, ALL_TIME] if all_time else presets:
+            menu.button(PRESETS[preset], type="tertiary", on_click=_choose, args=({SINCE: preset},))
         with custom:
             _custom_range(chosen, console.zone, all_time=all_time)
     return chosen
@@ -142,15 +197,32 @@ def time_range_control(console: Console, default: str, *, all_time: bool = False
 
 def show_range(params: dict[str, str]) -> None:
     """Replace the range in the URL, for example after zooming. The caller then reruns the page."""
-    for name in (*FORMER_PARAMS[SINCE], *FORMER_PARAMS[UNTIL], UNTIL):
-        if name not in params:
-            st.query_params.pop(name, None)
+    for name in (*FORMER_PARAMS[SINCE], *FORMER_PARAMS[UNTIL], _FORMER_DAYS, _FORMER_YEAR, UNTIL):
+        st.query_params.pop(name, None)
     st.query_params.update(params)
+
+
+def _range_in_url() -> tuple[str, str]:
+    """Return `since` and `until`, also from a link of an earlier release."""
+    since, until = _from_url(SINCE), _from_url(UNTIL)
+    days = st.query_params.get_all(_FORMER_DAYS) if since == "Chosen days" else []
+    if year := not since and st.query_params.get(_FORMER_YEAR):
+        days = [f"{year}-01-01", f"{year}-12-31"]
+    with suppress(IndexError, ValueError, OverflowError):  # the link has no valid days
+        return days[0], str(date.fromisoformat(days[-1]) + timedelta(days=1))
+    return _FORMER_VALUES.get(since, since), until
 
 
 def _from_url(name: str) -> str:
     values = (st.query_params.get(param, "") for param in (name, *FORMER_PARAMS[name]))
     return next(filter(None, values), "").strip()
+
+
+def _parse_time(text: str, zone: str) -> datetime:
+    instant = parse_moment(text, zone, SystemClock().now_us())
+    if not 0 <= instant < _LATEST_US:
+        raise InvalidDocument([Problem(SINCE, "a time must be between 1970 and 2399", "")])
+    return to_datetime(instant)
 
 
 def _parse(since: str, until: str, zone: str, *, all_time: bool) -> TimeRange:

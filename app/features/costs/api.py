@@ -60,8 +60,8 @@ PeriodText = Annotated[
     Query(
         alias="period",
         description=(
-            "The period: day, week, month, quarter or year for the current one so far, or a "
-            "date such as 2026-11 or 2026."
+            "The period: day, week, month, quarter or year for the current one so far, a "
+            "date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09."
         ),
     ),
 ]

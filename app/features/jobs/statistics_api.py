@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Annotated, Final
 
-from fastapi import Depends
+from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
@@ -12,13 +12,14 @@ from analytics.models.runs import Runs
 from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend
-from app.api.deps import confirm_read, find_job, services_of
+from app.api.deps import confirm_read, find_job, instant, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour
 from engine.core.clock import rfc3339
 from engine.history.queries.history import Queries
+from engine.history.readable import Ended
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, SampleMoments
 from engine.model.jobs.job import Job
@@ -30,20 +31,33 @@ router = ApiRouter(
 LATEST_RUNS: Final = 500
 
 
-@router.get("/jobs/{ref:jobref}/statistics", responses=errors(404))
-async def read_statistics(request: Request, ref: str) -> Reply[JobStatistics]:
+@router.get("/jobs/{ref:jobref}/statistics", responses=errors(400, 404))
+async def read_statistics(
+    request: Request,
+    ref: str,
+    since: Annotated[
+        str | None, Query(description="Only runs that ended since this time (RFC 3339).")
+    ] = None,
+    until: Annotated[
+        str | None, Query(description="Only runs that ended before this time (RFC 3339).")
+    ] = None,
+) -> Reply[JobStatistics]:
     """Show statistics of a job's runs: totals, by hour of the week, and trend."""
     services = services_of(request)
-    document = await run_in_threadpool(_statistics, services.queries, find_job(services, ref))
-    document["notice"] = window_notice(services.history)
+    ended = Ended(
+        instant(since, "since") if since else None, instant(until, "until") if until else None
+    )
+    job = find_job(services, ref)
+    document = await run_in_threadpool(_statistics, services.queries, job, ended)
+    document["notice"] = window_notice(services.history, ended.ended_since or 0)
     return fetched(request, document)
 
 
-def _statistics(queries: Queries, job: Job) -> JobStatistics:
-    week = queries.week_profile(job.id)
-    table = queries.job_runs(job.id, LATEST_RUNS, scheduled_only=False)
+def _statistics(queries: Queries, job: Job, ended: Ended) -> JobStatistics:
+    week = queries.week_profile(job.id, ended)
+    table = queries.runs_of_jobs([job.id], LATEST_RUNS, ended, scheduled_only=False)
     latest = Runs.of_table(table, job.spec.timezone).only(slice(-LATEST_RUNS, None))
-    durations, latenesses = queries.job_quantiles(job.id)
+    durations, latenesses = queries.job_quantiles(job.id, ended)
     stats = job_statistics(week, latest)
     return {
         "job_id": job.id,

@@ -10,7 +10,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import confirm_read, services_of
+from app.api.deps import confirm_read, instant, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
@@ -37,6 +37,12 @@ async def read_year(
         str | None, Query(description="Only runs of this job, given by ID or namespace/name.")
     ] = None,
     namespace: str | None = None,
+    since: Annotated[
+        str | None, Query(description="Start at this midnight (RFC 3339) instead of 1 January.")
+    ] = None,
+    until: Annotated[
+        str | None, Query(description="End at this midnight (RFC 3339) instead of with the year.")
+    ] = None,
 ) -> Reply[Calendar]:
     """Count a year's runs by day and by hour of the week, in a given time zone."""
     services = services_of(request)
@@ -49,6 +55,8 @@ async def read_year(
     job = services.view.job(job_id) if job_id else None
     selection = CalendarScope(
         year=year or now.year,
+        since=instant(since, "since") if since else None,
+        until=instant(until, "until") if until else None,
         zone=zone,
         job_id=job.id if job else job_id,
         namespace=namespace,

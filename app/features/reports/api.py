@@ -226,11 +226,10 @@ async def _render_report(
 ) -> Reply[ReportDocument]:
     services = services_of(request)
     await wait_for_export(request)
-    report = await run_in_threadpool(
-        ReportGenerator(services, parameters, form).generate, kind, definition
-    )
+    generator = ReportGenerator(services, parameters, form)
+    report = await run_in_threadpool(generator.generate, kind, definition)
     if form == "json":
-        return answer(msgspec.to_builtins(report))
+        return answer(msgspec.to_builtins(report) | {"queries": generator.queries})
     rendered = await run_in_threadpool(services.context.get(reporter).draw, report, form, table)
     response = report_file(rendered, kind, parameters.until_us)
     if notice := window_notice(services.history, parameters.previous_us):

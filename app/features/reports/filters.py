@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
-import orjson
+import re
+
+from msgspec.structs import replace
 
 from analytics.reports.parameters import ReportParameters
+from engine.core.sql_text import quote_literal, tag_condition
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
-from engine.history.storage.sqlfiles import quote_literal
-from engine.history.storage.views import COMPUTED, EXPORTED
+from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS, STEP_RUNS
 
 
 def row_filters(parameters: ReportParameters) -> dict[str, str]:
@@ -17,13 +19,30 @@ def row_filters(parameters: ReportParameters) -> dict[str, str]:
     return {name: " AND ".join(parts) for name, parts in tests.items() if parts}
 
 
+def filtered_sql(sql: str, parameters: ReportParameters, *, has_steps: bool) -> str:
+    """Return a query with the report's filters written into it, for use outside the report.
+
+    Each table that the query names is replaced by a common table expression of the same name.
+    """
+    words = set(re.findall(r"\w+", sql.lower()))
+    sources = {RUNS.name: "(FROM runs UNION ALL FROM step_runs)"} if has_steps else {}
+    tables = [
+        f"{name} AS (FROM {sources.get(name, name)} WHERE {' AND '.join(tests)})"
+        for name, table in PUBLISHED.items()
+        if name in words and (tests := _tests(table, replace(parameters, upto=None)))
+    ]
+    if not tables:
+        return sql
+    return "WITH " + ",\n".join(tables) + f"\nFROM (\n{sql.strip().removesuffix(';')}\n)"
+
+
 def _tests(table: Table, parameters: ReportParameters) -> list[str]:
     tests = []
     if parameters.upto is not None and "raft_index" in table.names:
         tests.append(f"raft_index <= {int(parameters.upto)}")
     if parameters.namespace and "namespace" in table.names:
         tests.append(f"namespace = {quote_literal(parameters.namespace)}")
-    if table is JOBS or table.name == EXECUTIONS.name:
+    if table is JOBS or table.name in (EXECUTIONS.name, RUNS.name, STEP_RUNS.name):
         references = "[id, namespace || '/' || name]" if table is JOBS else JOB_REFERENCES
         tests += _job_tests(parameters, references)
     elif "job_id" in table.names and (of_job := _job_tests(parameters, JOB_REFERENCES)):
@@ -33,12 +52,7 @@ def _tests(table: Table, parameters: ReportParameters) -> list[str]:
 
 
 def _job_tests(parameters: ReportParameters, references: str) -> list[str]:
-    tests = [
-        f"list_contains(json_keys(tags), {quote_literal(key)})"
-        if value is None
-        else f"json_contains(tags, {quote_literal(orjson.dumps({key: value}).decode())})"
-        for key, value in parameters.tags
-    ]
+    tests = [tag_condition(key, value) for key, value in parameters.tags]
     if parameters.job:
         tests.append(f"list_contains({references}, {quote_literal(parameters.job)})")
     return tests

@@ -22,7 +22,7 @@ from analytics.reports.registry import kinds
 from app.api.deps import find_job
 from app.api.problems import not_found
 from app.features.reports.definitions import Definition, list_definitions
-from app.features.reports.filters import row_filters
+from app.features.reports.filters import filtered_sql, row_filters
 from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
@@ -58,6 +58,7 @@ class ReportGenerator:
 
     Attributes:
         has_rows: whether any query returned a row, apart from figures and built-in charts.
+        queries: the queries that ran, as in `ReportDocument`.
     """
 
     def __init__(
@@ -76,6 +77,7 @@ class ReportGenerator:
         self._unreadable = unreadable
         self._job_id, self._has_steps = "", False
         self.has_rows = False
+        self.queries: list[dict[str, Any]] = []
 
     def generate(self, name: str, definition: Definition | None) -> Report:
         """Return a report, once the export has the log entry `upto` of its parameters.
@@ -102,11 +104,11 @@ class ReportGenerator:
         """Run a saved query over the report's rows. Its times are local ones in the result."""
         if time.monotonic() > self._deadline:
             raise timeout_error(self._seconds_max)
-        parameters, spec = self._parameters, query.spec
+        parameters, spec = self._filters, query.spec
         period = (parameters.previous_us, parameters.until_us) if query.is_built_in else None
         context = replace(
             query_context(self._services, {"zone": parameters.zone}, period),
-            filters=row_filters(structs.replace(parameters, job=self._job_id or parameters.job)),
+            filters=row_filters(parameters),
             has_steps=self._has_steps,
             is_report=True,
             is_trusted=query.is_built_in,
@@ -124,6 +126,25 @@ class ReportGenerator:
         return in_zone(
             QueryResult(columns, result.rows or [], result.truncated, ""), parameters.zone, spec.sql
         )
+
+    @property
+    def _filters(self) -> ReportParameters:
+        return structs.replace(self._parameters, job=self._job_id or self._parameters.job)
+
+    def _describe_query(self, part: ReportPart, query: Query) -> dict[str, Any]:
+        """Return a part's query in the form in which the SQL editor gives the same rows."""
+        given = self._period_values(query) | {k.lower(): v for k, v in part.parameters.items()}
+        defaults = {
+            parameter.name: parameter.default
+            for parameter in query.spec.parameters
+            if parameter.default is not None
+        }
+        return {
+            "section": None if part.show == "figures" else part.title or query.title,
+            "title": query.title,
+            "sql": filtered_sql(query.spec.sql, self._filters, has_steps=self._has_steps),
+            "parameters": defaults | given,
+        }
 
     def _period_values(self, query: Query) -> dict[str, Any]:
         """Return the values that the report gives to those of a query's parameters that it has."""
@@ -147,6 +168,7 @@ class ReportGenerator:
         figures, sections = list[Figure](), list[Section]()
         table_names = distinct_names([part.table or part.query for part, _ in definition.parts])
         for (part, query), table_name in zip(definition.parts, table_names, strict=True):
+            self.queries.append(self._describe_query(part, query))
             with _naming(query):
                 result, sentence = take_summary(
                     self.run(query, part.parameters), query.spec.columns

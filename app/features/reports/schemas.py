@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NotRequired
 
 from app.api.envelope import ResponseModel
 
@@ -42,3 +42,5 @@ class ReportDocument(ResponseModel):
     filters: dict[str, str]
     figures: list[dict[str, Any]]
     sections: list[dict[str, Any]]
+    queries: NotRequired[list[dict[str, Any]]]
+    """The `title`, `sql` and `parameters` of each query, and its `section`: null for figures."""

@@ -572,7 +572,10 @@ class AsyncBulk(AsyncAsking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BulkDone:
-        """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
+        """Apply one action to many jobs. `dry_run` only previews it.
+
+        The actions are change, replace, run, enable, disable, pause, resume, delete and undo.
+        """
         result: types.BulkDone = await self._asks(
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
@@ -928,8 +931,8 @@ class AsyncCost(AsyncAsking):
         """Show a job's cost in a period and its breakdown.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
         """
         result: types.JobCost = await self._asks(
@@ -989,8 +992,8 @@ class AsyncCost(AsyncAsking):
 
         Args:
             group_by: How to group costs: job, team, namespace, target, rate or tag:KEY.
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
@@ -1017,8 +1020,8 @@ class AsyncCost(AsyncAsking):
         """Explain why a period cost more or less than the same part of the previous period.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             limit: Maximum number of reasons to return.
             namespace: Only the runs of this namespace. Idle machines are then left out.
@@ -1045,8 +1048,8 @@ class AsyncCost(AsyncAsking):
         """Show the total cost of a period and its breakdown.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
@@ -1305,7 +1308,7 @@ class AsyncExecutions(AsyncAsking):
         return result
 
     async def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
-        """Compare two runs side by side and identify their first difference."""
+        """Compare two runs side by side and list their differences, most important first."""
         result: types.ExecutionsCompared = await self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )
@@ -1321,6 +1324,21 @@ class AsyncExecutions(AsyncAsking):
         until: str | None = None,
         q: str | None = None,
         limit: int | None = None,
+        outcome: Literal["succeeded", "failed", "missed", "skipped"] | None = None,
+        steps: bool | None = None,
+        sort: Literal[
+            "duration",
+            "-duration",
+            "lateness",
+            "-lateness",
+            "scheduled_time",
+            "-scheduled_time",
+            "job_name",
+            "-job_name",
+            "attempts",
+            "-attempts",
+        ]
+        | None = None,
     ) -> AsyncPages[types.Execution, types.Executions]:
         """List runs, newest first. Open runs come before finished ones.
 
@@ -1330,8 +1348,12 @@ class AsyncExecutions(AsyncAsking):
             job_id: Only runs of this job, given by ID or namespace/name.
             since: Only runs that ended or were due since this time (RFC 3339).
             until: Only runs that ended or were due before this time (RFC 3339).
-            q: Only runs with these words in the job name, reason, error or ID.
+            q: Only runs with these words in the job name, reason, error or ID, or in the output of
+                a failed run.
             limit: Maximum number of rows to return.
+            outcome: Only finished runs with this outcome.
+            steps: Include the inline steps of workflows.
+            sort: The order of finished runs. A minus sign means descending.
         """
         return AsyncPages(
             self._asks,
@@ -1344,6 +1366,9 @@ class AsyncExecutions(AsyncAsking):
                 "until": until,
                 "q": q,
                 "limit": limit,
+                "outcome": outcome,
+                "steps": steps,
+                "sort": sort,
             },
             "executions",
         )
@@ -2088,9 +2113,18 @@ class AsyncJobs(AsyncAsking):
         result: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
         return result
 
-    async def read_statistics(self, ref: str) -> types.JobStatistics:
-        """Show statistics of a job's runs: totals, by hour of the week, and trend."""
-        result: types.JobStatistics = await self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+    async def read_statistics(
+        self, ref: str, *, since: str | None = None, until: str | None = None
+    ) -> types.JobStatistics:
+        """Show statistics of a job's runs: totals, by hour of the week, and trend.
+
+        Args:
+            since: Only runs that ended since this time (RFC 3339).
+            until: Only runs that ended before this time (RFC 3339).
+        """
+        result: types.JobStatistics = await self._asks(
+            "GET", f"/api/v1/jobs/{ref}/statistics", {"since": since, "until": until}
+        )
         return result
 
     async def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
@@ -3877,6 +3911,8 @@ class AsyncCalls(AsyncAsking):
         zone: str | None = None,
         job_id: str | None = None,
         namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
     ) -> types.Calendar:
         """Count a year's runs by day and by hour of the week, in a given time zone.
 
@@ -3884,11 +3920,20 @@ class AsyncCalls(AsyncAsking):
             year: The year to show. Defaults to the current year.
             zone: IANA time zone that defines days and hours.
             job_id: Only runs of this job, given by ID or namespace/name.
+            since: Start at this midnight (RFC 3339) instead of 1 January.
+            until: End at this midnight (RFC 3339) instead of with the year.
         """
         result: types.Calendar = await self._asks(
             "GET",
             "/api/v1/calendar",
-            {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
+            {
+                "year": year,
+                "zone": zone,
+                "job_id": job_id,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+            },
         )
         return result
 
@@ -3961,23 +4006,47 @@ class AsyncCalls(AsyncAsking):
         )
         return result
 
+    async def list_notices(
+        self,
+        *,
+        namespace: str | None = None,
+        job_id: Sequence[str] | None = None,
+        limit: int | None = None,
+    ) -> types.Notices:
+        """List the open incidents, approvals, anomalies and recommendations of jobs.
+
+        `limit` applies to each kind. Recommendations come from an analysis that is up to an hour
+        old, and are missing until the first one has finished.
+
+        Args:
+            namespace: Only jobs in this namespace.
+            job_id: Only these jobs. Repeat the parameter for each ID.
+            limit: Maximum number of rows to return.
+        """
+        result: types.Notices = await self._asks(
+            "GET", "/api/v1/notices", {"namespace": namespace, "job_id": job_id, "limit": limit}
+        )
+        return result
+
     async def overview(
         self,
         *,
         window: str | None = None,
         timeline: bool | None = None,
         namespace: str | None = None,
+        until: str | None = None,
     ) -> types.Overview:
-        """Summarize the cluster's runs in a window that ends now, from 1m to 31d long.
+        """Summarize the cluster's runs in a window that is from 1m to 366d long.
 
         Args:
             timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
             namespace: Only the jobs and runs of this namespace.
+            until: The end of the window (RFC 3339). Default: now.
         """
         result: types.Overview = await self._asks(
             "GET",
             "/api/v1/overview",
-            {"window": window, "timeline": timeline, "namespace": namespace},
+            {"window": window, "timeline": timeline, "namespace": namespace, "until": until},
         )
         return result
 

@@ -564,7 +564,10 @@ class Bulk(Asking):
         dry_run: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.BulkDone:
-        """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
+        """Apply one action to many jobs. `dry_run` only previews it.
+
+        The actions are change, replace, run, enable, disable, pause, resume, delete and undo.
+        """
         result: types.BulkDone = self._asks(
             "POST", "/api/v1/bulk", {"dry_run": dry_run}, document=document, key=idempotency_key
         )
@@ -912,8 +915,8 @@ class Cost(Asking):
         """Show a job's cost in a period and its breakdown.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
         """
         result: types.JobCost = self._asks(
@@ -973,8 +976,8 @@ class Cost(Asking):
 
         Args:
             group_by: How to group costs: job, team, namespace, target, rate or tag:KEY.
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
@@ -1001,8 +1004,8 @@ class Cost(Asking):
         """Explain why a period cost more or less than the same part of the previous period.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             limit: Maximum number of reasons to return.
             namespace: Only the runs of this namespace. Idle machines are then left out.
@@ -1029,8 +1032,8 @@ class Cost(Asking):
         """Show the total cost of a period and its breakdown.
 
         Args:
-            period: The period: day, week, month, quarter or year for the current one so far, or a
-                date such as 2026-11 or 2026.
+            period: The period: day, week, month, quarter or year for the current one so far, a
+                date such as 2026-11 or 2026, or a range of days such as 2026-11-03..2026-11-09.
             timezone: IANA time zone that defines days and periods.
             namespace: Only the runs of this namespace. Idle machines are then left out.
         """
@@ -1285,7 +1288,7 @@ class Executions(Asking):
         return result
 
     def compare(self, execution_id: str, other: str) -> types.ExecutionsCompared:
-        """Compare two runs side by side and identify their first difference."""
+        """Compare two runs side by side and list their differences, most important first."""
         result: types.ExecutionsCompared = self._asks(
             "GET", f"/api/v1/executions/{execution_id}/compare/{other}"
         )
@@ -1301,6 +1304,21 @@ class Executions(Asking):
         until: str | None = None,
         q: str | None = None,
         limit: int | None = None,
+        outcome: Literal["succeeded", "failed", "missed", "skipped"] | None = None,
+        steps: bool | None = None,
+        sort: Literal[
+            "duration",
+            "-duration",
+            "lateness",
+            "-lateness",
+            "scheduled_time",
+            "-scheduled_time",
+            "job_name",
+            "-job_name",
+            "attempts",
+            "-attempts",
+        ]
+        | None = None,
     ) -> Pages[types.Execution, types.Executions]:
         """List runs, newest first. Open runs come before finished ones.
 
@@ -1310,8 +1328,12 @@ class Executions(Asking):
             job_id: Only runs of this job, given by ID or namespace/name.
             since: Only runs that ended or were due since this time (RFC 3339).
             until: Only runs that ended or were due before this time (RFC 3339).
-            q: Only runs with these words in the job name, reason, error or ID.
+            q: Only runs with these words in the job name, reason, error or ID, or in the output of
+                a failed run.
             limit: Maximum number of rows to return.
+            outcome: Only finished runs with this outcome.
+            steps: Include the inline steps of workflows.
+            sort: The order of finished runs. A minus sign means descending.
         """
         return Pages(
             self._asks,
@@ -1324,6 +1346,9 @@ class Executions(Asking):
                 "until": until,
                 "q": q,
                 "limit": limit,
+                "outcome": outcome,
+                "steps": steps,
+                "sort": sort,
             },
             "executions",
         )
@@ -2054,9 +2079,18 @@ class Jobs(Asking):
         result: types.JobRisks = self._asks("GET", f"/api/v1/jobs/{ref}/risk")
         return result
 
-    def read_statistics(self, ref: str) -> types.JobStatistics:
-        """Show statistics of a job's runs: totals, by hour of the week, and trend."""
-        result: types.JobStatistics = self._asks("GET", f"/api/v1/jobs/{ref}/statistics")
+    def read_statistics(
+        self, ref: str, *, since: str | None = None, until: str | None = None
+    ) -> types.JobStatistics:
+        """Show statistics of a job's runs: totals, by hour of the week, and trend.
+
+        Args:
+            since: Only runs that ended since this time (RFC 3339).
+            until: Only runs that ended before this time (RFC 3339).
+        """
+        result: types.JobStatistics = self._asks(
+            "GET", f"/api/v1/jobs/{ref}/statistics", {"since": since, "until": until}
+        )
         return result
 
     def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
@@ -3823,6 +3857,8 @@ class Calls(Asking):
         zone: str | None = None,
         job_id: str | None = None,
         namespace: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
     ) -> types.Calendar:
         """Count a year's runs by day and by hour of the week, in a given time zone.
 
@@ -3830,11 +3866,20 @@ class Calls(Asking):
             year: The year to show. Defaults to the current year.
             zone: IANA time zone that defines days and hours.
             job_id: Only runs of this job, given by ID or namespace/name.
+            since: Start at this midnight (RFC 3339) instead of 1 January.
+            until: End at this midnight (RFC 3339) instead of with the year.
         """
         result: types.Calendar = self._asks(
             "GET",
             "/api/v1/calendar",
-            {"year": year, "zone": zone, "job_id": job_id, "namespace": namespace},
+            {
+                "year": year,
+                "zone": zone,
+                "job_id": job_id,
+                "namespace": namespace,
+                "since": since,
+                "until": until,
+            },
         )
         return result
 
@@ -3903,23 +3948,47 @@ class Calls(Asking):
         result: types.Missed = self._asks("GET", "/api/v1/missed", {"since": since, "job": job})
         return result
 
+    def list_notices(
+        self,
+        *,
+        namespace: str | None = None,
+        job_id: Sequence[str] | None = None,
+        limit: int | None = None,
+    ) -> types.Notices:
+        """List the open incidents, approvals, anomalies and recommendations of jobs.
+
+        `limit` applies to each kind. Recommendations come from an analysis that is up to an hour
+        old, and are missing until the first one has finished.
+
+        Args:
+            namespace: Only jobs in this namespace.
+            job_id: Only these jobs. Repeat the parameter for each ID.
+            limit: Maximum number of rows to return.
+        """
+        result: types.Notices = self._asks(
+            "GET", "/api/v1/notices", {"namespace": namespace, "job_id": job_id, "limit": limit}
+        )
+        return result
+
     def overview(
         self,
         *,
         window: str | None = None,
         timeline: bool | None = None,
         namespace: str | None = None,
+        until: str | None = None,
     ) -> types.Overview:
-        """Summarize the cluster's runs in a window that ends now, from 1m to 31d long.
+        """Summarize the cluster's runs in a window that is from 1m to 366d long.
 
         Args:
             timeline: Include the latest runs of the busiest jobs. If false, that list is empty.
             namespace: Only the jobs and runs of this namespace.
+            until: The end of the window (RFC 3339). Default: now.
         """
         result: types.Overview = self._asks(
             "GET",
             "/api/v1/overview",
-            {"window": window, "timeline": timeline, "namespace": namespace},
+            {"window": window, "timeline": timeline, "namespace": namespace, "until": until},
         )
         return result
 

@@ -1066,7 +1066,7 @@ class BulkBatches(TypedDict):
 class BulkChanged(TypedDict):
     """A job that a bulk operation changed, or would change in a dry run.
 
-    `differences` lists the changed fields.
+    `differences` lists the changed fields. `version` is the one that results.
     """
 
     job_id: str
@@ -1089,11 +1089,21 @@ class BulkDone(TypedDict):
 class BulkRequest(TypedDict):
     """A bulk action and the jobs to apply it to."""
 
-    do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
+    do: Literal[
+        "change", "replace", "run", "enable", "disable", "pause", "resume", "delete", "undo"
+    ]
     jobs: NotRequired[list[str]]
     """The jobs, each by ID or as namespace/name. At most 1,000."""
     change: NotRequired[dict[str, Any] | None]
     """A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."""
+    find: NotRequired[str | None]
+    """The text that `replace` looks for in each job's target and description. Letter case
+    matters, and secrets are not searched.
+    """
+    replacement: NotRequired[str | None]
+    """The text that replaces `find`."""
+    versions: NotRequired[dict[str, int] | None]
+    """Versions by job ID. A job that now has another version is skipped."""
     pause: NotRequired[dict[str, str] | None]
     """Settings for the `pause` action: `for` or `until`, and `note`."""
     batch: NotRequired[str | None]
@@ -3296,6 +3306,8 @@ class ExecutionsCompared(TypedDict):
 
     left: dict[str, Any]
     right: dict[str, Any]
+    differences: NotRequired[list[RunDifference]]
+    """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
     differing: int
@@ -3540,6 +3552,19 @@ class FailingJob(TypedDict):
     """The error of that run."""
     error_line: str
     """The line of that run's output that most likely explains the error."""
+
+
+class FailureCause(TypedDict):
+    """Jobs that are failing with the same error, apart from numbers and their own names."""
+
+    latest: FailingJob
+    """The job that failed last."""
+    jobs: list[str]
+    """The jobs as namespace/name, latest first."""
+    since: str
+    """When the earliest of their latest failed runs ended."""
+    words: list[str]
+    """The words that all of their errors contain, for searching runs."""
 
 
 class FailureGroup(TypedDict):
@@ -5615,6 +5640,28 @@ class NodeState(TypedDict):
     """Results per worker. Only set for a step with every_worker."""
 
 
+class Notice(TypedDict):
+    """Something about a job that is open and waits for a user."""
+
+    kind: Literal["incident", "approval", "review", "anomaly", "recommendation"]
+    """An `approval` is a step of a workflow run, and a `review` is a new version of a job."""
+    id: str
+    """The ID of the incident, workflow run, job or anomaly, or the recommendation's `part`."""
+    job_id: str
+    job: str
+    text: str
+    since: str | None
+
+
+class Notices(TypedDict):
+    """Notices in the order of their kinds above. `total` counts them by kind, without the
+    limit.
+    """
+
+    notices: list[Notice]
+    total: dict[str, int]
+
+
 class Notification(TypedDict):
     """Options for sending a notification: its channel and content."""
 
@@ -5697,6 +5744,8 @@ class Overview(TypedDict):
     """Up to 8 jobs that are failing now, regardless of the window, latest first."""
     failing_total: NotRequired[int]
     """The number of jobs that are failing now."""
+    causes: NotRequired[list[FailureCause]]
+    """The 200 jobs that failed last, grouped by their error, the largest group first."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int
@@ -7390,11 +7439,17 @@ class ReplayStep(TypedDict):
 
 
 class ReplayStepShort(TypedDict):
-    """A summary of a recorded step, as shown in a timeline."""
+    """A summary of a recorded step, as shown in a list of steps."""
 
     number: int
     attempt: int
     kind: str
+    name: NotRequired[str]
+    """The step's display name, such as `Request`, `Command` or the name of a workflow step."""
+    summary: NotRequired[str]
+    """The step's main fact, such as its URL, exit status or error."""
+    breakpoints: NotRequired[list[str]]
+    """The session's breakpoints that stop at this step."""
     offset_ms: float
     failed: bool
     """Whether the step records an error or a response with status 400 or higher."""
@@ -7453,6 +7508,8 @@ class ReportDocument(TypedDict):
     filters: dict[str, str]
     figures: list[dict[str, Any]]
     sections: list[dict[str, Any]]
+    queries: NotRequired[list[dict[str, Any]]]
+    """The `title`, `sql` and `parameters` of each query, and its `section`: null for figures."""
 
 
 class ReportKinds(TypedDict):
@@ -8294,6 +8351,20 @@ class RunContext(TypedDict):
     """The run that this run repeats, directly or through other repeats."""
     requested_by: str
     """The user or API key that asked for this repeat."""
+
+
+class RunDifference(TypedDict):
+    """A value that differs between the last attempts of two runs. A missing value is null."""
+
+    id: str
+    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
+    label: str
+    group: Literal["cause", "result", "detail"]
+    """A `cause` is part of what the run was told to do, and a `result` is how it ended."""
+    left: Any
+    right: Any
+    step: int | None
+    """The number of the step at which the left run recorded the value."""
 
 
 class RunGroup(TypedDict):
@@ -9479,6 +9550,9 @@ class TemplateDetail(TypedDict):
     icon: NotRequired[str]
     """Name of the template's icon in Material Symbols."""
     tags: NotRequired[list[str]]
+    """Search terms. The marketplace lists templates with the tag `featured` first."""
+    requirements: NotRequired[list[str]]
+    """What a job from this template needs, such as programs and permissions."""
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]
@@ -9486,7 +9560,7 @@ class TemplateDetail(TypedDict):
     variables: NotRequired[dict[str, TemplateVariable]]
     """The template's variables by name, at most 40."""
     job: dict[str, Any]
-    """A job document whose strings can contain {{variable}} placeholders."""
+    """A job or workflow document whose strings can contain {{variable}} placeholders."""
     namespace: str | None
     built_in: bool
     versions: list[TemplateVersion]
@@ -9515,6 +9589,9 @@ class TemplateDocument(TypedDict):
     icon: NotRequired[str]
     """Name of the template's icon in Material Symbols."""
     tags: NotRequired[list[str]]
+    """Search terms. The marketplace lists templates with the tag `featured` first."""
+    requirements: NotRequired[list[str]]
+    """What a job from this template needs, such as programs and permissions."""
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]
@@ -9522,7 +9599,7 @@ class TemplateDocument(TypedDict):
     variables: NotRequired[dict[str, TemplateVariable]]
     """The template's variables by name, at most 40."""
     job: dict[str, Any]
-    """A job document whose strings can contain {{variable}} placeholders."""
+    """A job or workflow document whose strings can contain {{variable}} placeholders."""
 
 
 class TemplateInstance(TypedDict):

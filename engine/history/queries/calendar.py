@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import datetime
-from typing import Any
+from typing import Any, Final
 from zoneinfo import ZoneInfo
 
 import duckdb
 
-from engine.core.clock import from_datetime
+from engine.core.clock import DAY_US, from_datetime
+from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
 from engine.history.queries.load import LOAD_HOURS, LOAD_QUARTERS
 from engine.history.queries.zone_offsets import wall_segments
@@ -20,12 +21,20 @@ from engine.model.calendar import iso_date
 from engine.model.jobs.job import Document
 from engine.timing.zones import find_zone
 
+SPAN_MAX_US: Final = 367 * DAY_US
+"""A leap year, with room for a clock change."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class CalendarScope:
-    """The year, IANA time zone and optional job or namespace that a run heatmap covers."""
+    """The year, IANA time zone and optional job or namespace that a run heatmap covers.
+
+    `since` and `until` replace the start and the end of the year.
+    """
 
     year: int
+    since: Instant | None = None
+    until: Instant | None = None
     zone: str = "UTC"
     job_id: JobId | None = None
     namespace: str | None = None
@@ -39,10 +48,14 @@ def calendar(history: Readable, year: CalendarScope) -> Document:
     that begin up to 45 minutes earlier.
 
     Raises:
-        InvalidDocument: the time zone does not exist.
+        InvalidDocument: the time zone does not exist, or the range is empty or too long.
     """
     find_zone(year.zone)  # reject an unknown zone before running any query
-    since, until = (_midnight(number, year.zone) for number in (year.year, year.year + 1))
+    since = _midnight(year.year, year.zone) if year.since is None else year.since
+    until = _midnight(year.year + 1, year.zone) if year.until is None else year.until
+    if not 0 < until - since <= SPAN_MAX_US:
+        reason = "must be before until, and at most a year before it"
+        raise InvalidDocument([Problem("since", reason, "use a range of up to 366 days")])
     wall = {"since": since, "until": until, **wall_segments(year.zone, since, until)}
     with history.cursor() as db:
         if year.job_id is None and year.namespace is None:

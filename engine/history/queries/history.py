@@ -20,7 +20,7 @@ from engine.history.queries.attempts import attempts, attempts_detail, injection
 from engine.history.queries.calendar import CalendarScope, calendar
 from engine.history.queries.imported import ImportedName, imported_names
 from engine.history.queries.lanes import TimelineWindow, timeline_lanes
-from engine.history.readable import Readable, read_job_runs
+from engine.history.readable import ANY_TIME, Ended, Readable, read_job_runs
 from engine.history.retention.requests import read_deletions
 from engine.history.retention.window import window_notice
 from engine.history.storage.profile import HourOfWeek, week_profile
@@ -51,11 +51,21 @@ _COLUMNS: Final = (
 )
 _FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")
 _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
+_SORT_COLUMNS: Final = {
+    "scheduled_time": "scheduled_time",
+    "job_name": "job_name",
+    "attempts": "attempts",
+    "duration": "if(status = 'skipped', NULL, duration_ms)",
+    "lateness": "if(status = 'skipped' OR trigger <> 'schedule', NULL, lateness_ms)",
+}
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
-_SEARCHED_COLUMNS: Final = ("job_name", "reason", "error")
-"""Columns that a word search covers, besides the id. DuckDB scans each distinct text once."""
+_SEARCHED: Final = (
+    *(f"contains(lower({column}), ?)" for column in ("job_name", "reason", "error")),
+    "(status IN ('failed', 'unknown') AND contains(lower(response), ?))",
+)
+"""What a word search covers, besides the id. DuckDB scans each distinct text once."""
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (
     "completed_at <= make_timestamp(?) "
@@ -79,6 +89,9 @@ class Queries:
         since_us: Instant | None = None,
         until_us: Instant | None = None,
         words: Sequence[str] = (),
+        outcome: str | None = None,
+        with_steps: bool = True,
+        sort: str | None = None,
         limit: int = 20,
         cursor: str | None = None,
         offset: int = 0,
@@ -89,8 +102,11 @@ class Queries:
             status: one status, or several as a sequence or separated by commas.
             since_us: only runs that finished at this time or later.
             until_us: only runs that finished before this time.
-            words: lower-case words that must each appear in the job's name, the reason, the error
-                or the id.
+            words: lower-case words that must each appear in the job's name, the reason, the error,
+                the id or the output of a failed run.
+            with_steps: whether the inline steps of workflows are included.
+            sort: a key of `_SORT_COLUMNS`, with a leading minus sign for descending order. Such a
+                list is paged by `offset`, and has no cursors.
             limit: the page size, from 1 to 1000.
             cursor: the cursor from the previous page. It stays valid while new rows arrive.
             offset: the number of rows to skip.
@@ -102,10 +118,18 @@ class Queries:
             InvalidDocument: the cursor is not valid.
         """
         conditions, values = ["true"], list[Any]()
-        for column, value in (("job_id", job_id), ("namespace", namespace)):
+        for column, value in (
+            ("job_id", job_id),
+            ("namespace", namespace),
+            (expand("{outcome}"), outcome),
+        ):
             if value is not None:
                 conditions.append(f"{column} = ?")
                 values.append(value)
+        if outcome not in (None, "succeeded"):
+            conditions.append("status <> 'success'")  # implied, but lets the scan skip most rows
+        if not with_steps:
+            conditions.append("NOT contains(job_id, '.')")
         if job_ids is not None:
             conditions.append(f"job_id IN ({', '.join('?' * len(job_ids)) or 'NULL'})")
             values.extend(job_ids)
@@ -120,11 +144,9 @@ class Queries:
             conditions.append("completed_at < make_timestamp(?)")
             values.append(until_us)
         for word in words:
-            columns = [*_SEARCHED_COLUMNS, "id"] if _IN_IDS.fullmatch(word) else _SEARCHED_COLUMNS
-            conditions.append(
-                f"({' OR '.join(f'contains(lower({column}), ?)' for column in columns)})"
-            )
-            values += [word] * len(columns)
+            tests = [*_SEARCHED, "contains(id, ?)"] if _IN_IDS.fullmatch(word) else _SEARCHED
+            conditions.append(f"({' OR '.join(tests)})")
+            values += [word] * len(tests)
         condition = " AND ".join(conditions)
         page, page_values = condition, list(values)
         if cursor:
@@ -137,13 +159,13 @@ class Queries:
             ).fetchone()
             rows = db.execute(
                 f"SELECT {_COLUMNS} FROM executions WHERE {page} "  # noqa: S608  # values are bound
-                f"ORDER BY {_NEWEST_FIRST} LIMIT ? OFFSET ?",
+                f"ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
                 [*page_values, limit + 1, offset],
             ).fetchall()
             has_more = len(rows) > limit
             rows = rows[:limit]
             documents = _documents(db, rows)
-        following = _cursor(rows[-1]) if has_more and rows else None
+        following = _cursor(rows[-1]) if has_more and rows and not sort else None
         return documents, following, int(counted[0]) if counted else 0
 
     def execution(self, execution_id: ExecutionId) -> Document | None:
@@ -329,22 +351,25 @@ class Queries:
             rows = db.execute(sql("load_hours"), values).fetchall()
         return [(row[1], row[2], row[3], row[4], row[5]) for row in rows]
 
-    def runs_of_jobs(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
+    def runs_of_jobs(
+        self, job_ids: Sequence[JobId], most: int, ended: Ended = ANY_TIME, /, **options: bool
+    ) -> pa.Table:
         """Return the latest `most` runs of each job, with the options of `read_job_runs`."""
         with self._history.cursor() as db:
-            return read_job_runs(db, job_ids, most, **options)
+            return read_job_runs(db, job_ids, most, ended=ended, **options)
 
-    def job_quantiles(self, job_id: JobId) -> tuple[list[float] | None, list[float] | None]:
+    def job_quantiles(
+        self, job_id: JobId, ended: Ended = ANY_TIME
+    ) -> tuple[list[float] | None, list[float] | None]:
         """Return the p50, p90, p95 and p99 of a job's durations and of its lateness, in ms."""
         with self._history.cursor() as db:
-            durations, latenesses = db.execute(sql("job_quantiles"), {"job_id": job_id}).fetchall()[
-                0
-            ]
+            values = {"job_id": job_id, **ended._asdict()}
+            durations, latenesses = db.execute(sql("job_quantiles"), values).fetchall()[0]
         return durations, latenesses
 
-    def week_profile(self, job_id: JobId) -> list[HourOfWeek]:
+    def week_profile(self, job_id: JobId, ended: Ended = ANY_TIME) -> list[HourOfWeek]:
         """Return a job's statistics for each hour of the week that had runs."""
-        return week_profile(self._history, job_id)
+        return week_profile(self._history, job_id, ended)
 
     def imported_job(self, ref: str) -> ImportedName | None:
         """Return a job that exists only in imported runs, by its id or `namespace/name`."""
@@ -492,6 +517,13 @@ def _totals(
 def _percentiles(values: list[float] | None) -> Document:
     p50, p95, p99 = values or (None, None, None)
     return {"p50": p50, "p95": p95, "p99": p99}
+
+
+def _order(sort: str | None) -> str:
+    if not sort:
+        return _NEWEST_FIRST
+    direction = "DESC" if sort.startswith("-") else "ASC"
+    return f"{_SORT_COLUMNS[sort.removeprefix('-')]} {direction} NULLS LAST, {_NEWEST_FIRST}"
 
 
 def _cursor(row: tuple[Any, ...]) -> str:

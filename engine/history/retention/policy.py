@@ -31,6 +31,7 @@ import orjson
 from engine.core.clock import DAY_US
 from engine.core.files import atomic_path, fsync_file, write_atomically
 from engine.core.ids import Instant
+from engine.core.sql_text import quote_literal
 from engine.history.retention.expiry import (
     JOB_REFERENCES,
     OWNER_ID,
@@ -45,7 +46,6 @@ from engine.history.retention.requests import Deletion
 from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.run_rows import imported_by
 from engine.history.storage.schema import EXECUTIONS, FINDINGS, Table
-from engine.history.storage.sqlfiles import quote_literal
 from engine.model.kinds.retention import RetentionSpec, days_of
 from engine.model.resource import Resource
 

@@ -26,6 +26,8 @@ FROM (
     ) clocks USING (job_id, job_version)
     WHERE raft_index > $after AND raft_index <= $upto
         AND trigger IN ('schedule', 'event', 'workflow') AND is_run
+        AND ($ended_since::BIGINT IS NULL OR completed_at >= make_timestamp($ended_since))
+        AND ($ended_until::BIGINT IS NULL OR completed_at < make_timestamp($ended_until))
         AND id NOT IN (SELECT execution_id FROM injections)
         AND ($job_id IS NULL OR job_id = $job_id)
 ) runs

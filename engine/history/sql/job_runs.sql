@@ -16,6 +16,8 @@ WITH runs AS (
     FROM {analyzed_runs}
     WHERE list_contains($jobs, job_id) AND (is_scheduled OR NOT $scheduled_only)
         AND ($until::BIGINT IS NULL OR scheduled_time <= make_timestamp($until))
+        AND ($ended_since::BIGINT IS NULL OR completed_at >= make_timestamp($ended_since))
+        AND ($ended_until::BIGINT IS NULL OR completed_at < make_timestamp($ended_until))
         AND id NOT IN (SELECT execution_id FROM injections WHERE NOT $with_injected)
     QUALIFY row_number() OVER (PARTITION BY job_id, is_scheduled ORDER BY scheduled_time DESC) <= $most
 ),

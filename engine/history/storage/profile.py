@@ -10,7 +10,7 @@ import duckdb
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, JobId
-from engine.history.readable import Readable
+from engine.history.readable import ANY_TIME, Ended, Readable
 from engine.history.storage.derived import (
     DerivedTable,
     derived_progress,
@@ -51,14 +51,17 @@ class HourOfWeek:
     lateness: SampleMoments
 
 
-def week_profile(history: Readable, job_id: JobId) -> list[HourOfWeek]:
-    """Return a job's statistics for each hour of the week with runs, from all durable rows."""
+def week_profile(history: Readable, job_id: JobId, ended: Ended = ANY_TIME) -> list[HourOfWeek]:
+    """Return a job's statistics for each hour of the week with runs, from all durable rows.
+
+    The stored totals are for all time, so those of a time range are computed from the runs.
+    """
+    is_stored = ended == ANY_TIME
     with history.cursor() as db, transaction(db):
-        values = _query_parameters(
-            db, derived_progress(db, WEEK_PROFILES), history.watermark, job_id
-        )
-        query = up_to_date_cte(WEEK_PROFILES, "job_id = $job_id") + sql("profile_merge")
-        rows = db.execute(query, values).fetchall()
+        after = derived_progress(db, WEEK_PROFILES) if is_stored else -1
+        values = _query_parameters(db, after, history.watermark, job_id) | ended._asdict()
+        parts = up_to_date_cte(WEEK_PROFILES, "job_id = $job_id" if is_stored else "false")
+        rows = db.execute(parts + sql("profile_merge"), values).fetchall()
     return [_hour(row) for row in rows]
 
 
@@ -79,7 +82,8 @@ def _query_parameters(
         for stretch in (_offset_periods(name, first, last) if first is not None else ())
     ]
     columns = [list(column) for column in zip(*stretches, strict=True)] or [[], [], [], []]
-    return {**chosen, **dict(zip(("zones", "starts", "ends", "offsets"), columns, strict=True))}
+    zones = dict(zip(("zones", "starts", "ends", "offsets"), columns, strict=True))
+    return {**chosen, **zones, **ANY_TIME._asdict()}
 
 
 def _offset_periods(zone: str, first: Instant, last: Instant) -> list[tuple[int, int, int]]:

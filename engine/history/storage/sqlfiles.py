@@ -1,4 +1,4 @@
-"""Loads this package's SQL queries by name, and quotes strings for use in SQL.
+"""Loads this package's SQL queries by name.
 
 Each query has its own file, so it can be tested.
 """
@@ -44,8 +44,3 @@ def migrations() -> list[tuple[int, str]]:
     folder = files("engine.history").joinpath("sql", "migrations")
     entries = [entry for entry in folder.iterdir() if entry.name.endswith(".sql")]
     return sorted((int(entry.name.split("_")[0]), entry.read_text("utf-8")) for entry in entries)
-
-
-def quote_literal(text: str) -> str:
-    """Return text as a SQL string literal."""
-    return "'" + text.replace("'", "''") + "'"

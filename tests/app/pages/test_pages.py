@@ -108,7 +108,7 @@ def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> No
     assert "** runs, " not in texts(node.pages.open("jobs.job", id=JOB))
     app = node.pages.open("jobs.job", id=JOB, job_tab="Statistics", job_week_show="Lateness")
     assert f"**{40 * 24}** runs" in texts(app)
-    assert app.get("echarts_chart")[0].proto.alt.startswith("Lateness by hour of the week")
+    assert app.get("plotly_chart")[1].proto.alt.startswith("Lateness (mean) by hour of the week")
 
 
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:

@@ -20,14 +20,11 @@ TIMELINE = {
 
 def test_points_and_faults_are_plotted_at_their_times() -> None:
     chart = experiment_chart(TIMELINE, "Europe/Berlin")
-    labels = chart["xAxis"]["data"]
-    late, failed, missed, _ = (series["data"] for series in chart["series"])
-    assert len(labels) == len(late) == 11
-    assert (labels[1], late[1], failed[1]) == ("13:00:02", 3.0, 0)
-    assert (labels[6], late[6], failed[6], missed[6]) == ("13:00:12", 900.0, 2, 1)
-    assert late[2] is None, "no run was due"
-    ((begin, end),) = chart["series"][0]["markArea"]["data"]
-    assert (labels[begin["xAxis"]], labels[end["xAxis"]]) == ("13:00:10", "13:00:16")
+    late, failed, missed, _ = chart["data"]
+    assert [time[11:19] for time in late["x"]] == ["13:00:02", "13:00:12"]
+    assert (late["y"], failed["y"], missed["y"]) == ([3.0, 900.0], [0, 2], [0, 1])
+    (fault,) = chart["layout"]["shapes"]
+    assert (fault["x0"][11:19], fault["x1"][11:19]) == ("13:00:10", "13:00:16")
 
 
 def test_chart_has_a_text_description() -> None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import socket
-from datetime import date, timedelta
+from datetime import timedelta
 from typing import Any
 
 import pytest
@@ -62,11 +62,6 @@ def create(pages: Pages, ref: str, **fields: Any) -> str:
     return pages.client.jobs.create({**JOB, "namespace": namespace, "name": name, **fields})["id"]
 
 
-def named(elements: Any, label: str) -> Any:
-    (match,) = (element for element in elements if element.label == label)
-    return match
-
-
 def column(at: AppTest, name: str) -> list[Any]:
     (table,) = at.dataframe
     return list(table.value[name])
@@ -78,9 +73,8 @@ def column(at: AppTest, name: str) -> list[Any]:
 def pick(pages: Pages, selection: dict[str, Any]) -> AppTest:
     """Open the timeline at `WINDOW`, and make a selection in its chart."""
     at = pages.open("overview.timeline", **WINDOW)
-    at.session_state[f"timeline_chart_{'_'.join(WINDOW.values())}_1:00:00"] = {
-        "selection": selection
-    }
+    key = f"timeline_chart_{DAY}T14:00:00Z_{DAY}T15:00:00Z"
+    at.session_state[key] = {"selection": selection}
     return at.run(timeout=30)
 
 
@@ -119,12 +113,11 @@ def test_url_parameters_set_the_window_and_filters(module_pages: Pages) -> None:
 @pytest.mark.parametrize(
     ("since", "until"),
     [
-        ("yesterday", moment("15:00")),
+        ("after lunch", moment("15:00")),
         (moment("15:00"), moment("14:00")),
-        (moment("14:00"), ""),
-        (DAY, moment("15:00")),
+        ("all", ""),
     ],
-    ids=["not a time", "reversed", "no end", "no zone"],
+    ids=["not a time", "reversed", "no start"],
 )
 def test_an_invalid_window_falls_back_to_the_current_time(
     module_pages: Pages, since: str, until: str
@@ -145,8 +138,8 @@ def test_buttons_pan_zoom_and_return_to_the_current_time(module_pages: Pages) ->
     ):
         assert shows_window(press(at, label), since, until)
     assert "following the current time" in texts(press(at, "Now"))
-    assert "timeline_from" not in at.query_params
-    assert "Nothing in this window" in texts(at)
+    assert dict(at.query_params) == {"since": "1h", "ns": "default"}
+    assert "Nothing in this time range" in texts(at)
 
 
 @pytest.mark.parametrize(("kind", "page"), [("run", "execution"), ("job", "job")])
@@ -173,11 +166,9 @@ def open_calendar(pages: Pages, **params: str) -> AppTest:
     return pages.open("overview.calendar", calendar_year=str(YEAR), **params)
 
 
-def test_the_zone_job_and_day_are_read_from_the_url(module_pages: Pages) -> None:
-    at = open_calendar(
-        module_pages, calendar_zone="Asia/Tokyo", calendar_job="default/nightly", calendar_day=DAY
-    )
-    assert "2 runs, 1 failed" in texts(at)  # the third run is on the next day in Tokyo
+def test_the_zone_and_job_are_read_from_the_url(module_pages: Pages) -> None:
+    at = open_calendar(module_pages, calendar_zone="Asia/Tokyo", calendar_job="default/nightly")
+    assert "3 runs · 1 failed · at most 2 a day" in texts(at)  # the third is a day later in Tokyo
 
 
 def test_an_unknown_time_zone_shows_a_warning(module_pages: Pages) -> None:
@@ -186,34 +177,16 @@ def test_an_unknown_time_zone_shows_a_warning(module_pages: Pages) -> None:
     assert not at.exception
 
 
-@pytest.mark.slow
-def test_a_selected_day_links_to_its_timeline_and_runs(module_pages: Pages) -> None:
-    at = open_calendar(module_pages, calendar_day=f"{YEAR - 1}-11-25")
-    assert named(at.date_input, "Day").value is None
-    named(at.date_input, "Day").set_value(date.fromisoformat(DAY)).run(timeout=30)
-    assert "5 runs, 3 failed" in texts(at)
-    press(at, "Timeline of that day")
-    press(open_calendar(module_pages, calendar_day=DAY), "Runs that ended")
-    since, until = moment("00:00"), f"{YEAR}-11-26T00:00:00+00:00"
-    assert module_pages.went == [
-        ("timeline", {"timeline_from": since, "timeline_to": until}),
-        ("executions", {"executions_since": since, "executions_until": until}),
-    ]
-
-
-def test_the_time_range_filter_of_runs_is_set_cleared_and_validated(module_pages: Pages) -> None:
-    at = module_pages.open(
-        "executions.executions", executions_since=moment("14:30"), executions_until=moment("15:00")
-    )
-    assert len(column(at, "job")) == 3
-    at.text_input(key="executions_until").set_value("").run(timeout=30)
-    assert len(column(at, "job")) == 4
-    at.text_input(key="executions_since").set_value("after lunch").run(timeout=30)
-    assert "is not a time" in texts(at)
+def test_clicking_a_day_opens_its_runs(module_pages: Pages) -> None:
+    at = open_calendar(module_pages, calendar_show="Failures", calendar_zone="Asia/Tokyo")
+    at.session_state["day_heatmap"] = {"selection": {"points": [{"customdata": [DAY]}]}}
+    at.run(timeout=30)
+    day = {"since": f"{YEAR}-11-24T15:00:00Z", "until": f"{DAY}T15:00:00Z"}
+    assert module_pages.went == [("executions", {"executions_status": "failed", **day})]
 
 
 def test_a_year_without_runs_shows_a_notice(module_pages: Pages) -> None:
-    assert f"Nothing ran in {YEAR + 1}" in texts(module_pages.open("overview.calendar"))
+    assert "Nothing ran in this time range" in texts(module_pages.open("overview.calendar"))
 
 
 # ---- live ---------------------------------------------------------------------------------------

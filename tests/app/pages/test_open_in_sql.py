@@ -1,0 +1,138 @@
+"""Tests that the query behind "Open in SQL" returns the figure that the page shows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from datetime import timedelta
+from typing import Any
+
+import orjson
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from analytics.charts.units import milliseconds
+from engine.core.clock import SystemClock, to_datetime
+from tests.kit.fixtures.pages import links
+from tests.kit.page_node import PageNode, assert_rendered, texts
+
+pytestmark = pytest.mark.slow
+
+JOB, OTHER = "shop/orders", "ops/backup"
+TAG = "owner:o'neil"
+ZONE = "Asia/Tokyo"
+TODAY = to_datetime(SystemClock().now_us()).date()
+RANGE = {"since": f"{TODAY - timedelta(6)}T00:00:00Z", "until": f"{TODAY - timedelta(2)}T00:00:00Z"}
+RUNS_IN_RANGE = 4 * 24
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    """A node with a price, and two jobs that ran every hour for nine days."""
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        node.client.rates.create({"name": "all", "cpu_hour": 360})
+        midnight = to_datetime(SystemClock().now_us()).replace(hour=0, minute=0, microsecond=0)
+        runs = []
+        for ref, tags in ((JOB, dict([TAG.split(":")])), (OTHER, {})):
+            namespace, name = ref.split("/")
+            job = node.create_job(name, namespace=namespace, tags=tags, timezone=ZONE)
+            for hour in range(1, 9 * 24):
+                start = midnight - timedelta(hours=hour)
+                end = start + timedelta(seconds=1 + hour % 11)
+                times = {"started_at": start.isoformat(), "completed_at": end.isoformat()}
+                status = "success" if hour % 7 else "failed"
+                runs.append({"job_id": job["id"], "status": status, **times})
+        node.client.import_history({"label": "old", "executions": runs})
+        node.wait_for_history()
+        node.door.export()
+        yield node
+
+
+def rows(node: PageNode, link: dict[str, str]) -> list[dict[str, Any]]:
+    """Run the query of a link, as the SQL page does."""
+    parameters = {name[2:]: value for name, value in link.items() if name.startswith("p_")}
+    result = node.client.sql.run({"sql": link["sql"], "parameters": parameters})
+    names = [column["name"] for column in result["columns"]]
+    return [dict(zip(names, row, strict=True)) for row in result["rows"]]
+
+
+def open_page(node: PageNode, name: str, **params: str) -> tuple[AppTest, list[Any]]:
+    """Open a page at `RANGE`, and return it with the results of its queries."""
+    at = node.pages.open(name, **RANGE, **params)
+    assert_rendered(at)
+    return at, [rows(node, link) for link in links(at, "Open in SQL")]
+
+
+def traces(at: AppTest, chart: int) -> list[dict[str, Any]]:
+    return list(orjson.loads(at.get("plotly_chart")[chart].proto.spec)["data"])
+
+
+def tooltips(at: AppTest, chart: int) -> dict[str, str]:
+    """Return the tooltips of the cells with runs in a heatmap."""
+    (cells,) = traces(at, chart)
+    named = zip(cells["customdata"], cells["hovertext"], strict=True)
+    return {name: text for (name,), text in named if "no runs" not in text}
+
+
+def click(at: AppTest, key: str, **point: Any) -> None:
+    at.session_state[key] = {"selection": {"points": [point]}}
+    at.run()
+
+
+def test_statistics(node: PageNode) -> None:
+    at, ((totals,), latest, hours, rates) = open_page(
+        node, "jobs.job", id=JOB, job_tab="Statistics"
+    )
+    assert totals["runs"] == len(latest) == RUNS_IN_RANGE
+    assert f"**{totals['runs']}** runs, **{totals['failed'] / totals['runs']:.1%}**" in texts(at)
+    mean, median = (milliseconds(totals[name]) for name in ("mean_ms", "median_ms"))
+    assert f"mean **{mean}**, median {median}" in texts(at)
+    drawn = {run for trace in traces(at, 0) for (run,) in trace["customdata"]}
+    assert drawn == {run["id"] for run in latest}
+    cells = tooltips(at, 1)
+    assert cells.keys() == {hour["hour"] for hour in hours}
+    for hour in hours:
+        assert f"duration mean {milliseconds(hour['duration_mean_ms'])}" in cells[hour["hour"]]
+    assert traces(at, 2)[0]["y"][::-1] == pytest.approx([rate["failure_rate"] for rate in rates])
+    click(at, "week_heatmap", customdata=[hours[0]["hour"]])
+    assert len(rows(node, node.pages.went[-1][1])) == 1
+
+
+@pytest.mark.parametrize("scope", [{}, {"ns": "shop"}, {"calendar_job": OTHER}])
+def test_heatmap(node: PageNode, scope: dict[str, str]) -> None:
+    at, results = open_page(node, "overview.calendar", calendar_zone=ZONE, **scope)
+    for chart, (result, group) in enumerate(zip(results, ("day", "hour"), strict=True)):
+        drawn = {name: text.split("<br>")[1] for name, text in tooltips(at, chart).items()}
+        assert drawn == {row[group]: f"{row['runs']} runs" for row in result}
+
+
+def test_timeline(node: PageNode) -> None:
+    at, ((row,),) = open_page(node, "overview.timeline", timeline_tag=TAG, timeline_q="Shop/")
+    assert row["runs"] == RUNS_IN_RANGE
+    alt = at.get("vega_lite_chart")[0].proto.alt
+    assert alt.startswith(f"{row['runs']} runs, {row['failed']} failed")
+    assert links(at, "Show runs") == [{"executions_job": node.client.jobs.read(JOB)["id"], **RANGE}]
+
+
+def test_costs(node: PageNode) -> None:
+    at, (days, (job,)) = open_page(node, "costs.costs", ns="shop")
+    (bars,) = traces(at, 0)
+    assert bars["x"] == [day["day"] for day in days]
+    assert bars["y"] == pytest.approx([day["cost"] for day in days], abs=0.01)
+    assert (job["job"], job["runs"]) == (JOB, RUNS_IN_RANGE)
+    assert at.metric[0].value == f"${job['cost']:.2f}"
+    click(at, "cost_days", x=bars["x"][0], curve_number=0)
+    first_day = {"since": RANGE["since"], "until": f"{bars['x'][1]}T00:00:00Z"}
+    assert node.pages.went[-1] == ("executions", first_day)
+
+
+@pytest.mark.parametrize("scope", [{"ns": "shop"}, {"report_job": JOB}, {"report_tag": TAG}])
+def test_report(node: PageNode, scope: dict[str, str]) -> None:
+    at, (totals, *sections) = open_page(node, "reports.reports", **scope)
+    assert totals[0]["runs"] == int(at.metric[0].value) == RUNS_IN_RANGE
+    shown = [table.value.iloc[:, 0].tolist() for table in at.dataframe]
+    assert shown == [[next(iter(row.values())) for row in rows] for rows in sections if rows]
+
+
+def test_audit_log_is_limited_to_the_range(node: PageNode) -> None:
+    assert "No matching records" in texts(node.pages.open("audit.audit", **RANGE))
+    assert node.pages.open("audit.audit", audit_period="7 days").dataframe
