@@ -149,7 +149,10 @@ def plan_upgrade(
     needs = list(_missing_variables(old, new, original, explicit))
     if needs:
         return UpgradePlan(old=old, new=new, needs=needs)
-    before = validate_template_values(old, _values_for(old, {**explicit, **original}))
+    # An optional variable without an original value had its default, whatever is supplied now.
+    required = {variable.name for variable in old.variables if _must_be_given(variable)}
+    given_again = {name: value for name, value in explicit.items() if name in required}
+    before = validate_template_values(old, given_again | original)
     new_values = {
         name: value for name, value in explicit.items() if name not in _removed_variables(old, new)
     }

@@ -357,6 +357,11 @@ async def test_a_published_version_must_be_higher_than_the_last(client: httpx.As
         assert "version" in await refused(await publish(client, text), 409)
 
 
+async def test_a_value_that_had_its_default_can_be_changed(client: httpx.AsyncClient) -> None:
+    result = await data(await upgrade(client, await installed(client), values={"limit": 5}))
+    assert json.loads(result["job"]["webhook"]["body"]) == {"limit": 5}
+
+
 async def test_a_built_in_template_cannot_be_replaced_or_withdrawn(
     client: httpx.AsyncClient,
 ) -> None:
