@@ -14,6 +14,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.upload import uploaded_text
 from app.features.templates.calls import publish_yaml
+from engine.model.templates.template import FEATURED
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -51,7 +52,7 @@ def _templates(console: Console) -> None:
             "Search",
             key="market_q",
             bind="query-params",
-            placeholder="Slack, snapshot, certificate",
+            placeholder="postgres backup, Slack",
             width=240,
         )
         tag = st.text_input("Tag", key="market_tag", bind="query-params", width=120)
@@ -77,10 +78,15 @@ def _templates(console: Console) -> None:
     if search or tag:
         _cards(console, matches, "found")
         return
-    for name, templates in groupby(matches, lambda template: template["category"]):
-        in_category = list(templates)
-        st.markdown(f"#### {CATEGORY_LABELS[name]} :gray[({len(in_category)})]")
-        _cards(console, in_category, name)
+    for name, templates in groupby(matches, _section):
+        in_section = list(templates)
+        title = CATEGORY_LABELS.get(name, "Common cron jobs")
+        st.markdown(f"#### {title} :gray[({len(in_section)})]")
+        _cards(console, in_section, name)
+
+
+def _section(template: types.TemplateCard) -> str:
+    return FEATURED if FEATURED in template["tags"] else template["category"]
 
 
 def _cards(console: Console, templates: list[types.TemplateCard], key: str) -> None:
@@ -109,7 +115,7 @@ def _card(console: Console, template: types.TemplateCard) -> None:
     )
     st.caption(plain(template["description"]))
     st.space("stretch")
-    tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"]]
+    tags = [f":gray-badge[{plain(tag)}]" for tag in template["tags"] if tag != FEATURED]
     if namespace:
         tags.insert(0, f":violet-badge[:material/group: {plain(namespace)}]")
     st.markdown(" ".join([*tags, f":small[:gray[&nbsp;{template['version']}]]"]))

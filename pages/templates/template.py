@@ -25,6 +25,10 @@ if TYPE_CHECKING:
 
 
 PAGE = Page("Template", ":material/extension:", 10, "Marketplace", hidden=True)
+TAG_NOTICES = {
+    "starts-only": "A successful run means only that the service accepted the request.",
+    "untested": "Not tested against the real service. Check the result of the first run.",
+}
 
 
 def render(console: Console) -> None:
@@ -54,6 +58,12 @@ def render(console: Console) -> None:
             key=draft.button_key,
         )
     st.caption(plain(template["description"]))
+    for tag, notice in TAG_NOTICES.items():
+        if tag in template["tags"]:
+            st.caption(f":orange-badge[{tag}] {notice}")
+    if requirements := template.get("requirements"):
+        with card("Requirements", key="requirements"):
+            st.markdown("\n".join(f"- {plain(text)}" for text in requirements))
     left, right = st.columns([1, 1])
     form = Form(draft)
     with left:
@@ -194,7 +204,7 @@ def _versions_and_export(
         with st.container(horizontal=True):
             if template["documentation"]:
                 st.link_button(
-                    "API documentation", template["documentation"], icon=":material/open_in_new:"
+                    "Documentation", template["documentation"], icon=":material/open_in_new:"
                 )
             st.download_button(
                 "Export",

@@ -10,6 +10,7 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.format import plain
+from engine.model.credentials.redaction import is_secret_reference
 
 TEXT_AREA_LENGTH_MIN: Final = 300
 """A text variable whose maximum length is at least this gets a multi-line field."""
@@ -94,12 +95,13 @@ def _field(name: str, variable: Mapping[str, Any], draft: Draft) -> Any:
         return st.text_area(
             label, text, height=100, placeholder=_example(variable), help=about, **binding
         )
+    is_masked = kind == "secret" and not is_secret_reference(variable.get("example"))
     return st.text_input(
         label,
         text,
-        type="password" if kind == "secret" else "default",
-        autocomplete="new-password" if kind == "secret" else "off",
-        placeholder=SECRET_PLACEHOLDER if kind == "secret" else _example(variable),
+        type="password" if is_masked else "default",
+        autocomplete="new-password" if is_masked else "off",
+        placeholder=SECRET_PLACEHOLDER if is_masked else _example(variable),
         help=about,
         **binding,
     )

@@ -97,7 +97,9 @@ def get(
         data = client.templates.read(*split_ref(template), namespace=namespace, version=version)
     head = {key: data.get(key) for key in ("title", "version", "description", "documentation")}
     head["versions"] = ", ".join(entry["version"] for entry in data["versions"])
-    show(data, output, [*fields(head), "", *_variables(data["variables"])])
+    head["tags"] = ", ".join(data["tags"])
+    requirements = [f"requires: {text}" for text in data.get("requirements", [])]
+    show(data, output, [*fields(head), *requirements, "", *_variables(data["variables"])])
 
 
 def _variables(variables: dict[str, types.TemplateVariable]) -> list[str]:

@@ -19,7 +19,13 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN, redacted_url
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec, Webhook
-from engine.model.templates.template import PublishedTemplate, Template, VariableType, version_order
+from engine.model.templates.template import (
+    FEATURED,
+    PublishedTemplate,
+    Template,
+    VariableType,
+    version_order,
+)
 from engine.model.templates.template_document import parse_template
 from engine.model.templates.template_rendering import as_text, render_template
 
@@ -112,7 +118,7 @@ def search(
     """Return the templates that contain every word of `q`, best match first.
 
     A match in the name or title ranks above one in a tag, which ranks above one in the description.
-    Ties are sorted by category and name.
+    Among equal matches, featured templates come first, and then the order is by category and name.
     """
     words = q.casefold().split()
     matches = []
@@ -124,10 +130,9 @@ def search(
             continue
         weights = [_match_score(template, word) for word in words]
         if all(weights):
-            matches.append(
-                (-sum(weights), template.category, template.name, shelf.namespace, shelf)
-            )
-    return [shelf for *_, shelf in sorted(matches, key=lambda row: row[:4])]
+            rank = (-sum(weights), FEATURED not in template.tags, template.ref, shelf.namespace)
+            matches.append((rank, shelf))
+    return [shelf for _, shelf in sorted(matches, key=lambda match: match[0])]
 
 
 def _match_score(template: Template, word: str) -> int:

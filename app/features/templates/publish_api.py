@@ -81,7 +81,9 @@ async def publish_template(
     template = parse_template(loaded[0])
     text = with_quoted_text(text)  # the stored text is parsed again, by the oldest rules
     target_namespace = namespace or "default"
-    if find(by_name(catalogue_of(services)), template.ref) is not None:
+    # A custom template that is older than a built-in one of the same name still gets new versions.
+    existing = find(by_name(catalogue_of(services)), template.ref, target_namespace)
+    if existing is not None and existing.namespace == BUILT_IN:
         reason = f"{template.ref} is the name of a built-in template"
         problem = Problem("name", reason, "choose another name")
         raise Refusal("CONFLICT", reason, [problem])

@@ -78,6 +78,9 @@ class TemplateDocument(ResponseModel):
     icon: NotRequired[Annotated[str, Field(default="extension")]]
     """Name of the template's icon in Material Symbols."""
     tags: NotRequired[Annotated[list[str], Field(default=[])]]
+    """Search terms. The marketplace lists templates with the tag `featured` first."""
+    requirements: NotRequired[Annotated[list[str], Field(default=[])]]
+    """What a job from this template needs, such as programs and permissions."""
     changes: NotRequired[Annotated[str, Field(default="")]]
     """Release notes for this version of the template."""
     documentation: NotRequired[Annotated[str, Field(default="")]]
@@ -85,7 +88,7 @@ class TemplateDocument(ResponseModel):
     variables: NotRequired[Annotated[dict[str, TemplateVariable], Field(default={})]]
     """The template's variables by name, at most 40."""
     job: dict[str, Any]
-    """A job document whose strings can contain {{variable}} placeholders."""
+    """A job or workflow document whose strings can contain {{variable}} placeholders."""
 
 
 class TemplateVersion(ResponseModel):

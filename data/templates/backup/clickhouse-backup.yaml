@@ -6,10 +6,10 @@ description: >-
   Creates a timestamped backup with the clickhouse-backup server, and uploads it to remote storage.
   The run does not wait for the result.
 icon: storage
-tags: [clickhouse, backup, s3, starts-only]
+tags: [clickhouse, backup, s3, starts-only, untested]
 documentation: https://github.com/Altinity/clickhouse-backup#api
 variables:
-  backup_url: {type: url, title: clickhouse-backup, description: The REST API of clickhouse-backup server., required: true, example: "http://clickhouse.example.org:7171"}
+  backup_url: {type: url, title: clickhouse-backup, description: The URL of the clickhouse-backup server., required: true, example: "http://clickhouse.example.org:7171"}
   username: {title: User, required: true, example: backup}
   password: {type: secret, title: Password, required: true}
   tables: {title: Tables, description: "A pattern such as sales.*", default: "*.*", pattern: "[A-Za-z0-9_.*?,]+"}

@@ -3,10 +3,9 @@ name: digitalocean-droplet-snapshot
 version: "1.0.0"
 title: DigitalOcean droplet snapshot
 description: >-
-  Requests a snapshot of a droplet. The response identifies the DigitalOcean action. The run does
-  not wait for the result.
+  Starts a snapshot of a DigitalOcean droplet. The run does not wait for the result.
 icon: cloud_done
-tags: [digitalocean, vm, snapshot, starts-only]
+tags: [digitalocean, vm, snapshot, starts-only, untested]
 documentation: https://docs.digitalocean.com/reference/api/reference/droplet-actions/
 variables:
   droplet: {type: integer, title: Droplet, description: The numeric ID of the droplet., required: true, example: 3164444, min: 1}

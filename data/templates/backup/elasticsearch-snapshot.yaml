@@ -3,18 +3,18 @@ name: elasticsearch-snapshot
 version: "1.1.0"
 title: Elasticsearch snapshot
 description: >-
-  Takes a snapshot, named after the date, into a registered repository. Elasticsearch responds
-  immediately and continues in the background. The run does not wait for the result.
+  Starts a snapshot in a registered repository, and names it after the date. The run does not wait
+  for the result.
 changes: >-
-  The indices can be named, unavailable ones are skipped, failed attempts wait longer, and the
-  metadata says who asked.
+  You can choose the indices, and unavailable ones are skipped. Retries wait longer, and the
+  snapshot's metadata records that Chronos took it.
 icon: database
-tags: [elasticsearch, snapshot, starts-only]
+tags: [elasticsearch, snapshot, starts-only, untested]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/create-snapshot-api.html
 variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}
   api_key: {type: secret, title: API key, description: "The encoded form of an API key that may create snapshots.", required: true}
-  repository: {title: Repository, description: A snapshot repository that is registered already., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
+  repository: {title: Repository, description: The name of a registered snapshot repository., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
   prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
   indices: {title: Indices, description: "Comma-separated names or patterns.", default: "*"}
   schedule: {type: cron, title: Schedule, default: "15 1 * * *"}
@@ -49,7 +49,7 @@ documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/c
 variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}
   api_key: {type: secret, title: API key, description: "The encoded form of an API key that may create snapshots.", required: true}
-  repository: {title: Repository, description: A snapshot repository that is registered already., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
+  repository: {title: Repository, description: The name of a registered snapshot repository., default: backups, pattern: "[a-z0-9][a-z0-9_.-]*"}
   prefix: {title: Name prefix, default: nightly, pattern: "[a-z0-9][a-z0-9-]*"}
   schedule: {type: cron, title: Schedule, default: "15 1 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

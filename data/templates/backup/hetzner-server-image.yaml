@@ -3,14 +3,15 @@ name: hetzner-server-image
 version: "1.0.0"
 title: Hetzner Cloud server image
 description: >-
-  Creates a labelled image of a running server. The run does not wait for the result.
+  Starts creating a snapshot image of a Hetzner Cloud server, with a label that you choose. The run
+  does not wait for the result.
 icon: dns
-tags: [hetzner, vm, snapshot, starts-only]
+tags: [hetzner, vm, snapshot, starts-only, untested]
 documentation: https://docs.hetzner.cloud/reference/cloud#server-actions-create-image-from-a-server
 variables:
   server: {type: integer, title: Server, description: The numeric ID of the server., required: true, example: 42, min: 1}
-  image_description: {title: Description of the image, default: weekly image by Chronos}
-  label: {title: Value of the label made-by, default: chronos, pattern: "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"}
+  image_description: {title: Image description, default: weekly image by Chronos}
+  label: {title: Value of the made-by label, default: chronos, pattern: "[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?"}
   token: {type: secret, title: API token, required: true}
   schedule: {type: cron, title: Schedule, default: "30 3 * * 0"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

@@ -3,10 +3,10 @@ name: opensearch-snapshot
 version: "1.0.0"
 title: OpenSearch snapshot
 description: >-
-  Takes a snapshot, named after the date, into a registered repository. The run does not wait for
-  the result.
+  Starts a snapshot in a registered repository, and names it after the date. The run does not wait
+  for the result.
 icon: database
-tags: [opensearch, snapshot, starts-only]
+tags: [opensearch, snapshot, starts-only, untested]
 documentation: https://docs.opensearch.org/latest/api-reference/snapshots/create-snapshot/
 variables:
   opensearch_url: {type: url, title: OpenSearch, required: true, example: "https://search.example.org:9200"}

@@ -11,7 +11,7 @@ changes: >-
   The run fails if the token is wrong or the response is empty. The hook must set
   include-command-output-in-response, and its command must print something.
 icon: cloud_upload
-tags: [s3, minio, rclone, runner]
+tags: [s3, minio, rclone, runner, untested]
 documentation: https://github.com/adnanh/webhook/blob/master/docs/Hook-Definition.md
 variables:
   runner_url: {type: url, title: Webhook runner, required: true, example: "http://backup.example.org:9000"}

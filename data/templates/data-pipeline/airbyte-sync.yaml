@@ -3,13 +3,12 @@ name: airbyte-sync
 version: "1.1.0"
 title: Airbyte sync
 description: >-
-  Starts a sync of a connection on a self-hosted server. If a sync is already running, Airbyte
-  rejects the request and the run reports that. Airbyte Cloud has its own cron schedules. The run
-  does not wait for the result.
+  Starts the sync of a connection on a self-hosted Airbyte server, and fails if a sync is already
+  running. The run does not wait for the result.
 changes: >-
   Now targets self-hosted servers, because Airbyte's access tokens expire after 15 minutes.
 icon: sync_alt
-tags: [airbyte, elt, sync, starts-only]
+tags: [airbyte, elt, sync, starts-only, untested]
 documentation: https://docs.airbyte.com/platform/using-airbyte/configuring-api-access
 variables:
   airbyte_url: {type: url, title: Airbyte API, required: true, example: "https://airbyte.example.org/api/public/v1"}

@@ -5,7 +5,7 @@ title: Airflow 3 DAG run
 description: >-
   Starts a DAG run through the public API of Airflow 3. The run does not wait for the result.
 icon: schema
-tags: [airflow, dag, starts-only]
+tags: [airflow, dag, starts-only, untested]
 documentation: https://airflow.apache.org/docs/apache-airflow/stable/security/api.html
 variables:
   airflow_url: {type: url, title: Airflow, required: true, example: "https://airflow.example.org"}

@@ -5,9 +5,9 @@ title: Airflow 2 DAG run
 description: >-
   Starts a DAG run through the stable REST API of Airflow 2. The run does not wait for the result.
 changes: >-
-  Airflow 3 has a template of its own.
+  The title names Airflow 2, because Airflow 3 now has a separate template.
 icon: schema
-tags: [airflow, dag, starts-only]
+tags: [airflow, dag, starts-only, untested]
 documentation: https://airflow.apache.org/docs/apache-airflow/2.10.5/stable-rest-api-ref.html#operation/post_dag_run
 variables:
   airflow_url: {type: url, title: Airflow, required: true, example: "https://airflow.example.org"}

@@ -7,7 +7,7 @@ description: >-
 changes: >-
   The run fails if ClickHouse reports an error after it has sent status 200.
 icon: table_rows
-tags: [clickhouse, sql, rollup]
+tags: [clickhouse, sql, rollup, untested]
 documentation: https://clickhouse.com/docs/interfaces/http
 variables:
   clickhouse_url: {type: url, title: ClickHouse, required: true, example: "https://clickhouse.example.org:8443"}

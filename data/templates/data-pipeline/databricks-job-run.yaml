@@ -3,11 +3,12 @@ name: databricks-job-run
 version: "1.1.0"
 title: Databricks job run
 description: >-
-  Runs a job of a workspace now, with one job parameter. The run does not wait for the result.
+  Starts a Databricks job, and passes it the parameter environment. The run does not wait for the
+  result.
 changes: >-
   A run is not started twice if the response to the first request was lost.
 icon: hub
-tags: [databricks, spark, starts-only]
+tags: [databricks, spark, starts-only, untested]
 documentation: https://docs.databricks.com/api/workspace/jobs/runnow
 variables:
   workspace_url: {type: url, title: Workspace, required: true, example: "https://dbc-a1b2345c-d6e7.cloud.databricks.com"}

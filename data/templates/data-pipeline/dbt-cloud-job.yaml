@@ -5,7 +5,7 @@ title: dbt Cloud job run
 description: >-
   Triggers a run of a dbt Cloud job. The run does not wait for the result.
 icon: account_tree
-tags: [dbt, transform, starts-only]
+tags: [dbt, transform, starts-only, untested]
 documentation: https://docs.getdbt.com/dbt-cloud/api-v2#/operations/Trigger%20Job%20Run
 variables:
   dbt_url: {type: url, title: Access URL, description: "The URL for your region or account, such as https://emea.dbt.com", default: "https://cloud.getdbt.com"}

@@ -3,10 +3,10 @@ name: fivetran-sync
 version: "1.0.0"
 title: Fivetran sync
 description: >-
-  Starts a sync of a connection that is set to manual scheduling. The run does not wait for the
-  result.
+  Starts the sync of a Fivetran connection whose schedule is set to manual. The run does not wait
+  for the result.
 icon: cable
-tags: [fivetran, elt, sync, starts-only]
+tags: [fivetran, elt, sync, starts-only, untested]
 documentation: https://fivetran.com/docs/rest-api/api-reference/connections/sync-connection
 variables:
   connection: {title: Connection, required: true, example: speak_inexpensive, pattern: "[a-z0-9_]+"}

@@ -3,12 +3,12 @@ name: postgrest-function
 version: "1.1.0"
 title: Postgres function through PostgREST
 description: >-
-  Calls a function of the database, such as one that refreshes a materialized view, with one
-  argument named batch.
+  Calls a PostgreSQL function through PostgREST or Supabase, with one argument named batch. The run
+  fails if the function raises an error.
 changes: >-
-  Supabase's API key is sent, too.
+  Adds the API key that Supabase requires.
 icon: function
-tags: [postgres, postgrest, supabase, sql]
+tags: [postgres, postgrest, supabase, sql, untested]
 documentation: https://docs.postgrest.org/en/stable/references/api/functions.html
 variables:
   postgrest_url: {type: url, title: PostgREST, description: "For Supabase: https://<project>.supabase.co/rest/v1", required: true, example: "https://db-api.example.org"}
@@ -16,7 +16,7 @@ variables:
   api_key: {type: secret, title: Supabase API key, description: Leave empty for self-hosted PostgREST.}
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
-  batch: {type: integer, title: Argument batch, default: 1000, min: 1, max: 1000000}
+  batch: {type: integer, title: Value of the batch argument, default: 1000, min: 1, max: 1000000}
   patience: {type: duration, title: Timeout, default: 5m, min: 1s, max: 6h}
   schedule: {type: cron, title: Schedule, default: "*/15 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
@@ -50,7 +50,7 @@ variables:
   token: {type: secret, title: JWT, description: Its role must be allowed to execute the function., required: true}
   db_schema: {title: Schema, default: public, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   function: {title: Function, required: true, example: refresh_sales, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
-  batch: {type: integer, title: Argument batch, default: 1000, min: 1, max: 1000000}
+  batch: {type: integer, title: Value of the batch argument, default: 1000, min: 1, max: 1000000}
   patience: {type: duration, title: Timeout, default: 5m, min: 1s, max: 6h}
   schedule: {type: cron, title: Schedule, default: "*/15 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

@@ -3,9 +3,9 @@ name: bitbucket-pipeline
 version: "1.0.0"
 title: Bitbucket pipeline
 description: >-
-  Runs the pipeline of a branch. The run does not wait for the result.
+  Starts the Bitbucket pipeline for a branch. The run does not wait for the result.
 icon: integration_instructions
-tags: [bitbucket, ci, atlassian, starts-only]
+tags: [bitbucket, ci, atlassian, starts-only, untested]
 documentation: https://developer.atlassian.com/cloud/bitbucket/rest/api-group-pipelines/
 variables:
   repository: {title: Repository, description: workspace/repository, required: true, example: acme/website, pattern: "[a-z0-9_-]+/[a-z0-9_.-]+"}

@@ -3,11 +3,11 @@ name: circleci-pipeline
 version: "2.0.0"
 title: CircleCI pipeline
 description: >-
-  Triggers a pipeline of a project on a branch. The run does not wait for the result.
+  Starts a CircleCI pipeline for a branch. The run does not wait for the result.
 changes: >-
   Supports GitHub App projects, which are triggered by their pipeline definition.
 icon: donut_large
-tags: [circleci, ci, starts-only]
+tags: [circleci, ci, starts-only, untested]
 documentation: https://circleci.com/docs/api/v2/index.html#operation/triggerPipelineRun
 variables:
   project: {title: Project slug, description: "From the project's settings; circleci/<organization>/<project> with the GitHub App.", required: true, example: gh/acme/website, pattern: "[a-z]+/[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+"}

@@ -3,15 +3,15 @@ name: github-repository-dispatch
 version: "1.0.0"
 title: GitHub repository event
 description: >-
-  Sends a repository_dispatch event to every workflow that listens to its type. The run does not
-  wait for the result.
+  Sends a repository_dispatch event, which starts the GitHub Actions workflows that subscribe to its
+  type. The run does not wait for the result.
 icon: hub
-tags: [github, ci, actions, starts-only]
+tags: [github, ci, actions, starts-only, untested]
 documentation: https://docs.github.com/en/rest/repos/repos#create-a-repository-dispatch-event
 variables:
   api_url: {type: url, title: API, default: "https://api.github.com"}
   repository: {title: Repository, required: true, example: acme/website, pattern: "[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+"}
-  event_type: {title: Type of the event, default: chronos, max: 100}
+  event_type: {title: Event type, default: chronos, max: 100}
   source: {title: Value of source in client_payload, default: chronos}
   token: {type: secret, title: Token, description: "Fine-grained, with Contents: write.", required: true}
   schedule: {type: cron, title: Schedule, default: "0 6 * * 1"}

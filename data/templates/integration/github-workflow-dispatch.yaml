@@ -3,10 +3,10 @@ name: github-workflow-dispatch
 version: "1.0.0"
 title: GitHub Actions workflow
 description: >-
-  Starts a workflow that has the trigger workflow_dispatch, on time and with retries, which GitHub's
-  own schedule does not promise. The run does not wait for the result.
+  Starts a GitHub Actions workflow that has a workflow_dispatch trigger. Use it if GitHub's own
+  schedule is too often late. The run does not wait for the result.
 icon: rocket_launch
-tags: [github, ci, actions, starts-only]
+tags: [github, ci, actions, starts-only, untested]
 documentation: https://docs.github.com/en/rest/actions/workflows#create-a-workflow-dispatch-event
 variables:
   api_url: {type: url, title: API, description: "For GitHub Enterprise Server: https://<host>/api/v3", default: "https://api.github.com"}

@@ -5,9 +5,9 @@ title: GitLab pipeline
 description: >-
   Starts a pipeline with a trigger token. The run does not wait for the result.
 changes: >-
-  No variable is sent, since new projects refuse them.
+  No longer sends a pipeline variable, because new GitLab projects reject them.
 icon: play_circle
-tags: [gitlab, ci, starts-only]
+tags: [gitlab, ci, starts-only, untested]
 documentation: https://docs.gitlab.com/ci/triggers/
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}

@@ -3,9 +3,10 @@ name: home-assistant-service
 version: "1.0.0"
 title: Home Assistant action
 description: >-
-  Calls an action of Home Assistant for one entity.
+  Calls a Home Assistant action, such as turning off a switch. The run does not check that the
+  entity exists or has changed.
 icon: home
-tags: [home-assistant, iot]
+tags: [home-assistant, iot, starts-only, untested]
 documentation: https://developers.home-assistant.io/docs/api/rest/
 variables:
   home_url: {type: url, title: Home Assistant, required: true, example: "http://homeassistant.local:8123"}

@@ -3,10 +3,10 @@ name: jenkins-build
 version: "1.0.0"
 title: Jenkins build
 description: >-
-  Queues a build of a job that has a parameter CAUSE. An API token needs no crumb. The run does not
-  wait for the result.
+  Queues a build of a Jenkins job, which must have a parameter named CAUSE. The run does not wait
+  for the result.
 icon: build
-tags: [jenkins, ci, starts-only]
+tags: [jenkins, ci, starts-only, untested]
 documentation: https://www.jenkins.io/doc/book/using/remote-access-api/
 variables:
   jenkins_url: {type: url, title: Jenkins, required: true, example: "https://ci.example.org"}

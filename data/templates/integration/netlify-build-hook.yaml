@@ -3,14 +3,15 @@ name: netlify-build-hook
 version: "1.0.0"
 title: Netlify build hook
 description: >-
-  Rebuilds a site, such as one that shows the day's data. The run does not wait for the result.
+  Starts a new build of a Netlify site, for example to publish the latest data. The run does not
+  wait for the result.
 icon: web
-tags: [netlify, site, build, starts-only]
+tags: [netlify, site, build, starts-only, untested]
 documentation: https://docs.netlify.com/build/configure-builds/build-hooks/
 variables:
   hook: {type: secret, title: Hook, description: The last part of the hook's URL., required: true, example: 5d1b7e5a0c1b2d0008e0e9a1, pattern: "[0-9a-f]{24}"}
   branch: {title: Branch, default: main}
-  heading: {title: Title of the deploy, default: Scheduled by Chronos}
+  heading: {title: Deploy title, default: Scheduled by Chronos}
   schedule: {type: cron, title: Schedule, default: "0 5 * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -7,7 +7,7 @@ description: >-
 changes: >-
   The run fails if no queue received the message.
 icon: outbox
-tags: [rabbitmq, queue, message]
+tags: [rabbitmq, queue, message, untested]
 documentation: https://www.rabbitmq.com/docs/http-api-reference
 variables:
   rabbitmq_url: {type: url, title: Management API, required: true, example: "http://rabbitmq.example.org:15672"}

@@ -7,7 +7,7 @@ description: >-
 changes: >-
   The run fails if ClickHouse reports an error after it has sent status 200.
 icon: tune
-tags: [clickhouse, sql]
+tags: [clickhouse, sql, untested]
 documentation: https://clickhouse.com/docs/sql-reference/statements/optimize
 variables:
   clickhouse_url: {type: url, title: ClickHouse, required: true, example: "https://clickhouse.example.org:8443"}

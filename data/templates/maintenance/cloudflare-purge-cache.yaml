@@ -3,11 +3,11 @@ name: cloudflare-purge-cache
 version: "1.1.0"
 title: Cloudflare cache purge
 description: >-
-  Empties the cache of a zone.
+  Removes all cached files of a Cloudflare zone.
 changes: >-
   The run fails unless the response reports success.
 icon: cached
-tags: [cloudflare, cdn, cache]
+tags: [cloudflare, cdn, cache, untested]
 documentation: https://developers.cloudflare.com/api/resources/cache/methods/purge/
 variables:
   zone: {title: Zone, description: 32 hexadecimal digits., required: true, example: 023e105f4ecef8ad9ca31a8372d0c353, pattern: "[0-9a-f]{32}"}

@@ -3,10 +3,10 @@ name: elasticsearch-forcemerge
 version: "1.0.0"
 title: Elasticsearch force merge
 description: >-
-  Merges the segments of indices that are no longer written to. The merge continues if the
-  connection closes. The run does not wait for the result.
+  Starts merging the segments of Elasticsearch indices. Use it only for indices that no longer
+  receive writes. The run does not wait for the result.
 icon: compress
-tags: [elasticsearch, index, starts-only]
+tags: [elasticsearch, index, starts-only, untested]
 documentation: https://www.elastic.co/guide/en/elasticsearch/reference/current/indices-forcemerge.html
 variables:
   elasticsearch_url: {type: url, title: Elasticsearch, required: true, example: "https://es.example.org:9200"}

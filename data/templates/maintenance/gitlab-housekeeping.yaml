@@ -6,7 +6,7 @@ description: >-
   Starts housekeeping, which packs a repository's refs and objects. With prune, it removes
   unreachable objects. The run does not wait for the result.
 icon: cleaning_services
-tags: [gitlab, git, starts-only]
+tags: [gitlab, git, starts-only, untested]
 documentation: https://docs.gitlab.com/api/projects/#start-the-housekeeping-task-for-a-project
 variables:
   gitlab_url: {type: url, title: GitLab, default: "https://gitlab.com"}

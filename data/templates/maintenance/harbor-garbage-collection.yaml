@@ -3,9 +3,10 @@ name: harbor-garbage-collection
 version: "1.0.0"
 title: Harbor garbage collection
 description: >-
-  Frees the space used by unreferenced image layers. The run does not wait for the result.
+  Starts Harbor's garbage collection, which deletes image layers that are no longer used. The run
+  does not wait for the result.
 icon: delete_sweep
-tags: [harbor, registry, docker, starts-only]
+tags: [harbor, registry, docker, starts-only, untested]
 documentation: https://goharbor.io/docs/main/administration/garbage-collection/
 variables:
   harbor_url: {type: url, title: Harbor, required: true, example: "https://registry.example.org"}

@@ -6,7 +6,7 @@ description: >-
   Sets a deployment's number of replicas. Use two jobs to scale down at night and up in the morning.
   The run does not wait for the result.
 icon: open_in_full
-tags: [kubernetes, scale, cost, starts-only]
+tags: [kubernetes, scale, cost, starts-only, untested]
 documentation: https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/deployment-v1/#patch-partially-update-scale-of-the-specified-deployment
 variables:
   api_server: {type: url, title: API server, description: The Chronos nodes must trust its certificate., required: true, example: "https://k8s.example.org:6443"}

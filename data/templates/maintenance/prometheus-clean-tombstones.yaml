@@ -3,9 +3,9 @@ name: prometheus-clean-tombstones
 version: "1.0.0"
 title: Prometheus tombstone clean-up
 description: >-
-  Frees the space of series that were deleted. Prometheus must run with --web.enable-admin-api.
+  Frees the disk space of deleted time series. Prometheus must run with --web.enable-admin-api.
 icon: mop
-tags: [prometheus, tsdb]
+tags: [prometheus, tsdb, untested]
 documentation: https://prometheus.io/docs/prometheus/latest/querying/api/#clean-tombstones
 variables:
   prometheus_url: {type: url, title: Prometheus, required: true, example: "http://prometheus.example.org:9090"}

@@ -3,9 +3,9 @@ name: rabbitmq-purge-queue
 version: "1.0.0"
 title: RabbitMQ queue purge
 description: >-
-  Drops all messages of a queue that are ready, such as those of a dead-letter queue.
+  Deletes all waiting messages from a RabbitMQ queue, such as a dead-letter queue.
 icon: remove_circle
-tags: [rabbitmq, queue]
+tags: [rabbitmq, queue, untested]
 documentation: https://www.rabbitmq.com/docs/http-api-reference
 variables:
   rabbitmq_url: {type: url, title: Management API, required: true, example: "http://rabbitmq.example.org:15672"}

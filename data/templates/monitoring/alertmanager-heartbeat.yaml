@@ -3,14 +3,14 @@ name: alertmanager-heartbeat
 version: "1.0.0"
 title: Alertmanager heartbeat
 description: >-
-  Keeps an alert firing for a dead man's switch. If it stops arriving, the path from Chronos through
-  Alertmanager to the receiver is broken.
+  Sends an alert that always fires, so that a dead man's switch can detect when Chronos or
+  Alertmanager is down. The run does not wait for the alert to be delivered.
 icon: notifications_active
-tags: [prometheus, alertmanager, dead-man]
+tags: [prometheus, alertmanager, dead-man, starts-only, untested]
 documentation: https://github.com/prometheus/alertmanager/blob/main/api/v2/openapi.yaml
 variables:
   alertmanager_url: {type: url, title: Alertmanager, required: true, example: "http://alertmanager.example.org:9093"}
-  alertname: {title: Name of the alert, default: ChronosWatchdog, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
+  alertname: {title: Alert name, default: ChronosWatchdog, pattern: "[A-Za-z_][A-Za-z0-9_]*"}
   severity: {title: Severity, default: none}
   schedule: {type: cron, title: Schedule, default: "*/1 * * * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

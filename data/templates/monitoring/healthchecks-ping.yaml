@@ -8,7 +8,7 @@ description: >-
 changes: >-
   The run fails if the check does not exist or the ping was rate limited.
 icon: monitor_heart
-tags: [healthchecks, heartbeat, dead-man]
+tags: [healthchecks, heartbeat, dead-man, untested]
 documentation: https://healthchecks.io/docs/http_api/
 variables:
   ping_url: {type: url, title: Ping server, description: The URL of a self-hosted server ends in /ping., default: "https://hc-ping.com"}

@@ -3,12 +3,13 @@ name: opsgenie-heartbeat
 version: "1.0.1"
 title: Opsgenie heartbeat
 description: >-
-  Pings a heartbeat. Opsgenie opens an alert when the pings stop. Opsgenie shuts down on 5 April
-  2027, so move the heartbeat to Jira Service Management, which has its own template.
+  Pings a heartbeat, so that Opsgenie opens an alert when the pings stop. The run does not check
+  that the heartbeat exists. Opsgenie shuts down on 5 April 2027; use the Jira Service Management
+  template after that.
 changes: >-
   The description gives Opsgenie's shutdown date.
 icon: emergency
-tags: [opsgenie, heartbeat, dead-man]
+tags: [opsgenie, heartbeat, dead-man, starts-only, untested]
 documentation: https://docs.opsgenie.com/docs/heartbeat-api
 variables:
   opsgenie_url: {type: url, title: Opsgenie, description: "https://api.eu.opsgenie.com for accounts in the EU.", default: "https://api.opsgenie.com"}

@@ -3,9 +3,10 @@ name: discord-message
 version: "1.0.0"
 title: Discord message
 description: >-
-  Posts a message to the channel of a webhook.
+  Posts a message to a Discord channel through a webhook. The run does not wait for the message to
+  appear.
 icon: forum
-tags: [discord, chat]
+tags: [discord, chat, starts-only, untested]
 documentation: https://discord.com/developers/docs/resources/webhook#execute-webhook
 variables:
   webhook_url: {type: secret, title: Webhook URL, required: true, pattern: "https://\\S+", example: "https://discord.com/api/webhooks/123456789012345678/abcDEF-123"}

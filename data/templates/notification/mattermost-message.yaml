@@ -3,9 +3,10 @@ name: mattermost-message
 version: "1.0.0"
 title: Mattermost message
 description: >-
-  Posts a message through an incoming webhook.
+  Posts a message to a Mattermost channel through an incoming webhook. The run fails if Mattermost
+  rejects the message.
 icon: mark_chat_unread
-tags: [mattermost, chat]
+tags: [mattermost, chat, untested]
 documentation: https://developers.mattermost.com/integrate/webhooks/incoming/
 variables:
   webhook_url: {type: secret, title: Webhook URL, required: true, pattern: "https?://\\S+", example: "https://chat.example.org/hooks/xxxxxxxxxxxxxxxxxxxxxxxxxx"}

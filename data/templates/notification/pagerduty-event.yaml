@@ -3,16 +3,17 @@ name: pagerduty-event
 version: "1.0.0"
 title: PagerDuty event
 description: >-
-  Triggers or resolves an incident through Events API v2, for example as a weekly paging test.
+  Triggers, acknowledges or resolves a PagerDuty incident, for example as a weekly paging test. The
+  run does not wait for the result.
 icon: campaign
-tags: [pagerduty, on-call, incident]
+tags: [pagerduty, on-call, incident, starts-only, untested]
 documentation: https://developer.pagerduty.com/docs/send-alert-event
 variables:
   events_url: {type: url, title: Events API, description: "https://events.eu.pagerduty.com for accounts in the EU.", default: "https://events.pagerduty.com"}
   routing_key: {type: secret, title: Integration key, description: 32 characters., required: true, min: 32, max: 32, example: 0123456789abcdef0123456789abcdef}
   action: {type: enum, title: Action, choices: [trigger, acknowledge, resolve], default: trigger}
   dedup_key: {title: Deduplication key, description: Events with the same key belong to one incident., default: chronos-alarm-test, max: 255}
-  summary: {title: Summary, required: true, example: Weekly test of the alarm chain, max: 1024}
+  summary: {title: Summary, required: true, example: Weekly paging test, max: 1024}
   source: {title: Source, default: chronos}
   severity: {type: enum, title: Severity, choices: [critical, error, warning, info], default: info}
   schedule: {type: cron, title: Schedule, default: "0 8 * * 1"}

@@ -1,11 +1,11 @@
 category: notification
 name: sendgrid-email
 version: "1.0.0"
-title: SendGrid e-mail
+title: SendGrid email
 description: >-
-  Sends a plain e-mail to one address. The run does not wait for the result.
+  Sends a plain-text email through SendGrid. The run does not wait for it to be delivered.
 icon: mail
-tags: [sendgrid, mail, starts-only]
+tags: [sendgrid, mail, starts-only, untested]
 documentation: https://www.twilio.com/docs/sendgrid/api-reference/mail-send/mail-send
 variables:
   sendgrid_key: {type: secret, title: API key, required: true}

@@ -3,16 +3,17 @@ name: slack-message
 version: "1.1.0"
 title: Slack message
 description: >-
-  Posts a message to the channel of an incoming webhook.
+  Posts a message to a Slack channel through an incoming webhook. The run fails if Slack rejects the
+  message.
 changes: >-
   Adds a heading above the message, and allows longer texts.
 icon: chat
-tags: [slack, chat]
+tags: [slack, chat, untested]
 documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks/
 variables:
   webhook_url: {type: secret, title: Webhook URL, description: "Copy it from Slack. Anyone who has it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
   heading: {title: Heading, default: Reminder, max: 150}
-  message: {title: Message, description: Slack's mrkdwn., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 3000}
+  message: {title: Message, description: Text in Slack's mrkdwn format., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 3000}
   schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:
@@ -41,7 +42,7 @@ tags: [slack, chat]
 documentation: https://docs.slack.dev/messaging/sending-messages-using-incoming-webhooks/
 variables:
   webhook_url: {type: secret, title: Webhook URL, description: "Copy it from Slack. Anyone who has it can post.", required: true, pattern: "https://\\S+", example: "https://hooks.slack.com/services/T00000000/B00000000/XXXXXXXXXXXXXXXXXXXXXXXX"}
-  message: {title: Message, description: Slack's mrkdwn., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 1000}
+  message: {title: Message, description: Text in Slack's mrkdwn format., required: true, example: "Stand-up in five minutes: <https://meet.example.org|join>", max: 1000}
   schedule: {type: cron, title: Schedule, default: "0 9 * * 1-5"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

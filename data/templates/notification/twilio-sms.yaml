@@ -3,9 +3,9 @@ name: twilio-sms
 version: "1.0.0"
 title: Twilio text message
 description: >-
-  Sends a text message to one phone number. The run does not wait for the result.
+  Sends an SMS through Twilio. The run does not wait for it to be delivered.
 icon: sms
-tags: [twilio, sms, phone, starts-only]
+tags: [twilio, sms, phone, starts-only, untested]
 documentation: https://www.twilio.com/docs/messaging/api/message-resource
 variables:
   account: {title: Account SID, required: true, example: ACXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXXX, pattern: "AC[0-9a-zA-Z]{32}"}

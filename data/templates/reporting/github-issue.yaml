@@ -3,9 +3,9 @@ name: github-issue
 version: "1.0.0"
 title: Recurring GitHub issue
 description: >-
-  Opens an issue, such as the checklist of the week.
+  Creates a GitHub issue, such as a weekly checklist.
 icon: task
-tags: [github, review]
+tags: [github, review, untested]
 documentation: https://docs.github.com/en/rest/issues/issues#create-an-issue
 variables:
   api_url: {type: url, title: API, default: "https://api.github.com"}

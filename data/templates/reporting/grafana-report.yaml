@@ -3,10 +3,10 @@ name: grafana-report
 version: "1.0.0"
 title: Send a Grafana report
 description: >-
-  Sends a report of Grafana Enterprise or Cloud by e-mail, now. The run does not wait for the
-  result.
+  Starts sending a report by email, in Grafana Enterprise or Grafana Cloud. The run does not wait
+  for the result.
 icon: summarize
-tags: [grafana, report, mail, starts-only]
+tags: [grafana, report, mail, starts-only, untested]
 documentation: https://grafana.com/docs/grafana/latest/developers/http_api/reporting/#send-a-report
 variables:
   grafana_url: {type: url, title: Grafana, required: true, example: "https://grafana.example.org"}

@@ -3,9 +3,9 @@ name: jira-issue
 version: "1.0.0"
 title: Recurring Jira issue
 description: >-
-  Creates an issue, such as the month's access review.
+  Creates a Jira issue, such as a monthly access review.
 icon: assignment
-tags: [jira, atlassian, review]
+tags: [jira, atlassian, review, untested]
 documentation: https://developer.atlassian.com/cloud/jira/platform/rest/v3/api-group-issues/#api-rest-api-3-issue-post
 variables:
   site: {type: url, title: Jira, required: true, example: "https://acme.atlassian.net"}

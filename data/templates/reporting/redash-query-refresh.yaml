@@ -5,7 +5,7 @@ title: Refresh a Redash query
 description: >-
   Reruns a Redash query, so that dashboards show current data. The run does not wait for the result.
 icon: refresh
-tags: [redash, sql, dashboard, starts-only]
+tags: [redash, sql, dashboard, starts-only, untested]
 documentation: https://redash.io/help/user-guide/integrations-and-api/api
 variables:
   redash_url: {type: url, title: Redash, required: true, example: "https://redash.example.org"}

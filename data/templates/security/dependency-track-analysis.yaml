@@ -3,10 +3,10 @@ name: dependency-track-analysis
 version: "1.0.0"
 title: Dependency-Track analysis
 description: >-
-  Compares the components of a project with the vulnerabilities that are known today. The run does
-  not wait for the result.
+  Starts checking the components of a Dependency-Track project for known vulnerabilities. The run
+  does not wait for the result.
 icon: bug_report
-tags: [dependency-track, sbom, vulnerabilities, starts-only]
+tags: [dependency-track, sbom, vulnerabilities, starts-only, untested]
 documentation: https://docs.dependencytrack.org/integrations/rest-api/
 variables:
   server_url: {type: url, title: Dependency-Track API, required: true, example: "https://dtrack-api.example.org"}

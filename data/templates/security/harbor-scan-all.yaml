@@ -5,7 +5,7 @@ title: Scan all images in Harbor
 description: >-
   Starts a scan of all artifacts for known vulnerabilities. The run does not wait for the result.
 icon: policy
-tags: [harbor, registry, vulnerabilities, starts-only]
+tags: [harbor, registry, vulnerabilities, starts-only, untested]
 documentation: https://goharbor.io/docs/main/administration/vulnerability-scanning/scan-all-artifacts/
 variables:
   harbor_url: {type: url, title: Harbor, required: true, example: "https://registry.example.org"}

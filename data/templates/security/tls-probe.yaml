@@ -8,7 +8,7 @@ description: >-
 changes: >-
   The run fails if the probe fails.
 icon: lock_clock
-tags: [tls, certificate, lets-encrypt, blackbox]
+tags: [tls, certificate, lets-encrypt, blackbox, untested]
 documentation: https://github.com/prometheus/blackbox_exporter#checking-the-results
 variables:
   exporter_url: {type: url, title: Blackbox exporter, required: true, example: "http://blackbox.example.org:9115"}

@@ -3,14 +3,15 @@ name: vault-rotate-database-root
 version: "1.0.0"
 title: Rotate a database root password
 description: >-
-  Rotates the password with which Vault manages a database. Only Vault knows the new password.
+  Changes the password that Vault uses to manage a database. Afterwards, only Vault knows the
+  password.
 icon: autorenew
-tags: [vault, database, rotation]
+tags: [vault, database, rotation, untested]
 documentation: https://developer.hashicorp.com/vault/api-docs/secret/databases#rotate-root-credentials
 variables:
   vault_url: {type: url, title: Vault, required: true, example: "https://vault.example.org:8200"}
   vault_token: {type: secret, title: Token, required: true}
-  mount: {title: Mount of the engine, default: database, pattern: "[A-Za-z0-9_/-]+"}
+  mount: {title: Secrets engine path, default: database, pattern: "[A-Za-z0-9_/-]+"}
   connection: {title: Connection, required: true, example: orders-postgres, pattern: "[A-Za-z0-9_-]+"}
   schedule: {type: cron, title: Schedule, default: "0 3 1 * *"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}

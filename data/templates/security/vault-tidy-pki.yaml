@@ -3,16 +3,16 @@ name: vault-tidy-pki
 version: "1.0.0"
 title: Tidy a Vault PKI
 description: >-
-  Removes expired certificates from the store and the revocation list, after a safety period. The
-  run does not wait for the result.
+  Starts removing expired certificates from Vault's certificate store and revocation list. The run
+  does not wait for the result.
 icon: inventory
-tags: [vault, pki, certificate, starts-only]
+tags: [vault, pki, certificate, starts-only, untested]
 documentation: https://developer.hashicorp.com/vault/api-docs/secret/pki#tidy
 variables:
   vault_url: {type: url, title: Vault, required: true, example: "https://vault.example.org:8200"}
   vault_token: {type: secret, title: Token, required: true}
-  mount: {title: Mount of the engine, default: pki, pattern: "[A-Za-z0-9_/-]+"}
-  buffer: {type: duration, title: Keep for, default: 72h, min: 1h}
+  mount: {title: Secrets engine path, default: pki, pattern: "[A-Za-z0-9_/-]+"}
+  buffer: {type: duration, title: Time to keep expired certificates, default: 72h, min: 1h}
   schedule: {type: cron, title: Schedule, default: "0 2 * * 0"}
   timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
 job:

@@ -20,6 +20,8 @@ CATEGORIES: Final = (
     "integration",
     "reporting",
 )
+FEATURED: Final = "featured"
+"""The tag of the templates that the marketplace lists first."""
 _VERSION: Final = re.compile(r"(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})")
 
 
@@ -65,6 +67,7 @@ class Template:
     description: str = ""
     icon: str = "extension"
     tags: tuple[str, ...] = ()
+    requirements: tuple[str, ...] = ()
     changes: str = ""
     documentation: str = ""
     variables: tuple[Variable, ...] = field(default_factory=tuple)

@@ -36,7 +36,7 @@ _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
 _ICON: Final = re.compile(r"[a-z0-9_]{1,40}")
 _KEYS: Final = (
     *("category", "name", "version", "title", "description", "icon", "tags"),
-    *("changes", "documentation", "variables", "job"),
+    *("requirements", "changes", "documentation", "variables", "job"),
 )
 _VARIABLE_KEYS: Final = (
     *("type", "title", "description", "default", "required", "example"),
@@ -81,6 +81,15 @@ class _ProblemCollector:
             self.add(field, f"is longer than {_TEXT_MAX} characters", "shorten it")
         return value.strip()
 
+    def strings(self, document: Mapping[str, Any], key: str, example: str) -> tuple[str, ...]:
+        value = document.get(key)
+        if value is None:
+            return ()
+        if not isinstance(value, list) or not all(isinstance(item, str) for item in value):
+            self.add(key, f"{shown(value)} is not a list of strings", f"{key}: {example}")
+            return ()
+        return tuple(value)
+
 
 def _suggestion(value: object, names: Iterable[str]) -> str:
     candidates = list(names)
@@ -114,7 +123,8 @@ def parse_template(document: object) -> Template:
         title=errors.text(document, "title"),
         description=errors.text(document, "description"),
         icon=errors.text(document, "icon", default="extension"),
-        tags=_tags(document.get("tags"), errors),
+        tags=errors.strings(document, "tags", "[slack, chat]"),
+        requirements=errors.strings(document, "requirements", "[The program pg_dump]"),
         changes=errors.text(document, "changes"),
         documentation=errors.text(document, "documentation"),
         variables=tuple(_variables(document.get("variables"), errors)),
@@ -153,15 +163,6 @@ def _check_metadata(
         wrong("icon", template.icon, "the name of a Material symbol, e.g. database")
     if template.documentation and not template.documentation.startswith("https://"):
         wrong("documentation", template.documentation, "an https:// address")
-
-
-def _tags(value: object, errors: _ProblemCollector) -> tuple[str, ...]:
-    if value is None:
-        return ()
-    if not isinstance(value, list) or not all(isinstance(tag, str) for tag in value):
-        errors.add("tags", f"{shown(value)} is not a list of strings", "tags: [slack, chat]")
-        return ()
-    return tuple(value)
 
 
 def _variables(value: object, errors: _ProblemCollector) -> Iterable[Variable]:
@@ -271,7 +272,7 @@ def _check_declared_value(
 def _check_placeholders(template: Template, errors: _ProblemCollector) -> None:
     names = [variable.name for variable in template.variables]
     used = set()
-    for path, name in placeholders(template.job):
+    for path, name in placeholders(template.job, names):
         used.add(name)
         if template.variable(name) is None and f"variables.{name}" not in _fields_with_problems(
             errors
@@ -282,7 +283,7 @@ def _check_placeholders(template: Template, errors: _ProblemCollector) -> None:
         if name not in used:
             errors.add(f"variables.{name}", "is not used anywhere in job", "use it, or remove it")
     for path, text in _bodies(template.job):
-        is_json = text.lstrip()[:1] in ("{", "[") and PLACEHOLDER.search(text)
+        is_json = text.lstrip()[:1] in ("{", "[") and any(placeholders(text, names))
         if is_json and not PLACEHOLDER.match(text.strip()):
             hint = "write it as an object, so that each value is correctly JSON-encoded"
             errors.add(f"job.{path}", "is JSON with placeholders, written as text", hint)
@@ -337,6 +338,8 @@ def template_document(template: Template) -> Document:
         "description": template.description,
         "icon": template.icon,
         "tags": list(template.tags),
+        # Omitted if empty, so that an export can be published on an earlier release.
+        **({"requirements": list(template.requirements)} if template.requirements else {}),
         "changes": template.changes,
         "documentation": template.documentation,
         "variables": {

@@ -10,13 +10,14 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterator, Mapping
 from typing import Any, Final, TypeAlias
 from urllib.parse import parse_qsl, quote, unquote, urlencode
 
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import COMMAND, Document
 from engine.model.targets import PROTOCOLS
 from engine.model.templates.template import Template, VariableType
+from engine.model.workflows.workflow_document import SCRIPT, as_job
 
 PLACEHOLDER: Final = re.compile(r"\{\{\s*([A-Za-z_][A-Za-z0-9_]*)\s*\}\}")
 FORM: Final = "application/x-www-form-urlencoded"
@@ -26,17 +27,21 @@ _STRING_MAPPING_FIELDS: Final = ("headers", "auth")
 Path: TypeAlias = tuple[str, ...]
 
 
-def placeholders(tree: Any, path: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the field path and variable name of each placeholder in a document."""
+def placeholders(tree: Any, variables: Container[str], path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the field path and variable name of each placeholder in a document.
+
+    `${{ item }}` is an expression of the job, unless `item` is one of the `variables`.
+    """
     if isinstance(tree, str):
-        for name in PLACEHOLDER.findall(tree):
-            yield path, name
+        for match in PLACEHOLDER.finditer(tree):
+            if match[1] in variables or not tree.endswith("$", 0, match.start()):
+                yield path, match[1]
     elif isinstance(tree, Mapping):
         for key, value in tree.items():
-            yield from placeholders(value, f"{path}.{key}" if path else str(key))
+            yield from placeholders(value, variables, f"{path}.{key}" if path else str(key))
     elif isinstance(tree, list):
         for position, value in enumerate(tree):
-            yield from placeholders(value, f"{path}[{position}]")
+            yield from placeholders(value, variables, f"{path}[{position}]")
 
 
 def render_template(template: Template, values: Mapping[str, Any]) -> Document:
@@ -50,31 +55,47 @@ def render_template(template: Template, values: Mapping[str, Any]) -> Document:
         if key == "webhook" and is_object:
             document[key] = _render_webhook(template, value, values)
         elif key == "dispatch" and is_object:
-            document[key] = _render_dispatch(template, value, values)
+            document[key] = {
+                protocol: _render_options(template, protocol, options, values)
+                for protocol, options in value.items()
+            }
+        elif key == "nodes" and is_object:
+            document[key] = {
+                name: _render_step(template, step, values) for name, step in value.items()
+            }
         else:
             document[key] = _substitute(value, values)
     document.setdefault("name", template.name)
     if isinstance(document.get("tags"), Mapping):
         document["tags"] = {key: as_text(value) for key, value in document["tags"].items()}
-    return document
+    return _job_form(document)
 
 
-def _render_dispatch(
-    template: Template, dispatch: Mapping[str, Any], values: Mapping[str, Any]
-) -> Document:
-    """Render a template's `dispatch` section, where string options may be written as JSON."""
-    document = {}
-    for name, value in dispatch.items():
-        if name == "http" and isinstance(value, Mapping):
-            document[name] = _render_webhook(template, value, values)
-            continue
-        document[name] = _substitute(value, values)
-        if name in PROTOCOLS and isinstance(value, Mapping):
-            kinds = {key: field.annotation for key, field in PROTOCOLS[name].model_fields.items()}
-            document[name] = {
-                key: _as_option(option, kinds.get(key)) for key, option in document[name].items()
-            }
-    return document
+def _job_form(document: Document) -> Document:
+    """Convert a workflow document to a job document, and return any other unchanged."""
+    return as_job(document) if "nodes" in document else document
+
+
+def _render_step(template: Template, step: Any, values: Mapping[str, Any]) -> Any:
+    """Render a workflow step, encoding values as for a job with the same target."""
+    rendered = _substitute(step, values)
+    if isinstance(step, Mapping) and "config" in step:
+        protocol = COMMAND if step.get("type") == SCRIPT else str(step.get("type"))
+        rendered["config"] = _render_options(template, protocol, step["config"], values)
+    return rendered
+
+
+def _render_options(
+    template: Template, protocol: str, options: Any, values: Mapping[str, Any]
+) -> Any:
+    """Render the options of a target, where string options may be written as JSON."""
+    if protocol == "http" and isinstance(options, Mapping):
+        return _render_webhook(template, options, values)
+    rendered = _substitute(options, values)
+    if protocol not in PROTOCOLS or not isinstance(options, Mapping):
+        return rendered
+    kinds = {key: field.annotation for key, field in PROTOCOLS[protocol].model_fields.items()}
+    return {key: _as_option(option, kinds.get(key)) for key, option in rendered.items()}
 
 
 def _as_option(value: Any, kind: Any) -> Any:
@@ -85,6 +106,9 @@ def _as_option(value: Any, kind: Any) -> Any:
         )
     if kind == dict[str, str] and isinstance(value, Mapping):
         return {name: as_text(item) for name, item in value.items()}
+    if kind == dict[str, str] and isinstance(value, str):  # such as the labels host=db1,region=eu
+        pairs = (pair.partition("=") for pair in value.split(",") if pair.strip())
+        return {name.strip(): item.strip() for name, _, item in pairs}
     return value
 
 
@@ -109,7 +133,7 @@ def _substitute(tree: Any, values: Mapping[str, Any]) -> Any:
         full_match = PLACEHOLDER.fullmatch(tree.strip())
         if full_match:
             return values[full_match[1]]
-        return PLACEHOLDER.sub(lambda match: as_text(values[match[1]]), tree)
+        return PLACEHOLDER.sub(lambda match: as_text(values.get(match[1], match[0])), tree)
     if isinstance(tree, Mapping):
         return {key: _substitute(value, values) for key, value in tree.items()}
     if isinstance(tree, list):
@@ -136,8 +160,8 @@ def _render_url(template: Template, text: str, values: Mapping[str, Any]) -> str
     """
     written = []
     for position, piece in enumerate(_split_at_placeholders(text)):
-        if position % 2 == 0:
-            written.append(piece)
+        if position % 2 == 0 or piece not in values:
+            written.append(f"{{{{ {piece} }}}}" if position % 2 else piece)
             continue
         value = as_text(values[piece])
         so_far = "".join(written)
@@ -180,7 +204,7 @@ def recover_values(template: Template, document: Mapping[str, Any]) -> dict[str,
     different values for it.
     """
     candidates: dict[str, set[str]] = {}
-    for name, value in _recovered_values(template, template.job, document, ()):
+    for name, value in _recovered_values(template, _job_form(template.job), document, ()):
         candidates.setdefault(name, set()).add(value)
     return {name: values.pop() for name, values in candidates.items() if len(values) == 1}
 

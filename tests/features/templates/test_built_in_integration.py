@@ -1,4 +1,4 @@
-"""Sends every built-in template through the real dispatcher to a strict mock service."""
+"""Sends every built-in HTTP template through the real dispatcher to a strict mock service."""
 
 from __future__ import annotations
 
@@ -25,19 +25,40 @@ from tests.kit.services import SERVICES, Peer, peer
 from tests.kit.sizes import sampled
 
 NUMBERS = count()
-TEMPLATES = {shelf.newest.ref: shelf.newest for shelf in built_in()}
+TEMPLATES = {
+    shelf.newest.ref: shelf.newest for shelf in built_in() if "webhook" in shelf.newest.job
+}
 AWKWARD = 'say "hi" & \\bye/ 100% <ünïcode> {"a": 1}'
 """Text that breaks a request body or query string unless it is escaped."""
 REPLIES = {
+    "backup/prometheus-tsdb-snapshot": ('{"status":"success"}', '{"status":"error"}'),
+    "backup/qdrant-snapshot": ('{"status":"ok"}', '{"status":"accepted"}'),
     "backup/s3-copy-by-webhook-runner": ("copied", "Hook rules were not satisfied.", ""),
     "data-pipeline/clickhouse-insert-select": ("", "Code: 241. DB::Exception: out of memory"),
     "integration/rabbitmq-publish": ('{"routed":true}', '{"routed":false}'),
     "maintenance/clickhouse-optimize": ("", "Code: 159. DB::Exception: timeout"),
     "maintenance/cloudflare-purge-cache": ('{"success":true}', '{"success":false}'),
+    "monitoring/elasticsearch-cluster-health": ('{"timed_out":false}', '{"timed_out":true}'),
+    "monitoring/grafana-annotation": ('{"id":1}', "{}"),
     "monitoring/healthchecks-ping": ("OK", "OK (not found)", "OK (rate limited)"),
+    "monitoring/uptime-kuma-push": ('{"ok":true}', '{"ok":false}'),
+    "notification/ntfy-message": ('{"id":"a"}', "{}"),
+    "notification/telegram-message": ('{"ok":true}', '{"ok":false}'),
+    "reporting/notion-page": ('{"object":"page"}', '{"object":"error"}'),
     "security/tls-probe": ("up 1\nprobe_success 1\n", "up 1\nprobe_success 0\n"),
+    "security/vault-renew-token": (
+        '{"auth":{"lease_duration":60}}',
+        '{"auth":{"lease_duration":0}}',
+    ),
 }
-"""A successful reply, followed by failures that the service also sends with status 200."""
+"""A successful reply, followed by replies with status 200 that must fail the run."""
+STATUS_IS_RESULT = {
+    "data-pipeline/postgrest-function",
+    "monitoring/pushgateway-heartbeat",
+    "notification/mattermost-message",
+    "notification/slack-message",
+}
+"""These services finish the work before they respond, and report failures as an error status."""
 
 
 @pytest.fixture(scope="module")
@@ -96,6 +117,16 @@ def send_attempt(job: Job, worker: Worker, found: list[AttemptResult]) -> Attemp
 
 def test_every_template_has_a_mock_service() -> None:
     assert sorted(TEMPLATES) == sorted(SERVICES)
+
+
+def test_every_template_defines_success_or_says_that_it_only_starts_work() -> None:
+    assert {ref for ref in TEMPLATES if "success_condition" in TEMPLATES[ref].job} == set(REPLIES)
+    for ref in TEMPLATES.keys() - REPLIES.keys() - STATUS_IS_RESULT:
+        template = TEMPLATES[ref]
+        if "starts-only" in template.tags:
+            assert "The run does not" in template.description, ref
+        else:
+            assert "success_codes" in template.job["webhook"], ref
 
 
 @pytest.mark.parametrize("text", ["", AWKWARD], ids=["samples", "awkward"])

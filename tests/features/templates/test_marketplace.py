@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from pathlib import Path
+
 import pytest
 from streamlit.material_icon_names import ALL_MATERIAL_ICONS
 
@@ -17,18 +19,27 @@ from app.features.templates.marketplace import (
 )
 from app.formats.definitions import read_yaml
 from app.formats.document import write_yaml
+from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
-from engine.model.templates.template import CATEGORIES, Template, VariableType, version_order
+from engine.model.templates.template import (
+    CATEGORIES,
+    FEATURED,
+    Template,
+    VariableType,
+    version_order,
+)
 from engine.model.templates.template_document import (
     parse_template,
     sample_values,
     template_document,
     validate_template_values,
 )
+from engine.model.templates.template_rendering import placeholders
 from tests.kit.sizes import sampled
 
 CATALOG = {shelf.newest.ref: shelf for shelf in built_in()}
 ALL_VERSIONS = [template for shelf in built_in() for template in shelf.versions]
+FEATURED_REFS = sorted(ref for ref, shelf in CATALOG.items() if FEATURED in shelf.newest.tags)
 
 
 def test_each_category_has_at_least_four_templates() -> None:
@@ -75,7 +86,7 @@ def test_a_template_survives_export_and_import(template: Template) -> None:
 
 @pytest.mark.parametrize(
     "template",
-    sampled(ALL_VERSIONS, quick=8),
+    sampled([template for template in ALL_VERSIONS if "webhook" in template.job], quick=8),
     ids=lambda template: f"{template.ref}@{template.version}",
 )
 def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template) -> None:
@@ -88,6 +99,34 @@ def test_secrets_appear_only_in_the_webhook_and_are_redacted(template: Template)
     other_fields = {key: value for key, value in document.items() if key != "webhook"}
     assert secret not in repr(other_fields)
     assert secret not in repr(redact_template_secrets(document, template_secrets(template, values)))
+
+
+def test_featured_templates_are_listed_first() -> None:
+    refs = [shelf.newest.ref for shelf in search(built_in())]
+    assert refs[: len(FEATURED_REFS)] == FEATURED_REFS
+    assert len(FEATURED_REFS) >= 20
+
+
+def test_a_template_is_tested_with_its_real_program_or_marked_as_untested() -> None:
+    tests = Path(__file__).with_name("test_programs_integration.py").read_text()
+    tested = {ref for ref in CATALOG if f'"{ref}"' in tests}
+    assert tested == {ref for ref, shelf in CATALOG.items() if "untested" not in shelf.newest.tags}
+
+
+def test_featured_templates_list_requirements_and_keep_values_out_of_scripts() -> None:
+    for ref in FEATURED_REFS:
+        template = CATALOG[ref].newest
+        fields = [path for path, _ in placeholders(template.job, ())]
+        assert template.requirements, ref
+        assert not [path for path in fields if path.endswith((".run", ".input"))], ref
+
+
+@pytest.mark.parametrize("directory", ["", " ", "-delete", "relative", "/tmp\n/etc"])
+def test_a_directory_must_be_one_absolute_path(directory: str) -> None:
+    template = CATALOG["maintenance/delete-old-files"].newest
+    with pytest.raises(InvalidDocument) as caught:
+        validate_template_values(template, {"directory": directory})
+    assert [problem.field for problem in caught.value.problems] == ["values.directory"]
 
 
 def test_a_url_with_a_secret_is_not_stored_in_tags() -> None:
@@ -103,8 +142,12 @@ def test_a_url_with_a_secret_is_not_stored_in_tags() -> None:
         ("slack", "notification/slack-message"),
         ("vault token", "security/vault-renew-token"),
         ("PURGE cdn", "maintenance/cloudflare-purge-cache"),
-        ("let's encrypt", None),
-        ("lets-encrypt", "security/tls-probe"),
+        ("postgres backup", "backup/postgres-backup"),
+        ("mariadb dump", "backup/mysql-backup"),
+        ("let's encrypt", "security/certbot-renew"),
+        ("ssl expiry", "security/certificate-expiry"),
+        ("remove old files", "maintenance/delete-old-files"),
+        ("no such words", None),
     ],
 )
 def test_search_finds_templates_by_common_terms(words: str, ref: str | None) -> None:

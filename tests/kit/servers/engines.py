@@ -4,13 +4,11 @@
 large, so they are not in the development environment.
 """
 
-import fcntl
 import json
 import os
 import subprocess
-import sys
 
-from tests.kit.programs import CACHE, require
+from tests.kit.servers.pypi import environment
 
 PACKAGES = ("chdb==4.6.0", "pyiceberg[sql-sqlite,pyarrow]==0.12.0")
 LOOPBACK_ONLY = {
@@ -24,17 +22,7 @@ LOOPBACK_ONLY = {
 
 def python():
     """Return the interpreter of their environment."""
-    require(True, "chDB and PyIceberg, which are downloaded")
-    folder = CACHE / "engines-chdb-4.6.0-pyiceberg-0.12.0"
-    CACHE.mkdir(parents=True, exist_ok=True)
-    with (CACHE / "engines.lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # tests run in several processes
-        if not (folder / "complete").exists():
-            uv = [sys.executable, "-m", "uv", "--quiet", "--no-config"]
-            subprocess.run([*uv, "venv", "--clear", "--python", sys.executable, folder], check=True)
-            subprocess.run([*uv, "pip", "install", "--python", folder, *PACKAGES], check=True)
-            (folder / "complete").touch()
-    return folder / "bin" / "python"
+    return environment("engines-chdb-4.6.0-pyiceberg-0.12.0", PACKAGES) / "python"
 
 
 def run(program, folder):

@@ -1,0 +1,106 @@
+category: backup
+name: restic-backup
+version: "1.0.0"
+title: restic backup
+description: >-
+  A workflow that backs up a directory to an encrypted restic repository, checks the repository, and
+  then removes old snapshots.
+icon: backup
+tags: [files, snapshot, s3, workflow, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - The program restic (Debian package restic), and a repository that was created with restic init.
+  - Read access to all files. If one cannot be read, the run fails and its snapshot keeps the tag
+    incomplete. Such snapshots never replace good ones, and you remove them yourself.
+  - The repository's password, stored as a secret. Enter it as ${secret:NAME}.
+documentation: https://restic.readthedocs.io/en/stable/040_backup.html
+variables:
+  source: {title: Directory to back up, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  repository: {title: Repository, description: "An absolute path, or a location that starts with sftp:, s3: or rest:.", required: true, example: /mnt/backup/restic, pattern: "(/|[a-z0-9]+:).+"}
+  password: {type: secret, title: Password secret, description: "A reference to the stored secret that has the repository's password.", required: true, example: "${secret:restic}"}
+  access_key: {type: secret, title: S3 access key ID secret, description: "A reference to a stored secret. Needed only for S3.", example: "${secret:s3-key-id}"}
+  secret_key: {type: secret, title: S3 secret access key secret, description: "A reference to a stored secret. Needed only for S3.", example: "${secret:s3-key}"}
+  keep_daily: {type: integer, title: Daily snapshots to keep, default: 7, min: 1}
+  keep_weekly: {type: integer, title: Weekly snapshots to keep, default: 4, min: 0}
+  keep_monthly: {type: integer, title: Monthly snapshots to keep, default: 6, min: 0}
+  check_percent: {type: integer, title: Percentage of the data to read back as a check, default: 5, min: 1, max: 100}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 12h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 1 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  kind: workflow
+  nodes:
+    backup:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          SOURCE: "{{source}}"
+        run: |
+          #!/bin/bash
+          set -euo pipefail
+          cd "${SOURCE:?}"
+          if [ -z "$(ls -A)" ]; then
+            echo "$SOURCE is empty. Check that its file system is mounted." >&2
+            exit 1
+          fi
+
+          # A snapshot gets the job's tag, and so counts for retention, only once it is complete.
+          attempt=$CHRONOS_EXECUTION_ID-$CHRONOS_ATTEMPT
+          restic backup --tag=incomplete --tag="$attempt" -- "$SOURCE"
+          restic tag --tag="$attempt" --set="${CHRONOS_JOB%.*}"
+    check:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          CHECK_PERCENT: "{{check_percent}}"
+        run: |
+          #!/bin/bash
+          set -euo pipefail
+          restic check --read-data-subset="$CHECK_PERCENT%"
+    prune:
+      type: script
+      timeout: "{{timeout}}"
+      retry_policy: {max_attempts: 1}
+      config:
+        labels: "{{worker_labels}}"
+        user: "{{run_as}}"
+        env:
+          PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+          RESTIC_REPOSITORY: "{{repository}}"
+          RESTIC_PASSWORD: "{{password}}"
+          AWS_ACCESS_KEY_ID: "{{access_key}}"
+          AWS_SECRET_ACCESS_KEY: "{{secret_key}}"
+          KEEP_DAILY: "{{keep_daily}}"
+          KEEP_WEEKLY: "{{keep_weekly}}"
+          KEEP_MONTHLY: "{{keep_monthly}}"
+        run: |
+          #!/bin/bash
+          set -euo pipefail
+          restic forget --prune --tag="${CHRONOS_JOB%.*}" --keep-daily="$KEEP_DAILY" \
+            --keep-weekly="$KEEP_WEEKLY" --keep-monthly="$KEEP_MONTHLY"
+  edges: [backup -> check, check -> prune]

@@ -1,0 +1,68 @@
+category: backup
+name: tar-archive
+version: "1.0.0"
+title: Directory backup with tar
+description: >-
+  Packs a directory into a compressed archive, compares the archive with the files, and then deletes
+  the oldest archives.
+icon: folder_zip
+tags: [files, folder, gzip, featured]
+requirements:
+  - Shell commands must be enabled on the nodes or on a worker, and you need the command:run
+    permission.
+  - GNU tar and gzip.
+  - Read access to all files. The run fails if a file changes while it is being archived or
+    compared.
+  - A backup directory outside the directory that is archived.
+documentation: https://www.gnu.org/software/tar/manual/
+variables:
+  source: {title: Directory to back up, description: "The run fails if it is empty. Use an absolute path.", required: true, example: /srv/app, pattern: "/.*"}
+  directory: {title: Backup directory, description: "It must exist. Files are named after the job and the time. Use an absolute path.", required: true, example: /var/backups/shop, pattern: "/.*"}
+  keep: {type: integer, title: Backups to keep, default: 14, min: 1}
+  worker_labels: {title: Worker labels, description: "Selects the worker that runs the job. If empty, the job runs on whichever node is the leader.", example: host=db1}
+  run_as: {title: Operating system user, description: "If empty, the job runs as the user of the node or worker."}
+  timeout: {type: duration, title: Timeout, default: 6h, min: 1s}
+  schedule: {type: cron, title: Schedule, default: "0 3 * * *"}
+  timezone: {title: Time zone, description: "An IANA name, such as Europe/Berlin.", default: UTC, pattern: "[A-Za-z0-9_+/-]+"}
+job:
+  schedule: "{{schedule}}"
+  timezone: "{{timezone}}"
+  timeout: "{{timeout}}"
+  retry_policy: {max_attempts: 1}
+  dispatch:
+    type: command
+    command:
+      labels: "{{worker_labels}}"
+      user: "{{run_as}}"
+      env:
+        PATH: /usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+        SOURCE: "{{source}}"
+        DIRECTORY: "{{directory}}"
+        KEEP: "{{keep}}"
+      run: |
+        #!/bin/bash
+        set -euo pipefail
+        cd "${SOURCE:?}"
+        if [ -z "$(ls -A)" ]; then
+          echo "$SOURCE is empty. Check that its file system is mounted." >&2
+          exit 1
+        fi
+
+        umask 077
+        cd "${DIRECTORY:?}"
+        partial=$(mktemp "$PWD/.partial-XXXXXXXX")
+        trap 'rm -f "$partial"' EXIT
+
+        (cd "$SOURCE" && tar --create --gzip --file=- .) >"$partial"
+        (cd "$SOURCE" && tar --compare --gzip --file=-) <"$partial"
+
+        # Only a complete backup gets its final name, and only then are older ones deleted.
+        prefix=./${CHRONOS_JOB/\//+}
+        backup=$prefix-$(date -u +%Y%m%dT%H%M%SZ).tar.gz
+        sync "$partial"
+        mv "$partial" "$backup"
+        echo "Created $PWD/${backup#./}"
+        backups=("$prefix"-????????T??????Z.tar.gz)
+        for ((i = 0; i < ${#backups[@]} - KEEP; i++)); do
+          [ "${backups[i]}" = "$backup" ] || rm -v "${backups[i]}"
+        done
