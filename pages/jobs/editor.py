@@ -173,10 +173,16 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
         _show_errors(draft, FIELDS if view == FORM else ())
     save_and_run = False
     if problem := draft.read()[1]:
+        toolbar.markdown(":red-badge[:material/error: Invalid YAML]", width="content")
         right.error(f"{plain(problem)}\n\nCorrect this to save, or to use the form.")
     else:
         document, _ = document_to_save(draft, stored)
         values, _ = form_values(document, stored)
+        if stored is None and (redacted := redacted_fields(document)):
+            notices.warning(
+                f"**Enter the secrets again.** They are not copied: {plain(', '.join(redacted))}.",
+                icon=":material/key:",
+            )
         with right:
             can_run = _previews(console, stored, document, values)
         if protocol_of(values) != HEARTBEAT:
@@ -250,11 +256,6 @@ def _previews(
     values: Mapping[str, Any],
 ) -> bool:
     """Show what the job lacks, its schedule and the effect of saving. Return whether it can run."""
-    if stored is None and (redacted := redacted_fields(document)):
-        st.warning(
-            f"**Enter the secrets again.** They are not copied: {plain(', '.join(redacted))}.",
-            icon=":material/key:",
-        )
     if missing := missing_prerequisite(console, values):
         show_prerequisite(missing)
     timing = {name: values[name] for name in TIMING}

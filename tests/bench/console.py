@@ -28,7 +28,6 @@ JOBS: Final = 10_000
 VISITS: Final = 3
 PARAMETERS: Final = {
     "job": "id={job}",
-    "job_text": "id={job}",
     "editor": "id={job}",
     "execution": "id={old}",
     "again": "id={old}",

@@ -256,6 +256,27 @@ def test_template_asks_for_the_secrets_of_the_job_that_was_shown(node: PageNode)
     assert str(template["job"]).count("{{secret_") == 4
 
 
+@pytest.mark.parametrize(
+    "dispatch",
+    [
+        {"type": "command", "command": {"run": "echo $HOME"}},
+        {"type": "heartbeat", "heartbeat": {"key": PING_KEY.replace("6", "7")}},
+        {"type": "report", "report": {"kind": "weekly"}},
+        {"type": "workflow", "workflow": {"nodes": {"one": STEP}}},
+    ],
+    ids=lambda dispatch: dispatch["type"],
+)
+def test_template_of_any_target_can_be_installed(node: PageNode, dispatch: dict[str, Any]) -> None:
+    name = f"reused-{dispatch['type']}"
+    job = node.create_job(name, dispatch=dispatch)
+    press(node.pages.open_part("jobs.job_template", "template_dialog", job), "Publish template")
+    installed = node.client.templates.install("maintenance", name, {"name": f"{name}-2"})
+    assert (installed["schedule"], installed["dispatch"]["type"]) == (
+        job["schedule"],
+        dispatch["type"],
+    )
+
+
 def test_export_is_applied_unchanged_and_names_its_redacted_secrets(node: PageNode) -> None:
     targets: list[dict[str, Any]] = [
         {"webhook": SECRET_WEBHOOK, "description": "a\n---\nb: #"},

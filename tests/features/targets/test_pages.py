@@ -103,7 +103,7 @@ def test_a_draft_of_options_survives_navigation(module_pages: Pages) -> None:
     field(at, "text_input", "Subject").set_value("orders.new").run(timeout=30)
     at = module_pages.come_back(module_pages.leave(at))
     assert field(at, "text_input", "Subject").value == "orders.new"
-    assert "Unsaved draft" in texts(at)
+    assert "Not saved yet" in texts(at)
 
 
 @pytest.mark.slow
