@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Final
 
 WEEKDAYS: Final = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
@@ -12,11 +13,11 @@ CRON_WEEKDAYS: Final = (WEEKDAYS[-1], *WEEKDAYS[:-1])
 
 
 def counted(count: int, singular: str, plural: str = "") -> str:
-    """Format a count with its noun or phrase. By default, the plural adds an "s".
+    """Format a count with its noun or phrase. By default, the plural is regular.
 
-    >>> counted(1, "run"), counted(2160, "run"), counted(0, "policy", "policies")
+    >>> counted(1, "run"), counted(2160, "run"), counted(0, "policy")
     ('1 run', '2,160 runs', '0 policies')
     """
     if count == 1:
         return f"1 {singular}"
-    return f"{count:,} {plural or singular + 's'}"
+    return f"{count:,} {plural or re.sub('(?<=[^aeiou])y$', 'ie', singular) + 's'}"

@@ -24,7 +24,7 @@ from app.features.advice.analysis_messages import RUNS_FILE, AnalysisRequest, Jo
 from app.node.context import NodeContext
 from app.node.services import Services
 from app.node.worker_process import WorkerProcess
-from engine.core.clock import DAY_US, MINUTE_US
+from engine.core.clock import DAY_US, HOUR_US, MINUTE_US
 from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
 from engine.guard.visibility import Visibility, visibility_of
@@ -108,6 +108,19 @@ class Analyst:
                 return latest.previous
             if latest.job_changes >= job_changes:  # otherwise it began before the latest edit
                 return latest.future.result()
+
+    def finished_analysis(self, services: Services) -> Analysis | None:
+        """Return the latest finished analysis without waiting, for pages that only mention it.
+
+        A new one starts in the background at most once an hour, if background analysis is on.
+        """
+        latest = self._rounds.get(visibility_of(services.access))
+        is_due = latest is None or abs(services.clock.now_us() - latest.at_us) > HOUR_US
+        if is_due and services.config.analytics.enabled:
+            latest = self._round(services)
+        if latest is None:
+            return None
+        return latest.best if latest.future.done() else latest.previous
 
     def analyze_alone(self, services: Services, job: Job) -> JobResult | None:
         """Analyze a job without the evidence of others. Blocks. Returns None if it has no runs."""

@@ -48,9 +48,15 @@ class JobAdvice(NamedTuple):
         return next((row for row in rows if row["part"] == part), None)
 
 
-def rank(services: Services, namespace: str | None, *, all_parts: bool = True) -> Ranking:
-    """Return the recommendations for the caller's jobs that were not dismissed. Blocks."""
-    analysis = services.context.get(Analyst).analysis(services)
+def rank(
+    services: Services, namespace: str | None, *, all_parts: bool = True, wait: bool = True
+) -> Ranking:
+    """Return the recommendations for the caller's jobs that were not dismissed. Blocks.
+
+    Without `wait`, they come from the latest analysis that has already finished.
+    """
+    analyst = services.context.get(Analyst)
+    analysis = analyst.analysis(services) if wait else analyst.finished_analysis(services)
     if analysis is None:
         return Ranking([], 0, truncated=True, failed=[])
     jobs = [

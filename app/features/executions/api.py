@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, Annotated, Any, Final, cast
+from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, cast
 
 import orjson
 from fastapi import Depends, Query
@@ -80,6 +80,18 @@ router = ApiRouter(
 
 OUTPUT_POLL_S: Final = 0.1
 REPLAYS_MAX: Final = 50
+RunSort = Literal[
+    "duration",
+    "-duration",
+    "lateness",
+    "-lateness",
+    "scheduled_time",
+    "-scheduled_time",
+    "job_name",
+    "-job_name",
+    "attempts",
+    "-attempts",
+]
 
 
 @router.get("/executions", responses=errors(400))
@@ -108,11 +120,25 @@ async def list_executions(
     ] = None,
     q: Annotated[
         str | None,
-        Query(description="Only runs with these words in the job name, reason, error or ID."),
+        Query(
+            description=(
+                "Only runs with these words in the job name, reason, error or ID, or in the output "
+                "of a failed run."
+            )
+        ),
     ] = None,
     limit: Limit = 20,
     cursor: Cursor = None,
     offset: Offset = 0,
+    outcome: Annotated[
+        Literal["succeeded", "failed", "missed", "skipped"] | None,
+        Query(description="Only finished runs with this outcome."),
+    ] = None,
+    steps: Annotated[bool, Query(description="Include the inline steps of workflows.")] = True,
+    sort: Annotated[
+        RunSort | None,
+        Query(description="The order of finished runs. A minus sign means descending."),
+    ] = None,
 ) -> Reply[Executions]:
     """List runs, newest first. Open runs come before finished ones."""
     services = services_of(request)
@@ -125,6 +151,9 @@ async def list_executions(
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
         words=(q or "").casefold().split(),
+        outcome=outcome,
+        with_steps=steps,
+        sort=sort,
         limit=limit,
         cursor=cursor,
         offset=offset,

@@ -24,6 +24,7 @@ from engine.core.ids import Instant
 from engine.model.jobs.document import execution_document
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
+from engine.model.workflows.workflow import is_step
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -33,6 +34,7 @@ STOP_WAIT_US: Final = 6 * SECOND_US
 POLL_S: Final = 0.02
 HISTORY_WAIT_S: Final = 5.0
 _OPEN: Final = "open"
+_SORTED: Final = "sorted"
 _order: Final = attrgetter("requested_us", "id")
 
 
@@ -83,21 +85,32 @@ async def page_of_runs(
     cursor: str | None,
     offset: int = 0,
     words: Sequence[str] = (),
+    outcome: str | None = None,
+    with_steps: bool = True,
+    sort: str | None = None,
 ) -> Executions:
-    """Return one page of runs: open runs first, then finished runs from the history."""
+    """Return one page of runs: open runs first, then finished runs from the history.
+
+    With `sort`, the finished runs are in that order, and a cursor holds an offset.
+    """
     view = services.view
+    if sort and cursor:
+        _, offset = decode_cursor(cursor, (str, int))
+        cursor, offset = None, max(0, offset)
     position: tuple[int, str] | None = None
     in_history = cursor is not None and not cursor.startswith(_OPEN)
     if cursor is not None and not in_history:
         since, identity = decode_cursor(cursor[len(_OPEN) :], (int, str))
         position = (since, identity)
-    runs = view.open_executions(job_id)
+    runs = [] if outcome else view.open_executions(job_id)
     if job_id is not None:
         # Callers take a job's first run for its latest, so one that just finished must be listed.
         await catch_up(services)
     # There may be 100,000 open runs, so each filter is applied only if it is given.
     if statuses is not None:
         runs = [run for run in runs if run.status in statuses]
+    if not with_steps:
+        runs = [run for run in runs if not is_step(run.job_id)]
     if since_us is not None:
         runs = [run for run in runs if run.requested_us >= since_us]
     if until_us is not None:
@@ -113,7 +126,17 @@ async def page_of_runs(
         since_us=since_us,
         until_us=until_us,
         words=words,
+        outcome=outcome,
+        with_steps=with_steps,
+        sort=sort,
     )
+
+    def page(executions: list[ExecutionShape], finished: int, following: str | None) -> Executions:
+        total, end = total_open + finished, offset + limit
+        if sort:
+            following = encode_cursor(_SORTED, end) if end < total else None
+        return {"executions": executions, "total": total, "next_cursor": following}
+
     documents_shown: list[ExecutionShape] = []
     if not in_history:
         if position is not None:
@@ -125,11 +148,7 @@ async def page_of_runs(
             _, _, total = await run_in_threadpool(query_history, limit=1)
             has_more = len(ahead) > limit or total > 0
             following = _OPEN + encode_cursor(*_order(last)) if has_more else None
-            return {
-                "executions": documents_shown,
-                "total": total_open + total,
-                "next_cursor": following,
-            }
+            return page(documents_shown, total, following)
     finished, following, total = await run_in_threadpool(
         query_history,
         limit=limit - len(documents_shown),
@@ -141,7 +160,7 @@ async def page_of_runs(
     executions = [document for document in documents_shown if document["id"] not in ended] + cast(
         "list[ExecutionShape]", finished
     )
-    return {"executions": executions, "total": total_open + total, "next_cursor": following}
+    return page(executions, total, following)
 
 
 def _matches(run: Execution, job: Job | None, namespace: str | None, words: Sequence[str]) -> bool:

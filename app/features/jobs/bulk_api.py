@@ -17,10 +17,10 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
-from app.api.merge import merged
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up
+from app.features.jobs.bulk_edits import parse_edit
 from app.features.jobs.bulk_schemas import (
     BulkBatch,
     BulkBatches,
@@ -40,6 +40,7 @@ from engine.history.queries.job_patterns import versions_with_comment
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document, Job
 from engine.model.jobs.job_references import deletion_order
+from engine.model.pause import Pause, ScopeKind
 from engine.model.pause_document import parse_pause
 
 router = ApiRouter(
@@ -52,6 +53,7 @@ NOTE: Final = "bulk "
 KIND: Final = "bulk"
 INVERSE: Final = {"enable": "disable", "disable": "enable"}
 _SET_BY_CHRONOS: Final = ("version", "updated_at", "updated_by", "next_run")
+_UNCHANGED: Final = {"replace": "does not contain the text", "resume": "is not paused"}
 _EXAMPLE: Final = '{"do": "change", "jobs": ["job_..."], "change": {"timezone": "Europe/Berlin"}}'
 
 
@@ -97,7 +99,10 @@ async def list_batches(request: Request) -> Reply[BulkBatches]:
     openapi_extra=json_body(BulkRequest),
 )
 async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Reply[BulkDone]:
-    """Change, run, enable, disable, pause or delete many jobs. `dry_run` only previews it."""
+    """Apply one action to many jobs. `dry_run` only previews it.
+
+    The actions are change, replace, run, enable, disable, pause, resume, delete and undo.
+    """
     services = services_of(request)
     body = await read_object(request)
     for name in body:
@@ -109,7 +114,9 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Repl
         return answer(await _undo(services, batch, actor, key, dry_run=dry_run))
     actor, proposer = actor_of(request), services.gate.proposer
     act = _bulk_action(services, body, actor, key, dry_run=dry_run)
-    refs = _refs(body.get("jobs"))
+    refs, versions = _refs(body.get("jobs")), body.get("versions") or {}
+    if not isinstance(versions, dict):
+        raise invalid("versions", "is not an object", '{"job_...": 3}')
     if not dry_run:
         await proposer.claim(actor, key)
     is_repeat = not dry_run and proposer.is_closed(key)
@@ -124,14 +131,19 @@ async def act_on_many(request: Request, key: Key, dry_run: bool = False) -> Repl
     pause_ids = []
     for ref, job in jobs:
         name, part = f"{job.namespace}/{job.name}", sub_request_id(key, ref)
-        was_left = is_repeat and services.view.result_of_request(part) is None
+        is_new = services.view.result_of_request(part) is None
+        was_left = is_repeat and is_new
+        if is_new and versions.get(job.id, job.version) != job.version:
+            skipped.append({"job_id": job.id, "job": name, "reason": "was edited meanwhile"})
+            continue
         try:
             result = await (preview if was_left else act)(job, part)
         except (Refused, InvalidDocument) as error:
             skipped.append({"job_id": job.id, "job": name, "reason": str(error)})
             continue
         if result is None:
-            skipped.append({"job_id": job.id, "job": name, "reason": "is already in that state"})
+            reason = _UNCHANGED.get(str(do), "is already in that state")
+            skipped.append({"job_id": job.id, "job": name, "reason": reason})
         elif was_left:
             reason = "was skipped when this request was first sent"
             skipped.append({"job_id": job.id, "job": name, "reason": reason})
@@ -167,22 +179,23 @@ def _bulk_action(
             versions = done.value - 1, done.value
             differences = await run_in_threadpool(_version_differences, services, job.id, *versions)
             return ActionResult(done.value, differences)
+        edit = parse_edit(body)
         before = job_document(job)
-        note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or ', '.join(body['change'])}"
-        edit = partial(
+        note = f"{NOTE}{batch_name(key, KIND)}: {body.get('note') or edit.summary}"
+        update = partial(
             write_service.jobs.update,
             job.id,
-            merged(before, body["change"]),
+            edit.apply(before),
             actor=actor,
             request_id=request_id,
             if_version=job.version,
             comment=note[:500],
         )
-        edited = await edit(dry_run=True)
+        edited = await update(dry_run=True)
         if edited.version == job.version:
             return None
         if not dry_run:
-            edited = await edit()
+            edited = await update()
         return ActionResult(edited.version, _field_differences(before, job_document(edited)))
 
     async def switch(job: Job, request_id: str) -> ActionResult | None:
@@ -211,6 +224,17 @@ def _bulk_action(
         )
         return ActionResult(pause_id=created.id)
 
+    async def resume(job: Job, request_id: str) -> ActionResult | None:
+        if write_service.proposer.earlier_result(request_id):
+            return ActionResult()
+        pauses = _own_pauses(services, job)
+        for number, ended in enumerate(pauses):
+            part = sub_request_id(request_id, ended.id) if number else request_id
+            await write_service.writer(PauseWrites).resume(
+                ended.id, actor=actor, request_id=part, dry_run=dry_run
+            )
+        return ActionResult() if pauses else None
+
     async def delete(job: Job, request_id: str) -> ActionResult:
         if not dry_run:
             await write_service.jobs.delete(job.id, actor=actor, request_id=request_id)
@@ -218,19 +242,34 @@ def _bulk_action(
 
     acts: dict[Any, BulkAction] = {
         "change": change,
+        "replace": change,
         "enable": switch,
         "disable": switch,
         "run": run,
         "pause": pause,
+        "resume": resume,
         "delete": delete,
     }
     if not isinstance(do, str) or do not in acts:
         raise invalid("do", f"{str(do)[:60]!r} is not a bulk action", "one of " + ", ".join(acts))
-    if do == "change" and not (isinstance(body.get("change"), dict) and body["change"]):
-        raise invalid("change", "is missing or not an object", _EXAMPLE)
+    if acts[do] is change:
+        parse_edit(body)
     if do == "pause":
         parse_pause({**_pause_options(body), "scope": "all"}, "", actor, services.clock.now_us())
     return acts[do]
+
+
+def _own_pauses(services: Services, job: Job) -> list[Pause]:
+    """Return the active pauses of a job.
+
+    Raises:
+        Refused: one of them also applies to other jobs.
+    """
+    now = services.clock.now_us()
+    pauses = [pause for pause in services.view.pauses_for(job) if pause.holds(now)]
+    if shared := next((pause for pause in pauses if pause.scope.kind is not ScopeKind.JOB), None):
+        raise Refused("CONFLICT", f"is paused together with other jobs; end the pause {shared.id}")
+    return pauses
 
 
 def _pause_options(body: Document) -> Document:
@@ -311,7 +350,7 @@ def _undo_request(
     do: str, changed: list[BulkChanged], pause_ids: list[str], key: str
 ) -> Document | None:
     """Return the request that undoes a bulk action, or None if it cannot be undone."""
-    if do == "change":
+    if do in ("change", "replace"):
         return {"do": "undo", "batch": batch_name(key, KIND)}
     if do in INVERSE:
         return {"do": INVERSE[do], "jobs": [row["job_id"] for row in changed]}

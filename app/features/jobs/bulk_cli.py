@@ -67,10 +67,31 @@ def change(
     _act(context, request, jobs, {"namespace": namespace, "tag": tag, "q": q}, dry_run, output)
 
 
+@app.command()
+def replace(
+    context: typer.Context,
+    find: Annotated[str, typer.Option(help="Text to look for in targets and descriptions.")],
+    replacement: Annotated[str, typer.Option("--with", help="Text to put in its place.")],
+    jobs: Refs = None,
+    namespace: Namespace = None,
+    tag: Tags = None,
+    q: Words = None,
+    note: Note = "",
+    dry_run: DryRun = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Replace text, such as a host name, in many jobs."""
+    request: types.BulkRequest = {"do": "replace", "find": find, "replacement": replacement}
+    request["note"] = note
+    _act(context, request, jobs, {"namespace": namespace, "tag": tag, "q": q}, dry_run, output)
+
+
 @app.command("do")
 def act(
     context: typer.Context,
-    what: Annotated[str, typer.Argument(help="The action: run, enable, disable, pause or delete.")],
+    what: Annotated[
+        str, typer.Argument(help="The action: run, enable, disable, pause, resume or delete.")
+    ],
     jobs: Refs = None,
     namespace: Namespace = None,
     tag: Tags = None,
@@ -80,7 +101,7 @@ def act(
     dry_run: DryRun = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
-    """Run, enable, disable, pause or delete many jobs."""
+    """Run, enable, disable, pause, resume or delete many jobs."""
     request = cast("types.BulkRequest", {"do": what})  # the node validates the action
     if what == "pause":
         request["pause"] = {name: text for name, text in (("for", length), ("note", note)) if text}

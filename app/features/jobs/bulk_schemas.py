@@ -12,7 +12,9 @@ from app.api.envelope import ApiModel, ResponseModel
 class BulkRequest(ApiModel):
     """A bulk action and the jobs to apply it to."""
 
-    do: Literal["change", "run", "enable", "disable", "pause", "delete", "undo"]
+    do: Literal[
+        "change", "replace", "run", "enable", "disable", "pause", "resume", "delete", "undo"
+    ]
     jobs: list[str] = Field(
         default=[], description="The jobs, each by ID or as namespace/name. At most 1,000."
     )
@@ -21,6 +23,18 @@ class BulkRequest(ApiModel):
         description=(
             "A JSON merge patch (RFC 7396) to apply to each job. A null value resets a field."
         ),
+    )
+    find: str | None = Field(
+        None,
+        description=(
+            "The text that `replace` looks for in each job's target and description. Letter case "
+            "matters, and secrets are not searched."
+        ),
+    )
+    replacement: str | None = Field(None, description="The text that replaces `find`.")
+    versions: dict[str, int] | None = Field(
+        None,
+        description="Versions by job ID. A job that now has another version is skipped.",
     )
     pause: dict[str, str] | None = Field(
         None, description="Settings for the `pause` action: `for` or `until`, and `note`."
@@ -32,7 +46,7 @@ class BulkRequest(ApiModel):
 class BulkChanged(ResponseModel):
     """A job that a bulk operation changed, or would change in a dry run.
 
-    `differences` lists the changed fields.
+    `differences` lists the changed fields. `version` is the one that results.
     """
 
     job_id: str

@@ -12,6 +12,7 @@ from app.features.jobs.schemas import EditedJob, EditEffect, Job, ListedJob, Rec
 from app.node.services import Services
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
+from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job as StoredJob
 from engine.state.view import View
 from engine.timing.effect import effect_of
@@ -42,16 +43,18 @@ def edit_effect(
 def add_recent_runs(
     services: Services, jobs: Sequence[StoredJob], listed: Sequence[ListedJob], most: int
 ) -> None:
-    """Add each job's schedule description and latest `most` scheduled runs to its list entry."""
+    """Add each job's schedule description and latest `most` runs to its list entry."""
     runs: dict[str, list[RecentRun]] = defaultdict(list)
-    table = services.queries.runs_of_jobs([job.id for job in jobs], most, with_injected=True)
-    for row in table.to_pylist():
-        runs[row["job_id"]].append(
+    with services.history.cursor() as db:
+        values = {"jobs": [job.id for job in jobs], "most": most}
+        rows = db.execute(sql("latest_runs"), values).fetchall()
+    for job_id, identity, scheduled_us, duration_ms, failed in rows:
+        runs[job_id].append(
             {
-                "execution_id": row["id"],
-                "scheduled_time": rfc3339(row["at_us"]),
-                "duration_ms": row["duration_ms"],
-                "failed": row["failed"],
+                "execution_id": identity,
+                "scheduled_time": rfc3339(scheduled_us),
+                "duration_ms": duration_ms,
+                "failed": failed,
             }
         )
     for job, entry in zip(jobs, listed, strict=True):

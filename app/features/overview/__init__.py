@@ -3,9 +3,10 @@
 from app.feature import Command, Feature, Routes
 
 FEATURE = Feature(
-    requires=("executions",),
+    requires=("advice", "anomalies", "executions"),
     routes=(
         Routes("api:router", under=("/api/v1/overview",)),
+        Routes("notices_api:router", under=("/api/v1/notices",)),
         Routes("timeline_api:router", under=("/api/v1/timeline",)),
         Routes("heatmap_api:router", under=("/api/v1/calendar",)),
         Routes("events_api:router", under=("/api/v1/events",)),

@@ -9,7 +9,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.current_runs import count_open, upcoming_runs
-from app.api.deps import confirm_read, services_of, window_us
+from app.api.deps import confirm_read, instant, services_of, window_us
 from app.api.envelope import errors
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
@@ -41,14 +41,17 @@ async def overview(
     namespace: Annotated[
         str | None, Query(description="Only the jobs and runs of this namespace.")
     ] = None,
+    until: Annotated[
+        str | None, Query(description="The end of the window (RFC 3339). Default: now.")
+    ] = None,
 ) -> Reply[Overview]:
-    """Summarize the cluster's runs in a window that ends now, from 1m to 31d long."""
+    """Summarize the cluster's runs in a window that is from 1m to 366d long."""
     services = services_of(request, namespace)
     view = services.view
-    span = window_us(window)
-    now = services.clock.now_us()
-    past = await run_in_threadpool(services.queries.overview, span, now, bars=timeline)
-    failures = await run_in_threadpool(describe_failures, services, past["attention"], now - span)
+    span = window_us(window, high="366d")
+    end = instant(until, "until") if until else services.clock.now_us()
+    past = await run_in_threadpool(services.queries.overview, span, end, bars=timeline)
+    failures = await run_in_threadpool(describe_failures, services, past["attention"], end - span)
     running, pending = count_open(view)
     total, enabled = await run_in_threadpool(view.count_jobs)
     data = {

@@ -1,7 +1,10 @@
-"""Finds the jobs that are failing now, and the latest failed or missed run of each."""
+"""Finds the jobs that are failing now, and groups them by the error of their latest run."""
 
 from __future__ import annotations
 
+import re
+from collections import defaultdict
+from datetime import datetime
 from heapq import nlargest
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
@@ -18,16 +21,23 @@ if TYPE_CHECKING:
     from app.node.services import Services
 
 FAILING_MAX: Final = 8
-_RUN: Final = """
-SELECT id, if(error = '', reason, error), epoch_us(completed_at), response, method
-FROM executions WHERE raft_index = ? AND raft_pos = ?
+GROUPED_MAX: Final = 200
+_RUNS: Final = """
+SELECT job_id, [raft_index, raft_pos], id, if(error = '', reason, error), epoch_us(completed_at),
+    response, method
+FROM executions
+WHERE raft_index IN ({indexes}) AND status <> 'success' AND list_contains($jobs, job_id)
 """
+_VARYING: Final = re.compile(r"\S*\d\S*")
+"""A word with a digit, such as a time, an ID or a size."""
+_STATUS: Final = re.compile(r"(?:HTTP|exit code|status) \d+|[\w.-]+:\d{2,5}\b(?!:)")
+"""The numbers that do tell causes apart: status codes, and a host with its port."""
 
 Row = dict[str, Any]
 
 
 def describe_failures(services: Services, attention: list[Row], since_us: Instant) -> Row:
-    """Return the overview's `failing`, `failing_total` and `attention`. Blocks.
+    """Return the overview's `failing`, `failing_total`, `causes` and `attention`. Blocks.
 
     Args:
         services: the services as the caller may see them.
@@ -41,7 +51,7 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
         if (last := view.last_run(job.id))
     ]
     rows: list[Row] = []
-    for scheduled_us, job, last in nlargest(FAILING_MAX, failing, key=itemgetter(0)):
+    for scheduled_us, job, last in nlargest(GROUPED_MAX, failing, key=itemgetter(0)):
         # If the latest run was skipped, cancelled or injected, the real failure may be of any age.
         is_latest = last.real is last and last.status in (Status.FAILED, Status.UNKNOWN)
         since_us = min(since_us, scheduled_us if is_latest or not last.failures else 0)
@@ -63,14 +73,41 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
     since_us = max(0, since_us - DAY_US)
     runs = _latest_failures(services.history, jobs, missed, since_us) if jobs else {}
     unknown = {"execution_id": "", "error_line": ""}
+    rows = [row | runs.get(row["job_id"], unknown) for row in rows]
     return {
-        "failing": [row | runs.get(row["job_id"], unknown) for row in rows],
+        "failing": rows[:FAILING_MAX],
+        "causes": group_by_cause(rows),
         "failing_total": len(failing),
         "attention": [
             (unknown if row["status"] == "late" else runs.get(row["job_id"], unknown)) | row
             for row in attention
         ],
     }
+
+
+def group_by_cause(rows: list[Row]) -> list[Row]:
+    """Group failing jobs, which are ordered latest first, by their error."""
+    groups: defaultdict[tuple[str, ...], list[Row]] = defaultdict(list)
+    for row in rows:
+        own_name = re.compile(rf"(?<![\w.-]){re.escape(row['job_name'])}(?![\w.-]*:\d|\w)")
+        reason, line = (own_name.sub("0", row[name]) for name in ("reason", "error_line"))
+        pattern = _VARYING.sub("", f"{reason} {line}")
+        groups[row["health"], pattern, *_STATUS.findall(reason)].append(row)
+    return [
+        {
+            "latest": group[0],
+            "jobs": [f"{row['namespace']}/{row['job_name']}" for row in group],
+            "since": min((row["last_at"] for row in group), key=datetime.fromisoformat),
+            "words": _common_words(group),
+        }
+        for group in sorted(groups.values(), key=len, reverse=True)
+    ]
+
+
+def _common_words(rows: list[Row]) -> list[str]:
+    first, *others = (f"{row['reason']} {row['error_line']}".split() for row in rows)
+    common = set(first).intersection(*others)
+    return [word for word in dict.fromkeys(first) if word in common and not word.endswith("…")]
 
 
 def _latest_failures(
@@ -81,15 +118,17 @@ def _latest_failures(
     Output is large, so only that of these runs is read.
     """
     values = {"jobs": list(jobs), "missed": list(missed), "since": since_us}
-    runs = {}
     with history.cursor() as db:
-        positions = db.execute(sql("latest_failures"), values).fetchall()
-        for job, position in positions:
-            for identity, reason, ended_us, output, method in db.execute(_RUN, position).fetchall():
-                runs[job] = {
-                    "execution_id": identity,
-                    "reason": reason or "",
-                    "last_at": rfc3339(ended_us),
-                    "error_line": error_line(output or "", method),
-                }
-    return runs
+        positions = dict(db.execute(sql("latest_failures"), values).fetchall())
+        indexes = ", ".join({str(index) for index, _ in positions.values()}) or "NULL"
+        rows = db.execute(_RUNS.format(indexes=indexes), {"jobs": list(positions)}).fetchall()
+    return {
+        job: {
+            "execution_id": identity,
+            "reason": reason or "",
+            "last_at": rfc3339(ended_us),
+            "error_line": error_line(output or "", method),
+        }
+        for job, position, identity, reason, ended_us, output, method in rows
+        if position == positions[job]
+    }

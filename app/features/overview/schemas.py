@@ -31,6 +31,39 @@ class FailingJob(ResponseModel):
     """The line of that run's output that most likely explains the error."""
 
 
+class FailureCause(ResponseModel):
+    """Jobs that are failing with the same error, apart from numbers and their own names."""
+
+    latest: FailingJob
+    """The job that failed last."""
+    jobs: list[str]
+    """The jobs as namespace/name, latest first."""
+    since: str
+    """When the earliest of their latest failed runs ended."""
+    words: list[str]
+    """The words that all of their errors contain, for searching runs."""
+
+
+class Notice(ResponseModel):
+    """Something about a job that is open and waits for a user."""
+
+    kind: Literal["incident", "approval", "review", "anomaly", "recommendation"]
+    """An `approval` is a step of a workflow run, and a `review` is a new version of a job."""
+    id: str
+    """The ID of the incident, workflow run, job or anomaly, or the recommendation's `part`."""
+    job_id: str
+    job: str
+    text: str
+    since: str | None
+
+
+class Notices(ResponseModel):
+    """Notices in the order of their kinds above. `total` counts them by kind, without the limit."""
+
+    notices: list[Notice]
+    total: dict[str, int]
+
+
 class Overview(ResponseModel):
     """A summary of the cluster's jobs and runs in a time window."""
 
@@ -56,6 +89,8 @@ class Overview(ResponseModel):
     """Up to 8 jobs that are failing now, regardless of the window, latest first."""
     failing_total: NotRequired[Annotated[int, Field(default=0)]]
     """The number of jobs that are failing now."""
+    causes: NotRequired[Annotated[list[FailureCause], Field(default=[])]]
+    """The 200 jobs that failed last, grouped by their error, the largest group first."""
     up_next: list[dict[str, Any]]
     timeline: list[dict[str, Any]]
     jobs_total: int

@@ -170,3 +170,39 @@ async def test_a_repeated_request_skips_the_jobs_it_first_skipped(
     reason = "was skipped when this request was first sent"
     assert await send() == ([changed], [reason, reason])
     assert (await fields(client, same))["timeout"] == "7s"
+
+
+async def test_find_and_replace_keeps_secrets_and_can_be_undone(client: httpx.AsyncClient) -> None:
+    auth = {"type": "bearer", "token": "old-secret"}
+    webhook = {"url": "http://a.test/old/*", "method": "POST", "body": "old POST", "auth": auth}
+    job = (await create(client, name="old", webhook=webhook))["id"]
+    for find in ("secret", "name", "OLD"):
+        plan = await bulk(client, dry_run=True, do="replace", jobs=[job], find=find, replacement="")
+        assert [row["reason"] for row in plan["skipped"]] == ["does not contain the text"]
+    for find in ("POST", "*", "old"):
+        done = await bulk(client, do="replace", jobs=[job], find=find, replacement="x")
+    changed = await fields(client, job)
+    sent = changed["webhook"]
+    assert (changed["name"], sent["method"], sent["auth"]["token"]) == ("old", "POST", "***")
+    assert (sent["url"], sent["body"]) == ("http://a.test/x/x", "x x")
+    await bulk(client, **done["undo"])
+    assert (await fields(client, job))["webhook"]["body"] == "old x"
+
+    incomplete = await client.post(
+        "/api/v1/bulk", json={"do": "replace", "jobs": [job], "find": "x"}
+    )
+    assert incomplete.status_code == 400
+
+
+async def test_resume_ends_a_jobs_own_pauses_and_names_a_shared_one(
+    client: httpx.AsyncClient,
+) -> None:
+    tags = {"own": {}, "shared": {"team": "web"}, "free": {}}
+    ids = [(await create(client, name=name, tags=tags[name]))["id"] for name in tags]
+    for scope in (f"job:{ids[0]}", f"job:{ids[0]}", "tag:team=web"):
+        pause = (await client.post("/api/v1/pauses", json={"scope": scope})).json()["data"]
+    done = await bulk(client, do="resume", jobs=ids)
+    assert [row["job_id"] for row in done["changed"]] == ids[:1]
+    assert [row["reason"].split()[-1] for row in done["skipped"]] == [pause["id"], "paused"]
+    pauses = (await client.get("/api/v1/pauses?past=true")).json()["data"]["pauses"]
+    assert [bool(pause["until"]) for pause in pauses] == [False, True, True]

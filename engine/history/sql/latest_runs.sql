@@ -1,0 +1,8 @@
+-- The latest $most runs of each of $jobs that count towards its success rate, oldest first.
+SELECT job_id, unnest(list_reverse(max_by(
+    {'id': id, 'at_us': epoch_us(scheduled_time), 'duration_ms': duration_ms, 'failed': NOT is_success},
+    scheduled_time, $most
+)), recursive := true)
+FROM {all_runs}
+WHERE job_id IN (SELECT unnest($jobs::VARCHAR[])) AND evaluated > 0
+GROUP BY job_id
