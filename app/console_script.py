@@ -20,11 +20,11 @@ from app.console.login import (
 from app.console.menu import Menu
 from app.console.namespace_switcher import namespace_switcher, show_chosen_namespace
 from app.console.navigation import ConsolePage, find_pages
-from app.console.session import Console, connect, show_error, sync_browser_url
+from app.console.session import Console, connect, sync_browser_url
 from app.console.together.presence import show_presence
 from app.console.widgets.browser_history import install_back_button_handler
 from app.console.widgets.format import plain
-from app.console.widgets.layout import not_permitted, show_invalid_key, unreachable
+from app.console.widgets.live import showing_errors
 from app.console.widgets.palette import palette
 
 LOGO = Path(__file__).parent / "static" / "logo.svg"
@@ -84,22 +84,11 @@ def user_menu(console: Console, manual: Any) -> None:
 
 def draw(entry: ConsolePage, console: Console) -> None:
     """Render a console page, or the reason why it cannot be shown."""
-    try:
+    with showing_errors():
         if console.may(entry.page.needs):
             entry.render(console)
         else:
             show_missing_permission(entry.page, console)
-    except Unreachable as error:
-        unreachable(error)
-    except ApiError as error:
-        if has_session_expired(error):
-            st.rerun()
-        elif error.is_of_stranger:
-            show_invalid_key(error)
-        elif error.is_forbidden:
-            not_permitted(error.message, error.remedy)
-        else:
-            show_error(error)
 
 
 @st.fragment(run_every="15s", key="foot")
@@ -126,7 +115,7 @@ def sidebar_footer(console: Console) -> None:
     st.markdown(f":green-badge[:material/bolt: {kind}] :gray-badge[leader {leader}]")
     if status.get("held"):
         st.markdown(":orange-badge[:material/back_hand: standby: runs no jobs]")
-    st.caption(f"term {status['term']} · {status['node_id']} · v{status['version']}")
+    st.caption(f"{status['node_id']} · v{status['version']}")
 
 
 main()

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
-from textwrap import shorten
+from operator import itemgetter
 from typing import TYPE_CHECKING, Literal
 
 import pandas as pd
@@ -14,12 +15,29 @@ from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.table import (
+    Action,
+    Cell,
+    Column,
+    Item,
+    Link,
+    PageRequest,
+    Result,
+    Rows,
+    badge,
+    chosen_id,
+    confirm_each,
+    lines,
+    name_items,
+    table,
+    text,
+    when,
+)
 from app.console.widgets import descriptions
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore, explore_runs
 from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.rows import linked_table
+from app.console.widgets.layout import empty_state, header, list_and_details
 from engine.core.english import counted
 from pages.anomalies import feedback, hours
 from pages.anomalies.feedback import CHOSEN
@@ -43,16 +61,15 @@ TYPES: dict[AnomalyType, tuple[str, str]] = {
     "speedup": ("Speedup", "green"),
 }
 """The label and color of each type of anomaly."""
-LISTED_MAX = 100
-LIST_PX, LIST_ROWS = 600, 7
-"""The height at which the list scrolls, and the number of anomalies that fit in it."""
+TABLE = "findings"
+PAGE_SIZE = 15
 LONG_CHART_RUNS = 1_500
 """The runs to chart when an anomaly began long ago, so that the time before it is visible."""
 LEVEL_LEGEND = (
     "Each point is the mean of an hour's runs. The grey band is the expected range of their level"
 )
-Action = Literal["acknowledge", "mute", "resolve", "reopen"]
-ACTIONS: dict[Action, tuple[str, str, str]] = {
+Change = Literal["acknowledge", "mute", "resolve", "reopen"]
+ACTIONS: dict[Change, tuple[str, str, str]] = {
     "acknowledge": (":material/visibility:", "acknowledged", "Mark this anomaly as seen."),
     "mute": (":material/notifications_off:", "muted", "Hide this anomaly until it ends."),
     "resolve": (
@@ -62,6 +79,7 @@ ACTIONS: dict[Action, tuple[str, str, str]] = {
     ),
     "reopen": (":material/undo:", "open", "Mark this anomaly as open again."),
 }
+MAIN_ACTIONS: tuple[Change, ...] = ("acknowledge", "resolve")
 
 
 def render(console: Console) -> None:
@@ -80,28 +98,34 @@ def render(console: Console) -> None:
 def _overview(console: Console) -> None:
     """Show the filters and the list of anomalies, beside the chosen one."""
     only_type, states = _filters()
-    page = console.client.findings.list(
-        namespace=console.namespace or None,
-        state=",".join(states) or None,
-        type=only_type,
-        sort="longest",
-        limit=LISTED_MAX,
-    ).first()
-    # A linked anomaly is still shown after a filter has hidden it.
-    chosen = st.query_params.get(CHOSEN, "")
+    filters = {
+        "namespace": console.namespace or None,
+        "state": ",".join(states) or None,
+        "type": only_type,
+    }
+
+    def fetch(page: PageRequest) -> Rows[types.Finding]:
+        query = filters | page.query | {"sort": "longest"}
+        listed: types.Findings = console.client.request("GET", "/api/v1/findings", query)
+        return Rows(listed["findings"], listed["total"], listed["next_cursor"])
+
+    first = fetch(PageRequest("", None, 1)).rows
+    # A chosen anomaly is still shown after a filter has hidden it.
+    chosen = chosen_id(TABLE, CHOSEN, first[0]["id"] if first else "", filters)
     analysis = _analysis(console)
-    if not page["findings"]:
+    if not first:
         _empty_list(console, analysis)
         if chosen:
             _show_anomaly(console, chosen)
         return
-    if analysis["state"] != "current":
-        st.caption(f":material/hourglass_top: The list may be incomplete. {analysis['summary']}.")
-    chosen = chosen or page["findings"][0]["id"]
-    listed, detail = st.columns([1, 2])
-    with listed:
-        _list(page["findings"], page["total"], chosen)
-    with detail:
+    with st.container():  # always drawn, so that the table below keeps its selection
+        if analysis["state"] != "current":
+            summary = analysis["summary"]
+            st.caption(f":material/hourglass_top: The list may be incomplete. {summary}.")
+    rows, details = list_and_details([2, 3])
+    with rows:
+        _list(console, fetch, filters, chosen)
+    with details:
         _show_anomaly(console, chosen)
 
 
@@ -192,37 +216,43 @@ def _show_all() -> None:
     st.query_params.pop(TYPE, None)
 
 
-def _list(anomalies: list[types.Finding], total: int, chosen: str) -> None:
+def _list(
+    console: Console,
+    fetch: Callable[[PageRequest], Rows[types.Finding]],
+    filters: object,
+    chosen: str,
+) -> None:
     """Show the ranked anomalies. The URL names the chosen one."""
-    labels = {
-        anomaly["id"]: (
-            f":gray[{rank}] &nbsp;{_name(anomaly)}  \n"
-            f":gray[{plain(shorten(anomaly['evidence'], 90))}]"
-        )
-        for rank, anomaly in enumerate(anomalies, 1)
-    }
-    key = f"findings_{hash(''.join(labels))}"
 
-    def choose() -> None:
-        st.query_params.pop(DETECTOR, None)
-        st.query_params[CHOSEN] = st.session_state[key]
+    def summary(anomaly: types.Finding) -> Cell:
+        name = text(anomaly["job_name"], Link("", {CHOSEN: anomaly["id"], DETECTOR: ""}))
+        state = [] if anomaly["state"] == "open" else [badge(feedback.state_label(anomaly), "gray")]
+        kind = badge(*TYPES[anomaly.get("type", "outlier")])
+        return lines([name, kind, *state], anomaly["evidence"])
 
-    st.session_state[key] = chosen if chosen in labels else None
-    count = f"{len(anomalies)} of {total:,}" if total > len(anomalies) else ""
-    with (
-        card("Longest-lasting first", count, key="findings"),
-        st.container(height=LIST_PX if len(anomalies) > LIST_ROWS else "content", border=False),
-    ):
-        st.radio(
-            "Anomaly",
-            list(labels),
-            index=None,
-            format_func=lambda identity: labels[identity],
-            key=key,
-            on_change=choose,
-            label_visibility="collapsed",
-            width="stretch",
-        )
+    actions: list[Action[types.Finding]] = [
+        Action(change.capitalize(), partial(_change_many, console, change))
+        for change in MAIN_ACTIONS
+    ]
+    table(
+        console,
+        fetch,
+        [Column("Longest-lasting first", summary, style="prose")],
+        key=TABLE,
+        noun="anomaly",
+        identify=itemgetter("id", "job_name"),
+        actions=actions if console.may("finding:update") else [],
+        filters=filters,
+        current=chosen,
+        page_size=PAGE_SIZE,
+    )
+
+
+def _change_many(console: Console, change: Change, items: list[Item]) -> Result | None:
+    name_items(items, "anomaly")
+    request = partial(console.client.findings.update_status, action=change)
+    verb, past = change.capitalize(), ACTIONS[change][1]
+    return confirm_each(console, items, request, noun="anomaly", verb=verb, past=past)
 
 
 def _name(anomaly: types.Finding) -> str:
@@ -286,16 +316,34 @@ def _affected_runs(console: Console, finding: types.Finding, affected: types.Ano
         return
     label = counted(total, "failed run" if finding["signal"] == "failures" else "run")
     with st.expander(f"Show the {label}", key=f"runs_{finding['id']}"):
-        table = pd.DataFrame(
-            {
-                "scheduled": [console.time_of(finding, run["scheduled_time"]) for run in runs],
-                "status": [run["status"] for run in runs],
-                "duration": [milliseconds(run["duration_ms"]) for run in runs],
-                "error": [run["error"] for run in runs],
-            }
+        zone = console.zone_of(finding)
+        columns: list[Column[types.AnomalyRun]] = [
+            Column(
+                "Scheduled",
+                lambda run: when(
+                    run["scheduled_time"], zone, Link("execution", {"id": run["execution_id"]})
+                ),
+            ),
+            Column("Status", lambda run: badge(run["status"])),
+            Column(
+                "Duration",
+                lambda run: milliseconds(run["duration_ms"]),
+                order=itemgetter("duration_ms"),
+                style="number",
+            ),
+            Column("Error", itemgetter("error"), style="prose"),
+        ]
+        identify = itemgetter("execution_id", "scheduled_time")
+        table(
+            console,
+            runs,
+            columns,
+            key="affected",
+            noun="run",
+            identify=identify,
+            filters=finding["id"],
+            page_size=10,
         )
-        ids = [run["execution_id"] for run in runs]
-        linked_table(console, table, "execution", ids, key=f"affected_{finding['id']}", alt=label)
         if total > len(runs):
             st.caption(f"The latest {len(runs):,} are shown.")
 
@@ -333,15 +381,23 @@ def _action_buttons(console: Console, finding: types.Finding, note: str) -> None
         if st.button("Undo feedback", icon=":material/undo:", help=effect, key=f"undo_{identity}"):
             _change_state(console, identity, "reopen", note)
         return
-    for action, (icon, state, effect) in ACTIONS.items():
+
+    def button(action: Change, kind: Literal["secondary", "tertiary"] = "secondary") -> None:
+        icon, state, effect = ACTIONS[action]
+        key = f"{action}_{identity}"
         if state != finding["state"] and st.button(
-            action.capitalize(), icon=icon, help=effect, key=f"{action}_{identity}"
+            action.capitalize(), icon=icon, help=effect, key=key, type=kind
         ):
             _change_state(console, identity, action, note)
-    feedback.buttons(console, finding, note)
+
+    for action in MAIN_ACTIONS if finding["state"] == "open" else ("reopen", "resolve"):
+        button(action)
+    with st.popover("Dismiss", icon=":material/block:"):
+        button("mute", "tertiary")
+        feedback.buttons(console, finding, note)
 
 
-def _change_state(console: Console, identity: str, action: Action, note: str) -> None:
+def _change_state(console: Console, identity: str, action: Change, note: str) -> None:
     done = console.carry_out(
         f"{action}_{identity}_{note}",
         lambda key: console.client.findings.update_status(

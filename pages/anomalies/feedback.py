@@ -19,10 +19,10 @@ CHOSEN: Final = "anomalies_finding"
 """The URL parameter that names the anomaly shown beside the list."""
 LABELS: Final = {"false_positive": "not an anomaly", "expected": "expected"}
 REPEATS: Final[dict[Repeats | None, str]] = {
-    None: "Only this time",
-    "daily": "Every day at this time",
-    "weekly": "Every week at this time",
-    "monthly": "Every month at this time",
+    None: "this time only",
+    "daily": "every day at this time",
+    "weekly": "every week at this time",
+    "monthly": "every month at this time",
 }
 
 
@@ -41,19 +41,22 @@ def buttons(console: Console, finding: types.Finding, note: str) -> None:
         icon=":material/thumb_down:",
         help="Stop reporting anomalies of this job and type that are no more extreme.",
         key=f"false_positive_{identity}",
+        type="tertiary",
     ):
         _send(console, identity, {"feedback": "false_positive", "note": note})
     icon = ":material/event_available:"
     is_ongoing = finding.get("type") in ("slowdown", "speedup") and finding["state"] != "resolved"
     if is_ongoing or finding["detector"] == "failing_hour":
         effect = "Accept this as the job's normal behavior."
-        if st.button("Expected", icon=icon, help=effect, key=f"expected_{identity}"):
+        if st.button(
+            "Expected", icon=icon, help=effect, type="tertiary", key=f"expected_{identity}"
+        ):
             _send(console, identity, {"feedback": "expected", "note": note})
         return
-    with st.popover("Expected", icon=icon):
-        for repeats, label in REPEATS.items():
-            if st.button(label, type="tertiary", key=f"expected_{repeats}_{identity}"):
-                _send(console, identity, {"feedback": "expected", "repeats": repeats, "note": note})
+    for repeats, label in REPEATS.items():
+        key = f"expected_{repeats}_{identity}"
+        if st.button(f"Expected {label}", icon=icon, type="tertiary", key=key):
+            _send(console, identity, {"feedback": "expected", "repeats": repeats, "note": note})
 
 
 def _send(console: Console, identity: str, feedback: types.AnomalyFeedback) -> None:

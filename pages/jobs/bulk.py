@@ -1,112 +1,210 @@
-"""Bulk actions on the selected jobs, with a preview beforehand and undo afterwards."""
+"""The actions on selected jobs. Each is confirmed first, and most can be undone."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any, Final, Literal
+from functools import partial
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Any, Final, cast
 
-import pandas as pd
 import streamlit as st
 
 from app.client.api import ApiClient
-from app.client.errors import ApiError, Unreachable
-from app.console.session import Console, show_failure
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.table import Action, Item, Result, name_items, report_result
 from app.console.widgets.format import clock, plain
 from app.console.widgets.pauses import length_and_note
+from app.console.widgets.run_inputs import changed_inputs
 from engine.core.english import counted
-from engine.model.jobs.tags import split_tag
+from pages.jobs.bulk_change import change_fields, preview, replace_fields
+from pages.jobs.export import jobs_yaml
+from pages.jobs.job_columns import SWITCH_OFF, SWITCH_ON
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-_DONE: Final = "bulk_done"
-_LISTED_MAX: Final = 12
-_NOT_FOUND: Final = 404
 
+@dataclass(frozen=True, slots=True, kw_only=True)
+class BulkAction:
+    """An action of the bulk API, whose name there is `do`.
 
-@dataclass(frozen=True, slots=True)
-class Action:
-    """An action that applies to several jobs at once. `do` is its name in the API."""
+    Attributes:
+        needs: the permission that it requires.
+        options: shows its fields, and returns them for the request, or None if they are incomplete.
+    """
 
     label: str
-    icon: str
-    do: Literal["run", "change", "pause", "enable", "disable", "delete"]
+    do: str
     past: str
+    needs: str
     effect: str
-
-    @property
-    def needs(self) -> str:
-        """The permission that the bulk action requires."""
-        return _NEEDS.get(self.do, f"job:{self.do}")
+    applies: Callable[[types.ListedJob], bool] = lambda _: True
+    options: Callable[[], dict[str, Any] | None] = dict
 
 
-_NEEDS: Final = {"run": "job:trigger", "change": "job:update", "pause": "pause:create"}
 ACTIONS: Final = (
-    Action(
-        *("Run now", ":material/play_arrow:", "run", "started"),
-        "Each job runs once, now. The schedules do not change.",
+    BulkAction(
+        label="Run now",
+        do="run",
+        past="started",
+        needs="job:trigger",
+        effect="Each job runs once, now. The schedules do not change.",
     ),
-    Action(
-        *("Change", ":material/edit:", "change", "changed"),
-        "Each job gets a new version. You can undo all of the changes together.",
+    BulkAction(
+        label="Pause",
+        do="pause",
+        past="paused",
+        needs="pause:create",
+        effect="Scheduled runs are skipped during the pause, with your note as the reason.",
+        options=lambda: {"pause": length_and_note("bulk_pause")},
     ),
-    Action(
-        *("Pause", ":material/pause:", "pause", "paused"),
-        "The jobs' scheduled runs are skipped during the pause, with your note as the reason.",
+    BulkAction(
+        label="Resume",
+        do="resume",
+        past="resumed",
+        needs="pause:delete",
+        effect="The jobs' pauses end. Runs that were already skipped are not started.",
+        applies=lambda job: bool(job.get("paused")),
     ),
-    Action(
-        *("Enable", ":material/toggle_on:", "enable", "enabled"),
-        "The jobs run again from their next scheduled time.",
+    BulkAction(
+        label="Enable",
+        do="enable",
+        past="enabled",
+        needs="job:enable",
+        effect="The jobs run again from their next scheduled time.",
+        applies=lambda job: not job["enabled"],
     ),
-    Action(
-        *("Disable", ":material/toggle_off:", "disable", "disabled"),
-        "The jobs stop running until you enable them again.",
+    BulkAction(
+        label="Disable",
+        do="disable",
+        past="disabled",
+        needs="job:disable",
+        effect="The jobs stop running until you enable them again.",
+        applies=lambda job: job["enabled"],
     ),
-    Action(
-        *("Delete", ":material/delete:", "delete", "deleted"),
-        "The jobs stop running, and active runs are cancelled. Their history is kept.",
+    BulkAction(
+        label="Change",
+        do="change",
+        past="changed",
+        needs="job:update",
+        effect="Each job gets a new version. You can undo all of the changes together.",
+        options=change_fields,
+    ),
+    BulkAction(
+        label="Find and replace",
+        do="replace",
+        past="changed",
+        needs="job:update",
+        effect="Targets and descriptions are searched, and letter case matters. You can undo this.",
+        options=replace_fields,
+    ),
+    BulkAction(
+        label="Delete",
+        do="delete",
+        past="deleted",
+        needs="job:delete",
+        effect="The jobs stop running, and active runs are cancelled. Their history is kept.",
     ),
 )
-FIELDS: Final = {
-    "timezone": ("Time zone", "Europe/Berlin"),
-    "tag": ("Add or change a tag", "owner:ann"),
-    "untag": ("Remove a tag", "owner"),
-    "schedule": ("Schedule", "30 2 * * *"),
-    "namespace": ("Namespace", "default"),
-    "timeout": ("Timeout", "5m"),
-    "window": ("Window", "10m"),
-    "calendar": ("Calendar", "munich"),
-    "description": ("Description", ""),
-    "any": ("Any field, as JSON", '{"retry_policy": {"max_attempts": 5}}'),
-}
-"""The job fields that can be changed in bulk, each with its label and an example."""
 
 
-@st.dialog("Confirm bulk action", width="large")
-def confirm_bulk_action(console: Console, action: Action, jobs: Sequence[types.Job]) -> None:
-    """Show the dialog that confirms a bulk action. A rejected job does not block others."""
-    names = [f"**{plain(job['name'])}** :gray[{plain(job['namespace'])}]" for job in jobs]
-    overflow = f" and {len(names) - _LISTED_MAX:,} more" if len(names) > _LISTED_MAX else ""
-    st.markdown(f"{counted(len(jobs), 'job')}: {', '.join(names[:_LISTED_MAX])}{overflow}")
-    request: types.BulkRequest = {"do": action.do, "jobs": [job["id"] for job in jobs]}
-    if action.do == "change":
-        request["change"] = _change()
-        if request["change"] is None or not _preview(console, request):
-            return
-    elif action.do == "pause":
-        request["pause"] = length_and_note("bulk_pause")
+def job_actions(console: Console) -> list[Action[types.ListedJob]]:
+    """Return the actions of the job table for which the user has the permission."""
+    actions: list[Action[types.ListedJob]] = [
+        Action(action.label, partial(_confirm, console, action), applies=action.applies)
+        for action in ACTIONS
+        if console.may(action.needs)
+    ]
+    return [
+        *actions,
+        Action("Export", partial(_export, console)),
+        Action(SWITCH_ON, partial(_switch, console, "enable"), is_immediate=True),
+        Action(SWITCH_OFF, partial(_switch, console, "disable"), is_immediate=True),
+    ]
+
+
+def _switch(console: Console, do: str, items: list[Item]) -> Result | None:
+    result = _send(console, _request(do, items), f"{do}d")
+    return result and Result(result.summary, result.skipped)  # the switch itself undoes it
+
+
+def _request(do: str, items: list[Item]) -> types.BulkRequest:
+    request = cast("types.BulkRequest", {"do": do, "jobs": [item.id for item in items]})
+    if do == "enable":  # it also approves a version, which must be the one that the user saw
+        request["versions"] = {item.id: item.version for item in items}
+    return request
+
+
+def _export(console: Console, items: list[Item]) -> None:
+    name_items(items, "job")
+    st.caption("`chronosctl apply -f jobs.yaml` accepts the file. It does not contain secrets.")
+    text = jobs_yaml(console, [item.id for item in items])
+    st.download_button("Download YAML", text, "jobs.yaml", type="primary", on_click="ignore")
+
+
+def _confirm(console: Console, action: BulkAction, items: list[Item]) -> Result | None:
+    """Draw the dialog of a bulk action. A rejected job does not block the others."""
+    name_items(items, "job")
+    if action.do == "run" and len(items) == 1:
+        return _run_one(console, items[0])
+    options = action.options()
     st.caption(action.effect)
-    label = f"{action.label} · {counted(len(jobs), 'job')}"
-    if st.button(label, type="primary", icon=action.icon, key="bulk_really"):
-        done = console.carry_out(
-            f"bulk_{hash(json.dumps(request, sort_keys=True))}",
-            lambda key: _apply_bulk_action(console.client, request, key),
-        )
-        if done is not None:
-            _remember(action.past, done)
-            st.rerun()
+    if options is None:
+        return None
+    request = cast("types.BulkRequest", _request(action.do, items) | options)
+    if action.needs == "job:update":
+        return _confirm_edit(console, action, request)
+    is_clicked = st.button(
+        f"{action.label} · {counted(len(items), 'job')}", type="primary", key="table_confirm"
+    )
+    return _send(console, request, action.past) if is_clicked else None
+
+
+def _confirm_edit(
+    console: Console, action: BulkAction, request: types.BulkRequest
+) -> Result | None:
+    """Preview an edit. The button sends the versions that were previewed when it was drawn."""
+    drawn, versions = st.session_state.pop("bulk_clicked", (None, {}))
+    if drawn == request:
+        exact: types.BulkRequest = {**request, "jobs": list(versions), "versions": versions}
+        if result := _send(console, exact, action.past):
+            return result
+    if versions := preview(console, request):
+        remember = partial(st.session_state.update, bulk_clicked=(request, versions))
+        label = f"{action.label} · {counted(len(versions), 'job')}"
+        st.button(label, type="primary", key="table_confirm", on_click=remember)
+    return None
+
+
+def _run_one(console: Console, item: Item) -> Result | None:
+    """Ask for the inputs that a job declares, and run it."""
+    inputs = changed_inputs(console.client.jobs.read(item.id), key=item.id)
+    body: types.RunInputs | None = {"inputs": inputs} if inputs else None
+    if not st.button("Run now · 1 job", type="primary", key="table_confirm"):
+        return None
+    started = console.carry_out(
+        f"run_{item.id}_{inputs}",
+        lambda key: console.client.jobs.trigger(item.id, body, idempotency_key=key),
+    )
+    return None if started is None else Result(f"Started {item.label}")
+
+
+def _send(console: Console, request: types.BulkRequest, past: str) -> Result | None:
+    done = console.carry_out(
+        f"bulk_{hash(json.dumps(request, sort_keys=True))}",
+        lambda key: _apply_bulk_action(console.client, request, key),
+    )
+    if done is None:
+        return None
+    undo = cast("types.BulkRequest | None", None if past == "reverted" else done["undo"])
+    return Result(
+        f"{counted(len(done['changed']), 'job')} {past}",
+        [(row["job"], row["reason"]) for row in done["skipped"]],
+        partial(_send, console, undo, "reverted") if undo else None,
+    )
 
 
 def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) -> types.BulkDone:
@@ -120,7 +218,7 @@ def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) 
     try:
         return client.bulk.apply(request, idempotency_key=key)
     except ApiError as error:
-        if error.status != _NOT_FOUND or request["do"] not in single_job_calls:
+        if error.status != HTTPStatus.NOT_FOUND or request["do"] not in single_job_calls:
             raise
     done: types.BulkDone = {"changed": [], "skipped": [], "undo": None}
     for job in request["jobs"]:
@@ -132,102 +230,12 @@ def _apply_bulk_action(client: ApiClient, request: types.BulkRequest, key: str) 
     return done
 
 
-def _change() -> dict[str, Any] | None:
-    """Show the fields for a bulk change, and return a merge patch, or None if incomplete."""
-    row = st.columns([1, 2])
-    field = row[0].selectbox(
-        "Field", list(FIELDS), format_func=lambda name: FIELDS[name][0], key="bulk_field"
-    )
-    label, example = FIELDS[field]
-    text = row[1].text_input(label, placeholder=example, key=f"bulk_{field}").strip()
-    if not text:
-        return None
-    if field in ("tag", "untag"):
-        key, value = split_tag(text)
-        return {"tags": {key: (value or "") if field == "tag" else None}}
-    if field != "any":
-        return {field: text}
-    try:
-        patch = json.loads(text)
-    except ValueError as error:
-        st.markdown(f":red[{plain(str(error))}]")
-        return None
-    return patch if isinstance(patch, dict) else None
-
-
-def _preview(console: Console, request: types.BulkRequest) -> bool:
-    """Show a preview of a bulk change, and return whether any job would change."""
-    try:
-        plan = console.client.bulk.apply(request, dry_run=True)
-    except (ApiError, Unreachable) as error:
-        show_failure(error)
-        return False
-    rows = [(change["job"], row) for change in plan["changed"] for row in change["differences"]]
-    if rows:
-        table = pd.DataFrame(
-            {
-                "job": [job for job, _ in rows],
-                "field": [row["field"] for _, row in rows],
-                "today": [_text(row["before"]) for _, row in rows],
-                "then": [_text(row["after"]) for _, row in rows],
-            }
-        )
-        summary = f"{counted(len(rows), 'field')} of {counted(len(plan['changed']), 'job')}"
-        st.dataframe(table, hide_index=True, key="bulk_preview", alt=f"{summary} that would change")
-    for skipped in plan["skipped"][:_LISTED_MAX]:
-        st.caption(f"{plain(skipped['job'])} will be skipped: {plain(skipped['reason'])}")
-    return bool(plan["changed"])  # a changed secret is not listed as a field
-
-
-def _text(value: Any) -> str:
-    return value if isinstance(value, str) else json.dumps(value)
-
-
-def _remember(past: str, done: types.BulkDone) -> None:
-    st.session_state[_DONE] = (past, done)
-
-
-def last_action(console: Console) -> None:
-    """Show the result of the last bulk action, with any skipped jobs and an Undo button."""
-    if _DONE not in st.session_state:
-        return
-    past, done = st.session_state[_DONE]
-    with st.container(horizontal=True, vertical_alignment="center", key="bulk_last"):
-        text = f":material/check: {counted(len(done['changed']), 'job')} {past}"
-        if done["skipped"]:
-            first = done["skipped"][0]
-            text += f" · {len(done['skipped'])} skipped: {plain(first['job'])}: "
-            text += plain(first["reason"])
-        st.markdown(text, width="content")
-        if done["undo"] and st.button("Undo", icon=":material/undo:", key="bulk_undo"):
-            _undo(console, done["undo"])
-        if st.button(
-            "",
-            icon=":material/close:",
-            type="tertiary",
-            key="bulk_seen",
-            help="Dismiss this message",
-        ):
-            del st.session_state[_DONE]
-            st.rerun()
-
-
-def _undo(console: Console, request: types.BulkRequest) -> None:
-    done = console.carry_out(
-        f"bulk_undo_{hash(json.dumps(request, sort_keys=True))}",
-        lambda key: console.client.bulk.apply(request, idempotency_key=key),
-    )
-    if done is not None:
-        _remember("reverted", {**done, "undo": None})
-        st.rerun()
-
-
 def undoable_changes(console: Console) -> None:
     """List the bulk changes by any user that can still be undone."""
     try:
         batches = console.client.bulk.list_batches()["batches"]
     except ApiError as error:
-        if error.status != _NOT_FOUND:
+        if error.status != HTTPStatus.NOT_FOUND:
             raise
         batches = []  # nodes of older releases do not record bulk changes
     if not batches:
@@ -240,5 +248,8 @@ def undoable_changes(console: Console) -> None:
                 f":gray[{plain(batch['by'])} · {clock(batch['at'], console.zone)}]",
                 width="stretch",
             )
-            if st.button("Undo", icon=":material/undo:", key=f"undo_{batch['batch']}"):
-                _undo(console, {"do": "undo", "batch": batch["batch"]})
+            request: types.BulkRequest = {"do": "undo", "batch": batch["batch"]}
+            is_clicked = st.button("Undo", icon=":material/undo:", key=f"undo_{batch['batch']}")
+            if is_clicked and (result := _send(console, request, "reverted")):
+                report_result("jobs", result)
+                st.rerun()

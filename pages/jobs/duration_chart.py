@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from analytics.charts.colors import GREY, GRID, STATUS_COLOR
+from analytics.charts.colors import GREY, GRID, STATUS_COLOR, SUCCESS_OPACITY
 from analytics.charts.units import duration
 from app.console.widgets.format import clock
-from pages.jobs.run_bars import SUCCESS_OPACITY
-from pages.jobs.runs_tab import RUNS_SHOWN, duration_ns
+from pages.executions.run_table import duration_ns
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
+RUNS_SHOWN: Final = 50
 SELECTION: Final = "chosen"
 BAR_SHARE_MIN: Final = 0.06
 """The smallest bar as a share of the tallest, so that short and open runs can be clicked too."""

@@ -20,7 +20,6 @@ from app.formats.document import write_yaml
 from pages.jobs.canaries import canary_card, canary_form
 from pages.jobs.definition import definition_tab, editable_fields, find_job, protocol_of
 from pages.jobs.deleted_job import deleted_job_page
-from pages.jobs.enable_switch import toggle_enabled
 from pages.jobs.job_template import template_dialog
 from pages.jobs.overview_tab import overview_tab
 from pages.jobs.review import review_notice
@@ -122,7 +121,7 @@ def _actions(console: Console, job: types.Job) -> None:
     ):
         if not job["enabled"] and drawn != (ref, job["version"]):  # enabling approves a version
             st.toast("Not enabled: the job was edited meanwhile. Check it, and enable it again.")
-        elif toggle_enabled(console, job):
+        elif _toggle_enabled(console, job):
             st.rerun()
     if not job.get("paused") and console.may("pause:create", namespace):
         pause_button(console, job)
@@ -134,6 +133,18 @@ def _actions(console: Console, job: types.Job) -> None:
         )
         if is_clicked or is_requested:
             _confirm_run(console, job)
+
+
+def _toggle_enabled(console: Console, job: types.Job) -> bool:
+    """Disable an enabled job or enable a disabled one, and return whether that succeeded."""
+    jobs = console.client.jobs
+    verb, request = ("Disabled", jobs.disable) if job["enabled"] else ("Enabled", jobs.enable)
+    changed = console.carry_out(
+        f"{verb}_{job['id']}",
+        lambda key: request(job["id"], idempotency_key=key),
+        f"{verb} {plain(job['name'])}",
+    )
+    return changed is not None
 
 
 def _more_actions(console: Console, job: types.Job) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from datetime import UTC, datetime
+from functools import partial
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
@@ -22,23 +23,29 @@ from app.console.widgets.format import (
     status_badge,
 )
 from app.console.widgets.layout import card
+from app.console.widgets.live import live
+from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.started_by import started_by
-from app.features.executions.output import error_line
+from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
+from pages.executions.run_table import FAILED, failure_line
 from pages.jobs.definition import protocol_of, target_card
 from pages.jobs.dependencies import dependency_links
-from pages.jobs.duration_chart import SELECTION, duration_chart
+from pages.jobs.duration_chart import RUNS_SHOWN, SELECTION, duration_chart
 from pages.jobs.heartbeat_instructions import heartbeat_instructions
+from pages.jobs.notices import notices_card
 from pages.jobs.placement import show_placement
 from pages.jobs.prerequisites import missing_prerequisite, show_prerequisite
-from pages.jobs.runs_tab import follow_runs, latest_runs
 from pages.triggers.job_trigger import new_trigger_button
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 NEXT_RUNS: Final = 5
-FAILED: Final = ["failed", "unknown"]
+FIGURES_SQL: Final = """count(*) FILTER (is_run) AS runs,
+  count(*) FILTER (is_success) / nullif(sum(evaluated), 0) AS success_rate,
+  quantile_cont(duration_ms, 0.95) AS duration_p95_ms,
+  quantile_cont(lateness_ms, 0.95) AS lateness_p95_ms"""
 
 
 def overview_tab(console: Console, job: types.Job) -> None:
@@ -48,7 +55,10 @@ def overview_tab(console: Console, job: types.Job) -> None:
         show_prerequisite(missing)
     if job.get("ping"):
         heartbeat_instructions(console, job)
-    _summary(console, job, can_run=not missing)
+    if console.may("execution:read", job["namespace"]):
+        notices_card(console, job)
+    events = {"q": job["name"], "namespace": job["namespace"]}
+    live("job_summary", partial(_summary, console, job, can_run=not missing), events=events)
     left, right = st.columns([2, 1])
     with left:
         comments(console, f"job/{job['id']}", job["namespace"])
@@ -62,7 +72,6 @@ def overview_tab(console: Console, job: types.Job) -> None:
             new_trigger_button(console, job)
 
 
-@st.fragment(key="job_summary")
 def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
     """Show the cards that change with each run. Those that query the history are drawn last."""
     left, right = st.columns([2, 1])
@@ -73,11 +82,10 @@ def _summary(console: Console, job: types.Job, *, can_run: bool) -> None:
         _alerts(console, job)
     with left:
         if console.may("execution:read", job["namespace"]):
-            page = latest_runs(console, job)
+            page = console.client.jobs.list_executions(job["id"], limit=RUNS_SHOWN).first()
             _last_error(console, job, page)
             _recent_runs(console, job, page["executions"])
             _metrics(console, job)
-    follow_runs(job)
 
 
 def _now() -> datetime:
@@ -144,7 +152,8 @@ def _last_error(console: Console, job: types.Job, page: types.Executions) -> Non
     runs = page["executions"]
     failures = [run for run in runs if run["status"] in FAILED]
     if not failures and page["total"] > len(runs) and not _has_success(runs):
-        failures = latest_runs(console, job, FAILED, limit=1)["executions"]
+        earlier = console.client.jobs.list_executions(job["id"], status=FAILED, limit=1)
+        failures = earlier.first()["executions"]
     if not failures:
         return
     run, zone = failures[0], console.zone_of(job)
@@ -155,7 +164,7 @@ def _last_error(console: Console, job: types.Job, page: types.Executions) -> Non
             ":green-badge[a later run succeeded]" if has_recovered else status_badge(run["status"])
         )
         st.markdown(f"{plain(cause(run, zone))} &nbsp; {badge}")
-        if line := error_line(run["response"], run["request"]["method"] if run["request"] else ""):
+        if line := failure_line(run):
             st.code(line, language=None, wrap_lines=True)
         console.link("Open the failed run", "execution", id=run["id"])
 
@@ -185,9 +194,12 @@ def _recent_runs(console: Console, job: types.Job, runs: list[types.Execution]) 
 
 
 def _metrics(console: Console, job: types.Job) -> None:
-    stats = console.client.jobs.stats(job["id"], window="24h")
-    row = st.columns(4)
-    row[0].metric("Runs, 24 h", stats["runs"], border=True)
-    row[1].metric("Success rate", percent(stats["success_rate"]), border=True)
-    row[2].metric("Duration p95", milliseconds(stats["duration_ms"]["p95"]), border=True)
-    row[3].metric("Lateness p95", milliseconds(stats["lateness_ms"]["p95"]), border=True)
+    runs = RunFilter(TimeRange.parse("30d", "", "UTC"), job=job["id"])
+    stats = console.client.jobs.stats(job["id"], window=runs.period.window)
+    with card("Last 30 days", key="job_figures"):
+        row = st.columns(4)
+        row[0].metric("Runs", stats["runs"])
+        row[1].metric("Success rate", percent(stats["success_rate"]))
+        row[2].metric("Duration p95", milliseconds(stats["duration_ms"]["p95"]))
+        row[3].metric("Lateness p95", milliseconds(stats["lateness_ms"]["p95"]))
+        run_links(console, runs, runs.sql(console, FIGURES_SQL))

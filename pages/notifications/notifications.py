@@ -3,20 +3,33 @@
 from __future__ import annotations
 
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal
 
-import pandas as pd
 import streamlit as st
 
-from app.client.errors import ApiError
 from app.console.page import Page
-from app.console.session import Console, show_error
+from app.console.session import Console
+from app.console.table import (
+    Action,
+    Column,
+    Item,
+    Link,
+    Result,
+    badge,
+    chosen_id,
+    confirm_each,
+    lines,
+    name_items,
+    table,
+    text,
+    when,
+)
 from app.console.widgets.changes import redraw_on_changes
-from app.console.widgets.format import clock, plain
-from app.console.widgets.layout import card, empty_state, header
+from app.console.widgets.format import plain, status_badge
+from app.console.widgets.layout import card, empty_state, header, list_and_details
+from app.console.widgets.live import showing_errors
 from app.console.widgets.resource_form import OPEN_PARAM, ResourceForm
-from app.console.widgets.row_selection import url_row_selection
-from engine.core.english import counted
 from pages.notifications.channel_form import channel_form
 
 if TYPE_CHECKING:
@@ -32,9 +45,9 @@ PAGE = Page(
     keywords="alerts notifications acknowledge resolve who was notified",
 )
 CHOSEN: Final = "incident"
-STATES: Final = {"open": "red", "acknowledged": "orange", "resolved": "green"}
-SHOWN: Final = 200
-ROWS_VISIBLE: Final = 7
+TABLE: Final = "incidents"
+SHOWN: Final = 1_000
+Change = Literal["acknowledge", "resolve"]
 PACE_S: Final = 5.0
 _FIRST_DRAFT: Final = "_first_channel_draft"
 _FORM_PAGES: Final = {"channel": "channels", "rule": "rules", "rota": "on_call"}
@@ -48,16 +61,16 @@ def render(console: Console) -> None:
     listed = console.client.incidents.list(namespace=console.namespace or None, limit=SHOWN)
     form = _first_channel_form(console)
     with st.container():  # always drawn, so that an incident does not displace the form below
-        if listed["incidents"]:
-            _incidents(console, listed["incidents"])
-        elif not form:
-            text = "An incident appears here when a run fails, is missed or is overdue."
-            empty_state("No incidents", text, key="incidents")
-        if chosen := st.query_params.get(CHOSEN) or _first_id(listed["incidents"]):
-            try:
+        chosen = chosen_id(TABLE, CHOSEN, _first_id(listed["incidents"]), console.namespace)
+        if chosen:
+            rows, details = list_and_details()
+            with rows:
+                _incidents(console, listed, chosen)
+            with details, showing_errors():
                 _incident(console, console.client.incidents.read(chosen))
-            except ApiError as error:
-                show_error(error)
+        elif not form:
+            hint = "An incident appears here when a run fails, is missed or is overdue."
+            empty_state("No incidents", hint, key="incidents")
     if form:
         with st.container(width=760), card("Get notified when a job fails", key="first_channel"):
             st.caption(
@@ -88,56 +101,62 @@ def _first_id(incidents: list[types.Incident]) -> str:
     return first["id"] if first else ""
 
 
-def _incidents(console: Console, incidents: list[types.Incident]) -> None:
-    table = pd.DataFrame(
-        {
-            "state": [[incident["state"]] for incident in incidents],
-            "incident": [incident["title"] for incident in incidents],
-            "cause": [incident["cause"] for incident in incidents],
-            "opened": [clock(incident["opened_at"], console.zone) for incident in incidents],
-            "notified": [_notified_channels(incident) for incident in incidents],
-            "handled by": [incident["by"] for incident in incidents],
-        }
+def _incidents(console: Console, listed: types.Incidents, chosen: str) -> None:
+    columns: list[Column[types.Incident]] = [
+        Column(
+            "Incident",
+            lambda row: lines(text(row["title"], Link("", {CHOSEN: row["id"]})), row["cause"]),
+            order=itemgetter("title"),
+            style="prose",
+        ),
+        Column(
+            "State", lambda row: lines(badge(row["state"]), row["by"]), order=itemgetter("state")
+        ),
+        Column(
+            "Opened",
+            lambda row: when(row["opened_at"], console.zone),
+            order=itemgetter("opened_at"),
+        ),
+    ]
+    actions: list[Action[types.Incident]] = [
+        Action(
+            "Acknowledge",
+            partial(_update_many, console, "acknowledge"),
+            applies=lambda row: row["state"] == "open",
+        ),
+        Action(
+            "Resolve",
+            partial(_update_many, console, "resolve"),
+            applies=lambda row: row["state"] != "resolved",
+        ),
+    ]
+    table(
+        console,
+        listed["incidents"],
+        columns,
+        key=TABLE,
+        noun="incident",
+        identify=itemgetter("id", "title"),
+        actions=actions if console.may("incident:update") else [],
+        current=chosen,
+        page_size=20,
+        is_main=True,
     )
-    identities = [incident["id"] for incident in incidents]
-    st.dataframe(
-        table,
-        **url_row_selection(CHOSEN, identities, f"incidents_{hash(''.join(identities))}"),
-        hide_index=True,
-        row_height=36,
-        height=min(len(incidents), ROWS_VISIBLE) * 36 + 38,
-        alt=f"{counted(len(incidents), 'incident')}, newest first",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(STATES), color=list(STATES.values())
-            ),
-            "incident": st.column_config.ButtonColumn(
-                type="tertiary",
-                alignment="left",
-                key="incident_link",
-                on_click=partial(_select, identities),
-            ),
-        },
-    )
+    if listed["total"] > SHOWN:
+        st.caption(f"The latest {SHOWN:,} of {listed['total']:,} are listed.")
 
 
-def _select(identities: list[str]) -> None:
-    if click := st.session_state["incident_link"]:
-        st.query_params[CHOSEN] = identities[click["row"]]
-
-
-def _notified_channels(incident: types.Incident) -> str:
-    channels = dict.fromkeys(
-        message["channel"].partition("/")[2]
-        for message in incident["messages"]
-        if message["state"] == "delivered"
-    )
-    return ", ".join(channels) or "–"
+def _update_many(console: Console, action: Change, items: list[Item]) -> Result | None:
+    name_items(items, "incident")
+    note = st.text_input("Note", placeholder="Optional", key="incidents_note")
+    request = partial(console.client.incidents.update_status, action=action, note=note)
+    verb = action.capitalize()
+    return confirm_each(console, items, request, noun="incident", verb=verb, past=f"{action}d")
 
 
 def _incident(console: Console, incident: types.Incident) -> None:
-    with card(plain(incident["title"]), incident["state"], key="incident"):
-        st.markdown(plain(incident["cause"]))
+    with card(plain(incident["title"]), key="incident"):
+        st.markdown(f"{status_badge(incident['state'])} {plain(incident['cause'])}")
         recovered = incident.get("recovered", [])  # older nodes do not report it
         names = sorted(incident["jobs"], key=lambda name: name in recovered)[:10]
         jobs = [f"{name} (recovered)" if name in recovered else name for name in names]
@@ -150,46 +169,44 @@ def _incident(console: Console, incident: types.Incident) -> None:
             st.caption(plain(f"Handled by {incident['by']}{note}"))
         _incident_actions(console, incident)
         if sent := incident["messages"]:
-            table = pd.DataFrame(
-                {
-                    "channel": [message["channel"] for message in sent],
-                    "notification": [message["event"] for message in sent],
-                    "state": [message["state"] for message in sent],
-                    "time": [
-                        clock(message["delivered_at"] or message["made_at"], console.zone)
-                        for message in sent
-                    ],
-                    "attempts": [message["attempts"] for message in sent],
-                    "error": [message["error"] for message in sent],
-                }
-            )
-            alt_text = f"{counted(len(sent), 'notification')} of this incident"
-            st.dataframe(table, hide_index=True, key="incident_messages", alt=alt_text)
+            _messages(console, sent)
+
+
+def _messages(console: Console, sent: list[types.SentMessage]) -> None:
+    columns: list[Column[types.SentMessage]] = [
+        Column("Channel", lambda row: lines(row["channel"], row["event"])),
+        Column("Delivery", lambda row: lines(row["state"], row["error"]), style="prose"),
+        Column("Time", lambda row: when(row["delivered_at"] or row["made_at"], console.zone)),
+    ]
+    identify = itemgetter("id", "channel")
+    table(console, sent, columns, key="incident_messages", noun="notification", identify=identify)
 
 
 def _incident_actions(console: Console, incident: types.Incident) -> None:
-    with st.container(horizontal=True, vertical_alignment="bottom"):
+    with st.container(horizontal=True, vertical_alignment="center"):
         if incident["state"] != "resolved":
             note = st.text_input(
-                "Note", key=f"note_{incident['id']}", placeholder="Optional", width=240
+                "Note", key=f"note_{incident['id']}", placeholder="Optional", width=520
             )
             if incident["state"] == "open" and st.button(
                 "Acknowledge",
                 icon=":material/visibility:",
+                key=f"acknowledge_{incident['id']}",
                 help="Stop notifying further people about this incident.",
             ):
                 _update_incident(console, incident, "acknowledge", note)
             if st.button(
-                "Resolve", icon=":material/check_circle:", help="Mark this incident as resolved."
+                "Resolve",
+                icon=":material/check_circle:",
+                key=f"resolve_{incident['id']}",
+                help="Mark this incident as resolved.",
             ):
                 _update_incident(console, incident, "resolve", note)
-        if incident["execution_id"] and st.button("Open run", icon=":material/receipt_long:"):
-            console.go("execution", id=incident["execution_id"])
+        if incident["execution_id"]:
+            console.link("Open run", "execution", id=incident["execution_id"])
 
 
-def _update_incident(
-    console: Console, incident: types.Incident, action: Literal["acknowledge", "resolve"], note: str
-) -> None:
+def _update_incident(console: Console, incident: types.Incident, action: Change, note: str) -> None:
     act = partial(console.client.incidents.update_status, incident["id"], action, note=note)
     name = f"{action}_{incident['id']}_{note}"
     if (

@@ -1,154 +1,154 @@
-"""The overview's "Needs attention" card: alarms, failing jobs and open incidents."""
+"""The overview's inbox: what is wrong or waiting now, with one row for each cause."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
-from datetime import datetime
-from http import HTTPStatus
-from typing import TYPE_CHECKING, Any, Final
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import TYPE_CHECKING, Final
 
-import streamlit as st
-
-from app.client.errors import ApiError
 from app.console.session import Console
-from app.console.widgets.format import ago, localize_timestamps, plain, status_badge
-from app.console.widgets.layout import card
+from app.console.table import Column, Link, badge, lines, table, text, when
+from app.console.widgets.format import localize_timestamps, status_color
+from app.console.widgets.run_filter import RunFilter
+from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
+from pages.jobs.notices import KINDS, notice_link, read_notices
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-JOBS_MAX: Final = 5
-LATE_JOBS_MAX: Final = 2
-INCIDENTS_MAX: Final = 3
-ALARMS_MAX: Final = 3
-DETAIL_CHARS_MAX: Final = 300
-COUNTED: Final = {
-    "failing": "failed run",
-    "missed": "missed run",
-    "failed": "failed run",
-    "late": "late run",
+ROWS_MAX: Final = 8
+NAMES_MAX: Final = 3
+SEARCHED_WORDS_MAX: Final = 8
+GROUPS: Final = {
+    "anomaly": ("jobs have anomalies", Link("anomalies", {})),
+    "recommendation": ("jobs have recommendations", Link("schedules", {})),
 }
+"""The kinds of notice that share one row, because they are not urgent."""
 
 
 @dataclass(frozen=True, slots=True)
 class Problem:
-    """One row of the card. `badge` is Markdown, and the other texts are shown literally."""
+    """One row of the inbox. `jobs` has the names of the affected jobs."""
 
-    badge: str
+    id: str
+    kind: str
     title: str
-    detail: str
-    note: str
-    page: str
-    params: Mapping[str, str] = field(default_factory=dict)
+    link: Link
+    jobs: Sequence[str] = ()
+    since: str | None = None
+    color: str = "red"
+    incident: Link | None = None
 
 
-def needs_attention(
-    console: Console, data: types.Overview, alarms: list[str], now: datetime
-) -> None:
-    """Show what is wrong now, each with its error and a link to the failed run or the details."""
-    failing = data.get("failing", [])  # older nodes report only the problems in the window
-    listed = {job["job_id"] for job in failing}
-    jobs: list[Mapping[str, Any]] = [*failing]
-    jobs += [job for job in data["attention"] if job["job_id"] not in listed]
-    jobs = jobs[:JOBS_MAX]
-    incidents = _open_incidents(console)
+def needs_attention(console: Console, data: types.Overview, alarms: Sequence[str]) -> None:
+    """Show the alarms, the failing jobs by cause, and what else waits for a user."""
+    notices = read_notices(console)["notices"]
+    failures = list(_failures(console, data, notices))
+    failing = {job for problem in failures for job in problem.jobs}
+    others = [row for row in notices if row["kind"] != "incident" or row["job"] not in failing]
     problems = [
-        *map(_alarm_problem, alarms[:ALARMS_MAX]),
-        *(_job_problem(job, now) for job in jobs if job["status"] != "late"),
-        *list(_incident_problems(console, incidents, jobs, alarms, now))[:INCIDENTS_MAX],
-        *[_job_problem(job, now) for job in jobs if job["status"] == "late"][:LATE_JOBS_MAX],
+        *(Problem(alarm, "alarm", alarm, Link("cluster", {})) for alarm in dict.fromkeys(alarms)),
+        *failures,
+        *_notices(console, others),
     ]
-    with card("Needs attention", key="attention"):
-        if not problems:
-            st.markdown(":green[:material/check:] No failing jobs, open incidents or alarms.")
-            return
-        for problem in problems:
-            _row(console, problem)
-        with st.container(horizontal=True):
-            if total := data.get("failing_total"):
-                console.link(counted(total, "failing job"), "jobs", jobs_state="failing")
-            if incidents["total"] and console.may("channel:read"):
-                console.link(counted(incidents["total"], "open incident"), "notifications")
-            if len(alarms) > ALARMS_MAX:
-                console.link(counted(len(alarms), "alarm"), "cluster")
-
-
-def _open_incidents(console: Console) -> types.Incidents:
-    try:
-        limit = JOBS_MAX + ALARMS_MAX + INCIDENTS_MAX  # some are left out as duplicates
-        return console.client.incidents.list(
-            state="open", namespace=console.namespace or None, limit=limit
-        )
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:  # the first release has no incidents
-            raise
-        return {"incidents": [], "total": 0}
-
-
-def _alarm_problem(alarm: str) -> Problem:
-    title, _, detail = alarm.partition(": ")
-    if not detail:  # a link is too narrow for a whole sentence
-        title, detail = "Cluster", alarm
-    return Problem(":red-badge[alarm]", title, detail, "", "cluster")
-
-
-def _job_problem(job: Mapping[str, Any], now: datetime) -> Problem:
-    # A job that only had a failed run in the window, such as a disabled one, is not "failing".
-    state = job.get("health") or ("failed" if job["status"] == "failing" else job["status"])
-    run = job.get("execution_id")
-    return Problem(
-        status_badge(state),
-        _full_name(job),
-        ": ".join(filter(None, (job["reason"], job.get("error_line")))),
-        f"{counted(job['count'], COUNTED.get(state, 'run'))} · {ago(job['last_at'], now)}",
-        "execution" if run else "job",
-        {"id": run or job["job_id"]},
+    columns: list[Column[Problem]] = [
+        Column(
+            "Needs attention",
+            lambda row: lines(
+                text(localize_timestamps(row.title, console.zone), row.link), _names(row.jobs)
+            ),
+            style="prose",
+        ),
+        Column(
+            "State",
+            lambda row: [
+                badge(row.kind, row.color),
+                *([badge("incident", "orange", row.incident)] if row.incident else []),
+            ],
+        ),
+        Column("Since", lambda row: when(row.since, console.zone), is_minor=True),
+    ]
+    table(
+        console,
+        problems,
+        columns,
+        key="attention",
+        noun="problem",
+        identify=lambda row: (row.id, row.title),
+        empty="Nothing needs attention: no failing jobs, incidents, approvals or alarms.",
+        page_size=ROWS_MAX,
     )
 
 
-def _incident_problems(
-    console: Console,
-    incidents: types.Incidents,
-    jobs: list[Mapping[str, Any]],
-    alarms: list[str],
-    now: datetime,
+def _failures(
+    console: Console, data: types.Overview, notices: Sequence[types.Notice]
 ) -> Iterator[Problem]:
-    """Yield the incidents, except those that only repeat one of these jobs or alarms."""
-    failing = [[_full_name(job)] for job in jobs if job["status"] == "failing"]
-    for incident in incidents["incidents"]:
-        kind, title, run = incident["kind"], incident["title"], incident["execution_id"]
-        if kind in ("failed", "missed") and incident["jobs"] in failing:
-            continue
-        if kind == "alarm" and any(alarm.startswith(title) for alarm in alarms):
-            continue
-        if run:
-            page, params = "execution", {"id": run}
-        elif console.may("channel:read"):
-            page, params = "notifications", {"incident": incident["id"]}
-        else:
-            page, params = "", {}
-        opened = f"opened {ago(incident['opened_at'], now)}"
-        detail = incident["cause"]
-        if len(incident["jobs"]) == 1:  # a link is too narrow for the whole title
-            (job,) = incident["jobs"]
-            summary = title.removeprefix(job).strip(" :")
-            title, detail = job, f"{summary}: {detail.removeprefix('missed: ')}"
-        yield Problem(":orange-badge[incident]", title, detail, opened, page, params)
+    incidents = {
+        row["job"]: notice_link(console, row) for row in notices if row["kind"] == "incident"
+    }
+    causes = data.get("causes", [])
+    for cause in causes:
+        latest, jobs = cause["latest"], cause["jobs"]
+        kind = latest.get("health", "failing")
+        title = ": ".join(filter(None, (latest["reason"], latest["error_line"]))) or "Failed"
+        yield Problem(
+            min(jobs),
+            kind,
+            title,
+            _failure_link(cause),
+            jobs,
+            cause["since"],
+            incident=next(filter(None, map(incidents.get, jobs)), None),
+        )
+    if others := data.get("failing_total", 0) - sum(len(cause["jobs"]) for cause in causes):
+        title = f"{counted(others, 'more job')} failed earlier"
+        yield Problem("more", "failing", title, Link("jobs", {"jobs_state": "failing"}))
+    listed = {job for cause in causes for job in cause["jobs"]}
+    for row in data[
+        "attention"
+    ]:  # such as a disabled job, which is not failing, after a manual run
+        name = f"{row['namespace']}/{row['job_name']}"
+        if row["status"] != "late" and name not in listed and not others:
+            kind = "failed" if row["status"] == "failing" else row["status"]
+            title = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
+            link = _run_link(row.get("execution_id", ""), row["job_id"])
+            yield Problem(name, kind, title, link, [name], row["last_at"], status_color(kind))
 
 
-def _full_name(job: Mapping[str, Any]) -> str:
-    return f"{job['namespace']}/{job['job_name']}"
+def _failure_link(cause: types.FailureCause) -> Link:
+    """Return the link to a job's failed run, or to the runs that several jobs lost to one cause."""
+    latest = cause["latest"]
+    if len(cause["jobs"]) == 1:
+        return _run_link(latest["execution_id"], latest["job_id"])
+    start = datetime.fromisoformat(cause["since"]) - timedelta(milliseconds=1)
+    runs = RunFilter(
+        TimeRange.parse(start.isoformat(), "", "UTC"),
+        status="missed" if latest.get("health") == "missed" else "failed",
+        search=" ".join(cause["words"][:SEARCHED_WORDS_MAX]),
+    )
+    return Link("executions", runs.params)
 
 
-def _row(console: Console, problem: Problem) -> None:
-    left, middle, right = st.columns([2, 3, 1.2], vertical_alignment="center", gap="xsmall")
-    with left, st.container(horizontal=True, vertical_alignment="center", wrap=False, gap=None):
-        st.markdown(problem.badge, width=64)
-        if problem.page:
-            console.link(f"**{plain(problem.title)}**", problem.page, **problem.params)
-        else:
-            st.markdown(f"**{plain(problem.title)}**")
-    middle.markdown(plain(localize_timestamps(problem.detail, console.zone)[:DETAIL_CHARS_MAX]))
-    right.caption(problem.note)
+def _run_link(run_id: str, job_id: str) -> Link:
+    return Link("execution", {"id": run_id}) if run_id else Link("job", {"id": job_id})
+
+
+def _notices(console: Console, notices: Sequence[types.Notice]) -> Iterator[Problem]:
+    groups: defaultdict[str, list[types.Notice]] = defaultdict(list)
+    for notice in notices:
+        groups[notice["kind"] if notice["kind"] in GROUPS else notice["id"]].append(notice)
+    for key, group in groups.items():
+        first, jobs = group[0], list(dict.fromkeys(notice["job"] for notice in group))
+        title, link, kind = first["text"], notice_link(console, first), KINDS[first["kind"]]
+        if key in GROUPS and len(jobs) > 1:
+            title, link = f"{len(jobs):,} {GROUPS[key][0]}", GROUPS[key][1]
+        since = min(filter(None, (notice["since"] for notice in group)), default=None)
+        yield Problem(key, kind.label, title, link, jobs, since, kind.color)
+
+
+def _names(jobs: Sequence[str]) -> str:
+    named = ", ".join(jobs[:NAMES_MAX])
+    return f"{len(jobs):,} jobs: {named} and more" if len(jobs) > NAMES_MAX else named

@@ -13,7 +13,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, without_ids
-from app.console.widgets.layout import empty_state, header, tall, unreachable
+from app.console.widgets.layout import empty_state, header, unreachable
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -159,7 +159,7 @@ def _table(console: Console, feed: Feed) -> None:
             "by": [event["actor"] or event["node_id"] for event in events],
         }
     )
-    with tall("live"):
+    with st.container(height=480, border=False):
         st.dataframe(
             table,
             key=TABLE,

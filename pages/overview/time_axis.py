@@ -9,7 +9,7 @@ right.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from math import gcd
@@ -20,9 +20,6 @@ from analytics.charts.clock import moment
 from analytics.charts.colors import GREY, GRID
 
 TICKS_MAX: Final = 11
-PADDING_FRACTION: Final = 0.015
-"""Padding at each end of a time axis, as a fraction of the time span of its data."""
-PADDING_MIN: Final = timedelta(seconds=1)
 _MINUTE, _HOUR, _DAY = 60, 3_600, 86_400
 _TICK_STEPS_S: Final = (
     *(1, 5, 10, 30, _MINUTE, 2 * _MINUTE, 5 * _MINUTE, 10 * _MINUTE, 15 * _MINUTE, 30 * _MINUTE),
@@ -79,14 +76,6 @@ class TimeAxis:
                 "tickColor": GRID,
             },
         }
-
-
-def axis_around(times: Iterable[str], zone: str) -> TimeAxis:
-    """Return a time axis that covers all of the given timestamps, with some padding."""
-    instants = [instant for instant in map(moment, times) if instant]
-    first, last = min(instants), max(instants)
-    padding = max((last - first) * PADDING_FRACTION, PADDING_MIN)
-    return TimeAxis(first - padding, last + padding, zone)
 
 
 def ticks(axis: TimeAxis) -> list[tuple[float, str]]:

@@ -2,26 +2,39 @@
 
 from __future__ import annotations
 
+from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import (
+    Action,
+    Cell,
+    Column,
+    Item,
+    Link,
+    Result,
+    badge,
+    confirm_each,
+    lines,
+    name_items,
+    table,
+    text,
+    when,
+)
 from app.console.widgets.groups import group_choice, job_choice
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import card, header
+from app.console.widgets.live import live
 from app.console.widgets.moments import moment_field
 from app.console.widgets.pauses import (
     OPEN_END,
     describe_pause_scope,
-    end_pause,
     length_and_note,
     pause_jobs,
 )
-from app.console.widgets.rows import link_column
-from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -36,25 +49,9 @@ COLORS: Final = {"active": "orange", "planned": "blue", "over": "gray"}
 def render(console: Console) -> None:
     with header("Pauses", console.times):
         past = st.toggle("Include past pauses", key="pauses_past", bind="query-params")
-    pauses = [
-        pause
-        for pause in console.client.pauses.list(past=past)["pauses"]
-        if _can_affect(pause, console.namespace)
-    ]
-    left, right = st.columns([2, 1])
+    left, right = st.columns([5, 2])
     with left:
-        if not pauses:
-            empty_state(
-                "Nothing is paused",
-                "A pause skips the scheduled runs of a job, a tag or a namespace, and records "
-                "your note as the reason.",
-                key="pauses",
-            )
-        else:
-            _table(console, pauses)
-            for pause in pauses:
-                if pause["state"] != "over":
-                    _end_button(console, pause)
+        live("pauses_live", partial(_table, console, past=past), events={"kind": "paused,resumed"})
     if console.may("pause:create"):
         with right:
             _form(console)
@@ -67,53 +64,50 @@ def _can_affect(pause: types.Pause, namespace: str) -> bool:
     return not namespace or paused in (None, namespace)
 
 
-def _table(console: Console, pauses: list[types.Pause]) -> None:
-    states = list(COLORS)
-    table = pd.DataFrame(
-        {
-            "state": [[pause["state"]] for pause in pauses],
-            "scope": [
-                "job" if pause["job_name"] else describe_pause_scope(pause) for pause in pauses
-            ],
-            "job": [pause["job_name"] or None for pause in pauses],
-            "until": [
-                clock(pause["until"], console.zone) if pause["until"] else OPEN_END
-                for pause in pauses
-            ],
-            "note": [pause["note"] for pause in pauses],
-            "from": [clock(pause["from"], console.zone) for pause in pauses],
-            "by": [pause["by"] for pause in pauses],
-        }
+def _table(console: Console, *, past: bool) -> None:
+    pauses = console.client.pauses.list(past=past)["pauses"]
+    zone = console.zone
+    columns: list[Column[types.Pause]] = [
+        Column("Scope", _scope, order=describe_pause_scope),
+        Column("State", lambda pause: badge(pause["state"], COLORS[pause["state"]])),
+        Column(
+            "From", lambda pause: when(pause["from"], zone), order=itemgetter("from"), is_minor=True
+        ),
+        Column(
+            "Until", lambda pause: when(pause["until"], zone) or OPEN_END, order=itemgetter("until")
+        ),
+        Column(
+            "Note", lambda pause: lines(pause["note"], pause["by"]), style="prose", is_minor=True
+        ),
+    ]
+    end: Action[types.Pause] = Action(
+        "Resume", partial(_end, console), applies=lambda pause: pause["state"] != "over"
     )
-    st.dataframe(
-        table,
-        hide_index=True,
-        key="pauses_table",
-        row_height=36,
-        alt=f"{counted(len(pauses), 'pause')}, the latest first",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=states, color=[COLORS[state] for state in states]
-            ),
-            "job": link_column(
-                console, "job", [pause["job_name"] for pause in pauses], key="pauses"
-            ),
-        },
+    table(
+        console,
+        [pause for pause in pauses if _can_affect(pause, console.namespace)],
+        columns,
+        key="pauses",
+        noun="pause",
+        identify=lambda pause: (pause["id"], describe_pause_scope(pause)),
+        actions=[end] if console.may("pause:delete") else [],
+        filters=past,
+        empty="Nothing is paused. A pause skips the scheduled runs of a job, a tag or a namespace.",
+        page_size=100,
+        is_main=True,
     )
 
 
-def _end_button(console: Console, pause: types.Pause) -> None:
-    scope = plain(describe_pause_scope(pause))
-    verb = "Resume" if pause["state"] == "active" else "Cancel"
+def _scope(pause: types.Pause) -> Cell:
+    job = Link("job", {"id": pause["scope"].removeprefix("job:")}) if pause["job_name"] else None
+    return text(describe_pause_scope(pause), job)
 
-    effect = f"This ends the pause of **{scope}**. Runs that were already skipped are not started."
-    confirm_button(
-        f"{verb} {scope}",
-        f"resume_{pause['id']}",
-        effect,
-        lambda: end_pause(console, pause),
-        ":material/play_arrow:",
-    )
+
+def _end(console: Console, items: list[Item]) -> Result | None:
+    name_items(items, "pause")
+    st.caption("Active pauses end, and planned ones are cancelled. Skipped runs are not started.")
+    end = console.client.pauses.end
+    return confirm_each(console, items, end, noun="pause", verb="End", past="ended")
 
 
 def _form(console: Console) -> None:

@@ -148,7 +148,7 @@ def test_draft_is_restored_after_visiting_another_page(console: str, page: Page)
     expect(page.get_by_label("Query", exact=True)).to_be_visible()
     idle(page)
     page.go_back()
-    expect(page.get_by_text("Unsaved draft restored")).to_be_visible()
+    expect(page.get_by_text("Not saved yet")).to_be_visible()
     idle(page)
     expect(page.get_by_label("Name", exact=True)).to_have_value("half-written")
     page.get_by_role("button", name="Discard").click()
@@ -191,11 +191,11 @@ def test_failure_count_links_to_the_failed_runs(
 ) -> None:
     page.goto(console)
     idle(page)
-    page.get_by_role("link", name="Failed runs").click()
+    page.get_by_role("link", name=re.compile(r"^\d+ failed")).click()
     page.wait_for_url("**/executions?executions_status=failed&*")
     idle(page)
     expect(page.get_by_role("combobox", name="Status")).to_have_value("failed")
-    expect(page.get_by_text(re.compile(r"Page 1 · \d+ run"))).to_be_visible()
+    expect(page.get_by_role("link", name="browser-failing").first).to_be_visible()
 
 
 def test_user_installs_and_upgrades_a_template(node: Node, console: str, page: Page) -> None:

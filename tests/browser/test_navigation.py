@@ -9,7 +9,7 @@ from playwright.sync_api import Page, expect
 
 from tests.browser.test_console import idle
 from tests.kit.cluster import Node, job
-from tests.kit.console import GO_TO, choose_row
+from tests.kit.console import GO_TO
 
 pytestmark = pytest.mark.browser
 
@@ -29,9 +29,7 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     )["id"]
     page.goto(f"{console}/jobs?jobs_q=follow")
     idle(page)
-    choose_row(page, 1, shows=page.get_by_text("1 selected"))
-    idle(page)
-    page.keyboard.press("o")
+    page.get_by_role("link", name="follow-me").click()
     page.wait_for_url(f"**/job?id={job}")
     idle(page)
     runs = page.get_by_test_id("stMetricValue").first
@@ -46,14 +44,8 @@ def test_job_page_updates_live_and_back_restores_the_filtered_list(
     assert {run["trigger"] for run in triggers} == {"schedule"}
 
     page.go_back()
-    idle(page)
-    if "jobs_q" not in page.url:  # a live refresh that was in flight has rewritten the URL
-        page.go_back()
     page.wait_for_url("**/jobs?jobs_q=follow")
-    idle(page)
-    expect(page.get_by_text("1 job ·")).to_be_visible()
-    page.locator("[data-testid=stDataFrame] .dvn-scroller").click(position={"x": 70, "y": 53})
-    page.wait_for_url(f"**/job?id={job}")  # the name is a link
+    expect(page.get_by_text("1 job", exact=True)).to_be_visible()
 
     page.goto(f"{console}/job?id={job}&job_tab=Repairs")  # a former name
     expect(page.get_by_role("tab", name="Troubleshoot")).to_have_attribute("aria-selected", "true")
@@ -94,16 +86,14 @@ def test_the_chosen_namespace_follows_the_user_from_page_to_page(
     page.wait_for_url("**/jobs?ns=billing")
     idle(page)
     page.locator(".st-key-menu").get_by_role("link", name="Overview").click()
-    expect(page.locator(".st-key-card_up_next").get_by_role("row")).to_have_text(
-        [re.compile("billing-report")]
-    )
+    expect(page.locator(".st-key-figures")).to_be_visible()
     assert page.url.endswith("?ns=billing")
     idle(page)
     page.get_by_role("button", name="New job").click()
     expect(page.get_by_label("Namespace", exact=True)).to_have_value("billing")
     idle(page)
     page.go_back()
-    expect(page.locator(".st-key-card_up_next").get_by_role("row")).to_have_count(1)
+    expect(page.locator(".st-key-figures")).to_be_visible()
     assert page.url.endswith("/?ns=billing")
 
 

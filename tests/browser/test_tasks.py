@@ -157,8 +157,7 @@ def test_find_out_why_a_run_failed_and_run_it_again(user: User, node: Node) -> N
     node.request("POST", "/api/v1/jobs", json=document)
     failed = run(node, "dump")["id"]
     with user.task(clicks=5) as page:
-        expect(page.locator(".st-key-card_attention")).to_contain_text("ERROR: disk full")
-        user.click_on(page.get_by_role("link", name="default/dump"))
+        user.click("link", "ERROR: disk full")
         page.wait_for_url(f"**/execution?id={failed}")
         expect(page.locator(".st-key-card_output")).to_contain_text("ERROR: disk full")
         expect(page.get_by_text("ERROR: disk full", exact=True).first).to_be_in_viewport()
@@ -217,7 +216,8 @@ def test_start_a_job_from_a_webhook(user: User, node: Node) -> None:
 
 
 def test_import_a_crontab(user: User, tmp_path: Path) -> None:
-    with user.task(clicks=3) as page:
+    with user.task(clicks=4) as page:
+        user.click("link", "Jobs")
         user.click("button", "Import")
         user.upload(tmp_path / "small.crontab", CRONTAB)
         user.click("button", "Import 3 jobs")
@@ -225,7 +225,8 @@ def test_import_a_crontab(user: User, tmp_path: Path) -> None:
 
 
 def test_import_a_kubernetes_cronjob(user: User, node: Node, tmp_path: Path) -> None:
-    with user.task(clicks=4) as page:
+    with user.task(clicks=5) as page:
+        user.click("link", "Jobs")
         user.click("button", "Import")
         user.upload(tmp_path / "cronjob.yaml", kubernetes.many(1))
         expect(page.get_by_role("button", name="Import 1 job")).to_be_disabled()
@@ -287,7 +288,7 @@ def test_replay_a_run(user: User, ended: dict[str, str]) -> None:
         expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
         idle(page)
         page.keyboard.press("Home")
-        expect(page.get_by_text("Before the first step")).to_be_visible()
+        expect(page.locator(".st-key-card_replay_step")).to_contain_text("Schedule")
 
 
 def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node: Node) -> None:
@@ -301,7 +302,7 @@ def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node:
         page.keyboard.press("Enter")
         expect(page.locator(".st-key-run_outcome")).to_contain_text("exit status 1")
     with user.task(clicks=0) as page:
-        user.tab_to(page.get_by_role("link", name="default/false"))
+        user.tab_to(page.get_by_role("row", name="default/false"))
         page.keyboard.press("Enter")
         expect(page.locator(".st-key-run_outcome")).to_contain_text("exit status 1")
 
@@ -310,8 +311,8 @@ def test_a_job_is_created_and_its_failure_is_found_by_keyboard(user: User, node:
 def test_find_out_what_got_slower(user: User) -> None:
     with user.task(clicks=2) as page:
         assert not accessibility_violations(page)
-        user.click("link", re.compile("What got slower"))
-        page.wait_for_url("**/anomalies?*")
+        user.click("link", re.compile("have anomalies"))
+        page.wait_for_url("**/anomalies")
         expect(page.get_by_role("main")).to_contain_text("index-rebuild")
         expect(page.get_by_role("main")).to_contain_text(re.compile(r"\d min, since \d"))
 
@@ -320,7 +321,7 @@ def test_find_out_what_got_slower(user: User) -> None:
 def test_accept_a_schedule_recommendation(user: User, node: Node) -> None:
     before = get(node, "jobs/demo-data/report-build")["schedule"]
     with user.task(clicks=5) as page:
-        user.click("link", "Recommendations")
+        user.click("link", "Insights")
         row = page.locator("[class*=st-key-card_recommendation_]", has_text="report-build")
         user.click_on(row.get_by_role("button", name="Apply"))
         expect(page.get_by_text("Recommendation applied")).to_be_visible()

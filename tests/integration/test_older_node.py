@@ -10,10 +10,11 @@ from typer.testing import CliRunner
 
 from app.cli.main import app
 from app.client.api import ApiClient
-from pages.jobs.bulk import ACTIONS
 from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages
 from tests.kit.older import FirstReleaseMiddleware
+from tests.kit.page_node import press
+from tests.kit.tables import table_of
 
 JOBS = """
 - {name: a, schedule: "30 2 * * *", webhook: {url: "http://127.0.0.1:9/"}}
@@ -84,9 +85,7 @@ def test_the_tag_selector_works_when_the_node_lists_no_tags(url: str) -> None:
 def test_bulk_actions_work(url: str) -> None:
     with closing(ApiClient(url)) as client:
         jobs = [client.jobs.read("default/a"), client.jobs.read("default/b")]
-        enable = next(action for action in ACTIONS if action.do == "enable")
-        Pages(client).open_part("jobs.bulk", "confirm_bulk_action", enable, jobs).button(
-            key="bulk_really"
-        ).click().run()
+        table = table_of(Pages(client).open("jobs.jobs"), "jobs")
+        press(table.act("Enable", *(job["id"] for job in jobs)), "Enable · 2 jobs")
         assert [client.jobs.read(job["id"])["enabled"] for job in jobs] == [True, True]
         assert not Pages(client).open_part("jobs.bulk", "undoable_changes").exception

@@ -32,7 +32,7 @@ browser tests, the longest first."""
 BROWSER_BATCHES = (
     ("collaboration", "console", "chaos", "time"),
     ("imports", "journeys", "advice"),
-    ("navigation", "notifications", "palette", "replay", "reports"),
+    ("navigation", "notifications", "palette", "replay", "reports", "tables"),
 )
 """Browser modules that one worker runs in a row, with the same console, browser and tab.
 

@@ -5,16 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Final
 
+from app.console.bundles import bundled_component
 from app.console.rooms import PATH
-from app.console.together import URL, component
 
 KEY: Final = "people_here"
 """Key of the presence element. The stylesheet uses it to move it into the header."""
-_people = component("chronos_people", "meet")
+_people = bundled_component("chronos_people", "together", "meet")
 _PAGE_SUBJECTS: Final = {
     "job": "job",
     "editor": "job",
-    "job_text": "job",
     "workflow": "job",
     "execution": "run",
     "replay": "run",
@@ -43,4 +42,4 @@ def room_of(page: str, params: Mapping[str, str]) -> str:
 
 def show_presence(page: str, params: Mapping[str, str]) -> None:
     """Show the initials of the other users on this page, and announce this user to them."""
-    _people(data={"script": URL, "room": room_of(page, params), "path": PATH}, key=KEY)
+    _people({"room": room_of(page, params), "path": PATH}, key=KEY)

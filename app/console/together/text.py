@@ -6,17 +6,17 @@ from typing import Any, Final
 
 import streamlit as st
 
+from app.console.bundles import bundled_component
+from app.console.drafts import Draft
 from app.console.rooms import PATH
-from app.console.together import URL, component
-from app.console.yaml_drafts import YamlDraft
 
 HEIGHT_MIN: Final = 200
 HEIGHT_MAX: Final = 600
-_text = component("chronos_text", "write")
+_text = bundled_component("chronos_text", "together", "write")
 
 
 def text_editor(
-    writing: YamlDraft, *, room: str, label: str, height: int = 0, read_only: bool = False
+    writing: Draft, *, room: str, label: str, height: int = 0, read_only: bool = False
 ) -> None:
     """Show the collaborative YAML editor, and apply what any user types to `writing`.
 
@@ -35,7 +35,6 @@ def text_editor(
 
     lines = writing.text.count("\n") + 2
     data: dict[str, Any] = {
-        "script": URL,
         "path": PATH,
         "room": room,
         "label": label,

@@ -27,6 +27,9 @@ _BADGES: Final = {
     "running": "blue",
     "skipped": "violet",
     "unknown": "orange",
+    "open": "red",
+    "acknowledged": "orange",
+    "resolved": "green",
 }
 _MARKDOWN_CHARACTERS: Final = re.compile(r"([\\`*_{}\[\]()<>#+\-.!|~$:])")
 _TIMESTAMP: Final = re.compile(r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z")
@@ -176,4 +179,9 @@ def percent(share: float | None) -> str:
 def status_badge(status: str | None) -> str:
     """Format a status as a coloured Markdown badge."""
     label = status or "none"
-    return f":{_BADGES.get(label, 'gray')}-badge[{label}]"
+    return f":{status_color(label)}-badge[{label}]"
+
+
+def status_color(status: str) -> str:
+    """Return the colour of a run's status, a job's health or an incident's state."""
+    return _BADGES.get(status, "gray")

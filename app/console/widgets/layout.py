@@ -2,19 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
-from typing import Any, Final
+from typing import Any
 
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, with_manual_link
 from app.console.widgets.format import manual_link, plain
-
-TALL_PX: Final = 480
-"""Default height of a tall container, used unless the stylesheet overrides it."""
 
 
 @contextmanager
@@ -24,7 +21,7 @@ def header(title: str, caption: str = "") -> Iterator[None]:
     row = st.container(horizontal=True, vertical_alignment="center", key=f"head_{name}")
     with row:
         with st.container(width="stretch", gap=None):
-            st.markdown(f"### {plain(title)}")
+            st.markdown(f"## {plain(title)}", anchors=False)
             if caption:
                 st.caption(plain(caption))
         with st.container(
@@ -45,13 +42,10 @@ def card(title: str, caption: str = "", *, key: str) -> Iterator[None]:
         yield
 
 
-def tall(key: str) -> Any:
-    """Return a container that fills the window's remaining height.
-
-    A table with `height="stretch"` fills the container. The console's stylesheet identifies it by
-    its key.
-    """
-    return st.container(height=TALL_PX, border=False, key=f"tall_{key}")
+def list_and_details(widths: Sequence[int] = (3, 2)) -> tuple[Any, Any]:
+    """Return the columns for a table and for its chosen row, which comes first on a phone."""
+    rows, details = st.container(key="list_and_details").columns(widths)
+    return rows, details.container(key="details")
 
 
 def empty_state(title: str, text: str, *, key: str) -> None:
@@ -76,7 +70,7 @@ def first_job(console: Console) -> None:
     with bring, _getting_started_card("Import your crontab", caption, key="bring"):
         if st.button("Import a crontab", icon=":material/terminal:"):
             console.go("import_wizard")
-    caption = "A fictional company with 90 days of synthetic history, which stays if you remove it."
+    caption = "A fictional company with 90 days of synthetic history."
     with explore, _getting_started_card("Explore the demo", caption, key="look"):
         if st.button("Load the demo", icon=":material/science:"):
             with st.spinner("Loading the demo company and its history"):

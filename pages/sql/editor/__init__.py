@@ -8,23 +8,19 @@ browser take the page's text.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from hashlib import sha256
-from pathlib import Path
 from typing import Any, Final
 
 import streamlit as st
 
-from app.console.together import component
+from app.console.bundles import bundled_component
 
-SCRIPT: Final = Path(__file__).parents[3] / "app" / "static" / "sql-editor.js"
-URL: Final = f"/app/static/{SCRIPT.name}?{sha256(SCRIPT.read_bytes()).hexdigest()[:12]}"
 TEXT: Final = "sql_text"
 """Session key of the query. Set it before the editor is drawn to replace the editor's text."""
 HEIGHT_PX: Final = 200
 _COMPONENT: Final = "sql_editor"
 _SYNCED: Final = "sql_editor_synced"
 """Session key of the text and revision that the page and the browser last agreed on."""
-_editor = component("chronos_sql", "show")
+_editor = bundled_component("chronos_sql", "sql-editor", "show")
 
 
 def sql_editor(tables: Sequence[Mapping[str, Any]]) -> tuple[str, bool]:
@@ -38,7 +34,6 @@ def sql_editor(tables: Sequence[Mapping[str, Any]]) -> tuple[str, bool]:
         text = str(typed["text"])
     state[TEXT], state[_SYNCED] = text, (text, revision)
     data = {
-        "script": URL,
         "label": "Query",
         "placeholder": "Write a SELECT statement. Ctrl+Space suggests tables and columns.",
         "text": text,

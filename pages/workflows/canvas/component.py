@@ -7,20 +7,13 @@ next to this file.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from hashlib import sha256
-from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import streamlit as st
 
-SCRIPT: Final = Path(__file__).parents[3] / "app" / "static" / "canvas.js"
-_VERSION: Final = sha256(SCRIPT.read_bytes()).hexdigest()[:12]
+from app.console.bundles import bundled_component
 
-_canvas = st.components.v2.component(
-    "chronos_canvas",
-    html="",
-    js=(Path(__file__).parent / "canvas.js").read_text(encoding="utf-8"),
-)
+_canvas = bundled_component("chronos_canvas", "canvas", "show")
 
 
 def canvas(
@@ -54,7 +47,6 @@ def canvas(
     result = _canvas(
         data={
             **graph,
-            "script": f"/app/static/{SCRIPT.name}?{_VERSION}",
             "label": label,
             "selected": selected or st.session_state.get(chosen, ""),
             "types": list(types),

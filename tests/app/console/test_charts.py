@@ -3,12 +3,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
 from typing import Any
 
 import pytest
 
-from pages.overview import charts
 from pages.overview.gantt import gantt
 
 SUMMER, WINTER = "2026-11-01T05:30:00Z", "2026-11-01T06:30:00Z"
@@ -17,20 +15,6 @@ WORDS = ["2026-11-01 01:30:00 EDT", "2026-11-01 01:30:00 EST"]
 ZONE = "America/New_York"
 
 Spec = dict[str, Any]
-
-
-def timeline(zone: str) -> Spec:
-    bars = [
-        {
-            "job_name": "a",
-            "status": "success",
-            "started_at": time,
-            "completed_at": None,
-            "execution_id": "exe_a",
-        }
-        for time in (SUMMER, WINTER)
-    ]
-    return charts.timeline(bars, "2026-11-01T07:30:00Z", zone)
 
 
 def board(zone: str) -> Spec:
@@ -56,10 +40,6 @@ def board(zone: str) -> Spec:
     return gantt({**window, "now": window["until"], "lanes": [lane]}, zone)
 
 
-ALL = [timeline, board]
-Draw = Callable[[str], Spec]
-
-
 def flatten_spec(spec: object) -> list[Any]:
     """Return every dictionary and scalar nested in a chart specification."""
     if isinstance(spec, dict):
@@ -79,22 +59,20 @@ def moments(spec: Spec, x_field: str, text_field: str) -> list[tuple[float, str]
     return sorted({(row[x_field], row[text_field]) for row in rows})
 
 
-@pytest.mark.parametrize("draw", ALL)
 @pytest.mark.parametrize("zone", ["UTC", ZONE])
-def test_no_chart_lets_the_browser_interpret_times(draw: Draw, zone: str) -> None:
-    spec = draw(zone)
+def test_no_chart_lets_the_browser_interpret_times(zone: str) -> None:
+    spec = board(zone)
     nodes = flatten_spec(spec)
     assert not {"temporal", "utc", SUMMER, WINTER} & {
         node for node in nodes if isinstance(node, str)
     }
 
 
-@pytest.mark.parametrize("draw", ALL)
-def test_every_axis_shows_round_times_in_the_zone(draw: Draw) -> None:
+def test_every_axis_shows_round_times_in_the_zone() -> None:
     for zone, expected in (("UTC", "06:00"), (ZONE, "01:00")):
         (expression,) = {
             node["labelExpr"]
-            for node in flatten_spec(draw(zone))
+            for node in flatten_spec(board(zone))
             if isinstance(node, dict)
             and "datum.value]" in node.get("labelExpr", "")
             and "floor" not in node["labelExpr"]
@@ -102,8 +80,7 @@ def test_every_axis_shows_round_times_in_the_zone(draw: Draw) -> None:
         assert expected in json.loads(expression.removesuffix("[datum.value]")).values()
 
 
-@pytest.mark.parametrize("draw", ALL)
-def test_repeated_dst_hour_is_drawn_and_labelled_as_two_hours(draw: Draw) -> None:
-    (first, summer), (second, winter) = moments(draw(ZONE), "begin", "from")
+def test_repeated_dst_hour_is_drawn_and_labelled_as_two_hours() -> None:
+    (first, summer), (second, winter) = moments(board(ZONE), "begin", "from")
     assert second - first == 3_600_000
     assert [summer, winter] == WORDS

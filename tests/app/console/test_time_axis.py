@@ -7,7 +7,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from pages.overview.time_axis import TimeAxis, axis_around, ticks
+from pages.overview.time_axis import TimeAxis, ticks
 
 SINCE = datetime(2026, 11, 25, 12, tzinfo=UTC)
 HOUR_MS = 3_600_000
@@ -69,16 +69,11 @@ def test_short_ranges_show_weekdays_and_long_ranges_show_years() -> None:
 @pytest.mark.parametrize("zone", ["UTC", "America/New_York", "Asia/Kathmandu"])
 def test_position_does_not_depend_on_the_time_zone(zone: str) -> None:
     times = ["2026-11-25T12:00:00Z", "2026-11-25T13:00:00+00:00"]
-    axis = axis_around(times, zone)
+    axis = TimeAxis(SINCE - timedelta(hours=1), SINCE + timedelta(hours=2), zone)
     first, last = (axis.x(text) for text in times)
     assert 0 < first < last < axis.span_ms
     assert last - first == HOUR_MS
     assert axis.time_at(first) == SINCE
-
-
-def test_single_point_is_centered() -> None:
-    axis = axis_around(["2026-11-25T12:00:00Z"], "UTC")
-    assert axis.x("2026-11-25T12:00:00Z") == axis.span_ms / 2
 
 
 def test_vega_gets_a_numeric_axis_with_precomputed_labels() -> None:

@@ -23,6 +23,7 @@ from tests.kit.page_node import (
 )
 from tests.kit.routes.cases import MODULES
 from tests.kit.routes.data import Data
+from tests.kit.tables import table_of
 
 ROOT = Path(__file__).parents[3]
 ALL = [page for module in MODULES for page in getattr(module, "PAGES", ())]
@@ -73,7 +74,7 @@ def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     app.selectbox(key="pause_tag").set_value("team:data").run()
     press(app, "Pause")
     assert "tag:team=data" in [pause["scope"] for pause in node.client.pauses.list()["pauses"]]
-    assert "tag team:data" in app.dataframe[0].value["scope"].tolist()
+    assert "tag team:data" in table_of(app, "pauses")["Scope"]
 
 
 @pytest.mark.convention

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from engine.core.clock import rfc3339
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.fixtures.pages import Pages
-from tests.kit.page_node import press, texts
+from tests.kit.page_node import buttons, press, texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 PAGE = "dead_letters.dead_letters"
 
@@ -38,14 +40,30 @@ def test_listed_runs_are_redriven_at_the_chosen_rate(
     run = fail_run(module_pages, module_node, "ops", "listed")
     fail_run(module_pages, module_node, "shop", "unlisted")
     at = module_pages.open(PAGE, ns="ops")
-    assert list(at.dataframe[1].value["job"]) == ["ops/listed"]
+    table_of(at, "dead_letters").act("Rerun")
     at.number_input(key="dead_pace").set_value(30)
     at.button(key="dead_start").click().run()
     assert redriven_runs(module_node) == [run]
     redrive = module_pages.client.redrives.list()["redrives"][0]
     assert redrive["per_minute"] == 30
-    assert "No dead letters" in texts(at)
-    assert f"Cancel {redrive['id']} now" in [button.label for button in at.button]
+    assert table_of(at, "dead_letters").ids == []
+    press(table_of(at, "redrives").act("Cancel", redrive["id"]), "Cancel 1 redrive")
+    assert module_pages.client.redrives.list()["redrives"][0]["state"] == "cancelled"
+
+
+def test_only_the_selected_run_is_rerun_while_the_list_changes(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    taken, selected = (fail_run(module_pages, module_node, "moving", host) for host in "ab")
+    drawn = table_of(module_pages.open(PAGE, ns="moving"), "dead_letters")
+    fail_run(module_pages, module_node, "moving", "c")
+    press(drawn.act("Rerun", selected), "Rerun 1 run")
+    assert redriven_runs(module_node) == [selected]
+
+    at = drawn.act("Rerun", taken)
+    module_pages.client.redrives.start({"executions": [taken]})  # by a colleague
+    assert "no dead letters match" in texts(press(at, "Rerun 1 run"))
+    assert redriven_runs(module_node) == [taken]
 
 
 @pytest.mark.slow
@@ -56,6 +74,17 @@ def test_target_links_to_its_dead_letters(module_pages: Pages, module_node: Serv
     [(page, params)] = module_pages.went
     assert (page, params) == ("dead_letters", {"dead_target": "api.example:443"})
     at = module_pages.open(PAGE, **params)
-    assert list(at.dataframe[0].value["target"]) == ["api.example:443"]
-    at.button(key="dead_start").click().run()
+    assert table_of(at, "dead_targets")["Target"] == ["api.example:443"]
+    assert table_of(at, "dead_letters").ids == [run]
+
+
+def test_rerun_all_leaves_out_the_runs_that_failed_after_it_was_chosen(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    run = fail_run(module_pages, module_node, "all", "a")
+    assert "Rerun 1 run" in buttons(press(module_pages.open(PAGE, ns="all"), "Rerun all"))
+    chosen = {"namespace": "all", "until": rfc3339(module_node.door.clock.now_us() + 1)}
+    at = module_pages.open_part(PAGE, "_rerun_all", chosen)
+    fail_run(module_pages, module_node, "all", "b")
+    press(at, "Rerun 1 run")
     assert redriven_runs(module_node) == [run]

@@ -11,8 +11,8 @@ from streamlit.testing.v1 import AppTest
 
 from app.api.problems import answer, failure
 from engine.model.runs.execution import AttemptOutcome
-from pages.jobs.bulk import ACTIONS
-from pages.jobs.jobs import SORTS
+from engine.state.messages.findings import RecordFindings
+from tests.engine.history.events import make_finding
 from tests.kit.page_node import (
     BAD_GATEWAY,
     PageNode,
@@ -22,7 +22,7 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
-from tests.kit.shapes import declared
+from tests.kit.tables import Table, table_of
 
 pytestmark = pytest.mark.slow
 
@@ -35,50 +35,96 @@ def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
         yield node
 
 
-def select(app: AppTest, jobs: list[Any], row: int) -> AppTest:
-    """Select a row of the table that lists exactly these jobs."""
-    key = f"jobs_table_{hash(''.join(job['id'] for job in jobs))}"
-    app.session_state[key] = {"selection": {"rows": [row], "columns": []}}
-    assert "**1** selected" in texts(app.run())
-    return app
+def jobs_table(node: PageNode, **params: str) -> Table:
+    return table_of(node.pages.open("jobs.jobs", **params), "jobs")
 
 
 def listed(app: AppTest) -> list[str]:
-    return app.dataframe[0].value["job"].tolist()
+    return table_of(app, "jobs")["Job"]
 
 
-def test_bulk_action_needs_confirmation(node: PageNode) -> None:
+def test_a_bulk_action_is_confirmed_and_applies_to_the_rows_that_were_drawn(node: PageNode) -> None:
     jobs = [node.create_job(name, namespace="confirm") for name in ("backup", "invoices")]
-    app = node.pages.open("jobs.jobs", ns="confirm")
-    assert app.button(key="bulk_delete").disabled
-    press(select(app, jobs, 1), "Delete")
-    assert "**invoices**" in texts(app)
-    assert "**backup**" not in texts(app)
-    assert node.client.jobs.list(namespace="confirm").first()["total"] == 2
-
-
-def test_selection_does_not_move_to_another_job_when_the_list_changes(node: PageNode) -> None:
-    job = node.create_job("backup", namespace="moving")
-    app = select(node.pages.open("jobs.jobs", ns="moving"), [job], 0)
-    node.create_job("another", namespace="moving")
-    assert "**another**" not in texts(press(app, "Delete"))
-    assert listed(app) == ["another", "backup"]
+    drawn = jobs_table(node, ns="confirm")
+    node.create_job("another", namespace="confirm")
+    app = drawn.act("Delete", jobs[1]["id"])
+    assert "confirm/invoices" in texts(app)
+    assert listed(app) == ["another", "backup", "invoices"]
+    node.client.jobs.patch(jobs[1]["id"], {"name": "renamed"})
+    node.create_job("invoices", namespace="confirm")
+    assert listed(press(app, "Delete · 1 job")) == ["another", "backup", "invoices"]
+    assert jobs[1]["id"] not in table_of(app, "jobs").ids
 
 
 def test_bulk_change_is_previewed_applied_and_undone(node: PageNode) -> None:
-    job = node.create_job("moved")
-    app = node.pages.open_part("jobs.jobs", "confirm_bulk_action", ACTIONS[1], [job])
+    job = node.create_job("moved", namespace="changed")
+    app = jobs_table(node, ns="changed").act("Change")
     app.text_input(key="bulk_timezone").set_value("Asia/Tokyo").run()
-    assert app.dataframe[0].value["then"].tolist() == ["Asia/Tokyo"]
+    assert table_of(app, "bulk_preview")["After"] == ["Asia/Tokyo"]
     assert node.client.jobs.read(job["id"])["timezone"] == "UTC"
     press(app, "Change · 1 job")
     assert node.client.jobs.read(job["id"])["timezone"] == "Asia/Tokyo"
-
-    node.wait_for_history()
-    listing = node.pages.open("jobs.jobs")
-    listing.session_state["bulk_done"] = app.session_state["bulk_done"]
-    press(listing.run(), "Undo")
+    press(app, "Undo")
     assert node.client.jobs.read(job["id"])["timezone"] == "UTC"
+
+
+def test_find_and_replace_changes_only_what_its_preview_showed(node: PageNode) -> None:
+    hosts = {"a": "old.test", "b": "old.test", "c": "other.test"}
+    ids = [
+        node.create_job(name, namespace="hosts", webhook={"url": f"http://{host}/{name}"})["id"]
+        for name, host in hosts.items()
+    ]
+    app = jobs_table(node, ns="hosts").act("Find and replace")
+    field(app, "Find").set_value("old.test")
+    field(app, "Replace with").set_value("new.test").run()
+    assert table_of(app, "bulk_preview")["After"] == ["http://new.test/a", "http://new.test/b"]
+    for edited in ids[1:]:
+        node.client.jobs.patch(edited, {"webhook": {"url": "http://old.test/unseen"}})
+    press(app, "Find and replace · 2 jobs")
+    urls = [node.client.jobs.read(identity)["webhook"]["url"] for identity in ids]
+    assert urls == ["http://new.test/a", "http://old.test/unseen", "http://old.test/unseen"]
+    assert "hosts/b** was edited meanwhile" in texts(app)
+
+
+def test_paused_jobs_are_marked_and_resumed_together(node: PageNode) -> None:
+    jobs = [node.create_job(name, namespace="resume", enabled=True) for name in "abc"]
+    press(
+        jobs_table(node, ns="resume").act("Pause", jobs[0]["id"], jobs[1]["id"]), "Pause · 2 jobs"
+    )
+    drawn = jobs_table(node, ns="resume")
+    assert [cell[-1][:12] for cell in drawn.texts("Health")] == [*["Paused until"] * 2, "healthy"]
+    node.client.pauses.create({"scope": f"job:{jobs[2]['id']}"})
+    app = press(drawn.act("Resume"), "Resume · 2 jobs")
+    assert table_of(app, "jobs")["Health"] == ["healthy", "healthy", "paused"]
+
+
+def test_one_selected_job_runs_with_its_inputs_and_a_selection_is_exported(node: PageNode) -> None:
+    job = node.create_job("day", namespace="inputs", inputs=[{"name": "day", "default": "today"}])
+    app = jobs_table(node, ns="inputs").act("Run now")
+    field(app, "day").set_value("monday")
+    press(app, "Run now · 1 job")
+    (run,) = node.door.store.view.open_executions(job["id"])
+    assert node.client.executions.read(run.id)["context"]["inputs"] == {"day": "monday"}
+    node.client.executions.cancel(run.id)
+    assert table_of(app, "jobs").act("Export").get("download_button")
+
+
+def test_a_row_and_the_job_page_show_an_anomaly_and_all_recent_runs(node: PageNode) -> None:
+    job = node.create_job("odd", namespace="hub", enabled=True)
+    runs = [
+        node.finished_run(job, outcome)
+        for outcome in (AttemptOutcome.FAILED, AttemptOutcome.SUCCESS)
+    ]
+    finding = make_finding(job_id=job["id"])
+    node.door.store.apply(RecordFindings(findings=(finding,)))
+    row = jobs_table(node, ns="hub")
+    assert row.texts("Health") == [["healthy", "anomaly"]]
+    assert row.links("Health") == [("anomalies", {"finding": finding.id})]
+    ((bars, summary),) = row.parts("Recent runs")
+    assert {bar["link"]["params"]["id"] for bar in bars["bars"]} == set(runs)
+    assert summary["text"].startswith("50%")
+    press(node.pages.open("jobs.job", id=job["id"]), "Open the anomaly")
+    assert node.pages.went[-1] == ("anomalies", {"finding": finding.id})
 
 
 def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
@@ -86,9 +132,9 @@ def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
     node.create_job("first", tags=tags)
     node.create_job("second", tags=tags)
     node.create_job("third", tags={"team": "data"})
-    app = node.pages.open("jobs.jobs", jobs_tag="team:data, tier:1", jobs_sort="Newest")
+    app = node.pages.open("jobs.jobs", jobs_tag="team:data, tier:1", sort="-name")
     assert listed(app) == ["second", "first"]
-    assert list(app.dataframe[0].value["tags"][0]) == ["team:data", "tier:1"]
+    assert table_of(app, "jobs").texts("Job")[0][1] == "default · team:data · tier:1"
 
 
 def test_failing_filter_lists_enabled_jobs_that_have_not_recovered(node: PageNode) -> None:
@@ -102,10 +148,13 @@ def test_failing_filter_lists_enabled_jobs_that_have_not_recovered(node: PageNod
     assert [job["name"] for job in others["jobs"]] == ["disabled", "recovered"]
 
 
-def test_every_offered_sort_order_exists_in_the_api() -> None:
-    parameters = declared()["/api/v1/jobs"]["get"]["parameters"]
-    (sort,) = (parameter["schema"] for parameter in parameters if parameter["name"] == "sort")
-    assert set(SORTS) <= set(sort["enum"])
+def test_every_column_that_offers_an_order_can_be_sorted(node: PageNode) -> None:
+    node.finished_run(node.create_job("sorted"))
+    for page, key in (("jobs.jobs", "jobs"), ("executions.executions", "runs")):
+        table = table_of(node.pages.open(page), key)
+        for sort in filter(None, (column["sort"] for column in table.data["columns"])):
+            assert table.send(sort=f"-{sort}").ids
+    assert "cannot be sorted by luck" in texts(node.pages.open("jobs.jobs", sort="luck"))
 
 
 def test_changing_a_filter_resets_pagination(
@@ -115,10 +164,12 @@ def test_changing_a_filter_resets_pagination(
     for name in ("a", "b"):
         node.create_job(name, namespace="paged", tags={"team": "web"})
     app = node.pages.open("jobs.jobs", ns="paged")
-    assert listed(press(app, "Next")) == ["b"]
+    first = table_of(app, "jobs")
+    assert first.send(next=first.data["next"])["Job"] == ["b"]
     assert listed(field(app, "Tag").set_value("team:web").run()) == ["a"]
-    press(app, "Next").selectbox(key="jobs_sort").set_value("next_run").run()
-    assert "page 1" in texts(app)
+    assert first.send(next=first.data["next"]).send(sort="next_run").data["first"] == 0
+    everything = first.send(select_all=True).data["everything"]["items"]
+    assert [item["label"] for item in everything] == ["paged/a", "paged/b"]
 
 
 def test_invalid_tag_filter_is_explained(node: PageNode) -> None:
@@ -176,10 +227,14 @@ def test_why_tab_accepts_every_displayed_time_format_and_rejects_others(node: Pa
 
 def test_switch_sets_the_opposite_of_the_state_that_the_user_saw(node: PageNode) -> None:
     job = node.create_job("switched", namespace="switch", enabled=True)
-    app = node.pages.open("jobs.jobs", ns="switch")
+    drawn = jobs_table(node, ns="switch")
     for _ in range(2):  # the second click comes from a page that is out of date
-        app.session_state["_jobs_switched"] = job
-        assert app.run().dataframe[0].value["enabled"][0].endswith("Off")
+        drawn.act(drawn.parts("On")[0][0]["action"])
+        assert not node.client.jobs.read(job["id"])["enabled"]
+
+    drawn = jobs_table(node, ns="switch")
+    node.client.jobs.patch(job["id"], {"description": "unseen"})
+    assert "was edited meanwhile" in texts(drawn.act(drawn.parts("On")[0][0]["action"]))
     assert not node.client.jobs.read(job["id"])["enabled"]
 
 
@@ -188,7 +243,11 @@ def test_upcoming_lists_the_enabled_jobs_of_the_namespace_by_next_run(node: Page
     for name, schedule in schedules.items():
         node.create_job(name, namespace="soon", schedule=schedule, enabled=True)
     node.create_job("disabled", namespace="soon", enabled=False)
-    assert listed(node.pages.open("jobs.upcoming", ns="soon")) == ["b-sooner", "a-later"]
+    assert table_of(node.pages.open("jobs.upcoming", ns="soon"), "upcoming")["Job"] == [
+        "b-sooner",
+        "a-later",
+        "c",
+    ]
 
 
 def test_overview_shows_the_target_the_last_error_and_who_is_alerted(node: PageNode) -> None:
@@ -239,8 +298,9 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
             job["id"], {"from": AT, "until": "2026-11-27T00:00:00Z", "which": "all"}
         )
         node.client.pauses.jobs({"scope": f"job:{job['id']}"})
-    for page in ("pauses.pauses", "backfills.catch_up"):
-        assert listed(node.pages.open(page, ns="east")) == ["east/held"]
+    assert table_of(node.pages.open("pauses.pauses", ns="east"), "pauses")["Scope"] == ["east/held"]
+    page = "backfills.catch_up"
+    assert node.pages.open(page, ns="east").dataframe[0].value["job"].tolist() == ["east/held"]
     assert node.pages.open(page, job="west/held").selectbox(key="backfill_job").value == "west/held"
 
 
@@ -253,8 +313,7 @@ def test_a_missed_ping_is_not_offered_for_backfilling(node: PageNode) -> None:
 def test_an_interval_heartbeat_shows_its_next_ping_and_no_offset(node: PageNode) -> None:
     heartbeat = {"type": "heartbeat", "heartbeat": {}}
     job = node.create_job("pinged", schedule="@every 24h", dispatch=heartbeat, enabled=True)
-    table = node.pages.open("jobs.jobs", jobs_q="pinged").dataframe[0].value
-    assert table["schedule"].tolist() == ["Every 24 hours"]
+    assert jobs_table(node, jobs_q="pinged")["Schedule"] == ["Every 24 hours"]
     shown = texts(node.pages.open("jobs.job", id=job["id"]))
     assert "The next ping is expected" in shown
     assert "offset" not in shown

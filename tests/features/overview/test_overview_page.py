@@ -11,27 +11,20 @@ from engine.core.clock import DAY_US
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
 from tests.engine.history.events import make_finding
+from tests.features.workflows.test_api import FakeLeader
 from tests.kit.page_node import (
     PageNode,
-    buttons,
     press,
     texts,
-    unescaped_texts,
 )
+from tests.kit.tables import Table, table_of
 
 pytestmark = pytest.mark.slow
 
 LINKS = {
-    "Failed runs": ("executions", {"executions_status": "failed"}),
-    "All runs": ("executions", {}),
-    "Runs in progress": ("executions", {"executions_status": "running"}),
-    "By minute": ("sql", {"query": "lateness-by-minute"}),
-    "Jobs": ("jobs", {}),
-    "Which runs were skipped?": ("executions", {"executions_status": "skipped"}),
-    "What got slower?": ("anomalies", {"type": "slowdown"}),
-    "Recommendations": ("schedules", {}),
-    "When will the batch finish?": ("forecasts", {}),
-    "View": ("anomalies", {"finding": "fin_1"}),
+    "1 failed": {"executions_status": "failed", "since": "7d"},
+    "Show late runs": {"sort": "-lateness", "since": "7d"},
+    "0 running": {"executions_status": "running", "since": "all"},
 }
 
 
@@ -51,25 +44,28 @@ def test_empty_overview_offers_a_first_job_and_the_demo(node: PageNode) -> None:
     assert dict(node.requests("POST", "demo")[-1].query_params) == {"company": "true"}
 
 
-def test_overview_merges_runs_on_one_axis_and_links_to_details(node: PageNode) -> None:
+def inbox(node: PageNode) -> Table:
+    return table_of(node.pages.open("overview.overview"), "attention")
+
+
+def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode) -> None:
     job = node.create_job("backup", timezone="Europe/Berlin")
-    node.door.store.apply(RecordFindings(findings=(make_finding(job_id=job["id"]),)))
-    app = node.pages.open("overview.overview", zone="job")
+    failed = node.finished_run(job)
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    app = node.pages.open("overview.overview", zone="job", since="7d")
     assert "time axis in UTC" in texts(app)
-    (timeline,), (overview,) = node.requests("GET", "timeline"), node.requests("GET", "overview")
-    assert timeline.query_params["lanes"] == "14"
-    assert dict(overview.query_params) == {"window": "24h", "timeline": "false"}
+    assert [metric.value for metric in app.metric][:2] == ["50.0%", "2"]
     for label in LINKS:
         node.pages.come_back(press(app, label))
-    assert node.pages.went[0][1].pop("executions_since")
-    assert node.pages.went == list(LINKS.values())
+    assert node.pages.went == [("executions", params) for params in LINKS.values()]
+    runs = node.pages.open("executions.executions", **LINKS["1 failed"])
+    assert table_of(runs, "runs").ids == [failed]
 
-
-def test_up_next_tells_apart_jobs_of_the_same_name(node: PageNode) -> None:
-    for namespace in ("billing", "shop"):
-        node.create_job("report", namespace=namespace, enabled=True)
-    (table,) = node.pages.open("overview.overview").table
-    assert len(table.value) == 2
+    next(button for button in app.button if button.label == "Open in SQL").click().run()
+    result = node.client.request(
+        "POST", "/api/v1/sql", document={"sql": node.pages.went[-1][1]["sql"]}
+    )
+    assert result["rows"][0][:4] == [0.5, 1, 0, 2]
 
 
 def test_failing_job_needs_attention_until_it_succeeds(
@@ -80,36 +76,45 @@ def test_failing_job_needs_attention_until_it_succeeds(
     run = node.finished_run(job, response="![x](y) is full")
     now_us = node.door.clock.now_us
     monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
-    app = node.pages.open("overview.overview")
-    assert "![x](y) is full" in unescaped_texts(app)
-    assert "2 failed runs" in texts(app)
-    assert "![x](" not in texts(app)
-    node.pages.come_back(press(app, "**default/backup**"))
-    press(app, "1 failing job")
-    assert node.pages.went == [("execution", {"id": run}), ("jobs", {"jobs_state": "failing"})]
+    rows = inbox(node)
+    assert rows["Needs attention"][0].endswith("![x](y) is full")
+    assert rows.links("Needs attention") == [("execution", {"id": run})]
 
     node.client.executions.cancel(node.client.jobs.trigger(job["id"])["id"])
     assert [row["execution_id"] for row in node.client.overview()["failing"]] == [run]
     node.finished_run(job, AttemptOutcome.SUCCESS)
-    assert "No failing jobs" in texts(node.pages.open("overview.overview"))
+    assert inbox(node).ids == []
 
 
-def test_alarms_and_incidents_are_listed_without_duplicates(node: PageNode) -> None:
-    run = node.finished_run(node.create_job("disabled"))
-    node.set_status(alarms=["the backup is failing: no space"])
-    incident = {"id": "inc_1", "cause": "", "execution_id": "", "opened_at": None, "jobs": []}
-    incidents = [
-        incident | {"kind": "failed", "title": "repeated", "jobs": ["default/disabled"]},
-        incident | {"kind": "alarm", "title": "the backup is failing"},
-        incident | {"kind": "not_done", "title": "overdue"},
+def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) -> None:
+    errors = {name: f"{name}: timed out after {len(name)} ms" for name in ("ann", "bert", "carla")}
+    runs = [
+        node.finished_run(node.create_job(name, enabled=True), response=error)
+        for name, error in (errors | {"other": "No space left"}).items()
     ]
-    with node.overriding("GET", "incidents", answer({"incidents": incidents, "total": 3})):
-        app = node.pages.open("overview.overview")
-        links = [label for label in buttons(app) if label.startswith("**")]
-        for label in links:
-            node.pages.come_back(press(app, label))
-    assert node.pages.went == [
+    rows = inbox(node)
+    names = [cell[1] for cell in rows.texts("Needs attention")]
+    assert names == ["default/carla, default/bert, default/ann", "default/other"]
+    _, params = rows.links("Needs attention")[0]
+    assert table_of(node.pages.open("executions.executions", **params), "runs").ids == runs[2::-1]
+
+
+def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:
+    job = node.create_job("disabled")
+    run = node.finished_run(job)
+    node.set_status(alarms=["the backup is failing: no space"])
+    node.door.store.apply(RecordFindings(findings=(make_finding(job_id=job["id"]),)))
+    steps = {"ask": {"type": "approval", "config": {"message": "Publish?"}}}
+    flow = node.client.workflows.create({"name": "release", "nodes": steps})
+    leader = FakeLeader(node.door)
+    waiting = node.client.jobs.trigger(flow["id"])["id"]
+    leader.finish()
+    rows = inbox(node)
+    assert rows["State"] == ["alarm", "failed", "approval", "anomaly"]
+    assert rows.links("Needs attention") == [
         ("cluster", {}),
         ("execution", {"id": run}),
-        ("notifications", {"incident": "inc_1"}),
+        ("workflow", {"id": flow["id"], "run": waiting}),
+        ("anomalies", {"finding": "fin_1"}),
     ]
+    assert node.client.list_notices(namespace="other") == {"notices": [], "total": {}}

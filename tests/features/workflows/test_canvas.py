@@ -9,8 +9,9 @@ from typing import Any
 
 import pytest
 
-from app.console import together
-from app.console.yaml_drafts import YamlDraft
+from app.console import table, together
+from app.console.bundles import STATIC
+from app.console.drafts import Draft
 from pages.sql import editor as sql_editor
 from pages.workflows.canvas import component
 from pages.workflows.canvas.editor_state import CanvasState
@@ -20,7 +21,7 @@ TEXT = "nodes:\n  a: {type: http}  # first\n"
 
 @pytest.fixture
 def drawing() -> CanvasState:
-    return CanvasState(YamlDraft("flow", TEXT, 1, TEXT), TEXT)
+    return CanvasState(Draft("flow", TEXT, 1, TEXT), TEXT)
 
 
 def _send(drawing: CanvasState, *edits: dict[str, Any], first: int | None = None) -> dict[str, Any]:
@@ -98,11 +99,15 @@ def test_an_unsupported_edit_sets_an_error(drawing: CanvasState) -> None:
     assert data["taken"] == 1
 
 
-@pytest.mark.parametrize("part", [component, together, sql_editor])
-def test_the_bundled_script_matches_its_source(part: ModuleType) -> None:
+@pytest.mark.parametrize(
+    ("part", "bundle"),
+    [(component, "canvas"), (together, "together"), (sql_editor, "sql-editor"), (table, "table")],
+)
+def test_the_bundled_script_matches_its_source(part: ModuleType, bundle: str) -> None:
     """If this fails, run `npm run build` in the source directory."""
     digest = sha256()
     for path in sorted((Path(str(part.__file__)).parent / "source").iterdir()):
         if path.suffix in (".js", ".jsx", ".css", ".json"):
             digest.update(path.read_bytes())
-    assert part.SCRIPT.read_text(encoding="utf-8").startswith(f"/* Of {digest.hexdigest()};")
+    script = (STATIC / f"{bundle}.js").read_text(encoding="utf-8")
+    assert script.startswith(f"/* Of {digest.hexdigest()};")

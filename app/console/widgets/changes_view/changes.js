@@ -5,7 +5,7 @@ const INPUT_PAUSE_MS = 1000
 const RETRY_MS = 100
 
 let lastInput = -Infinity
-for (const type of ["pointerdown", "pointerup", "keydown", "popstate"]) {
+for (const type of ["pointermove", "pointerdown", "pointerup", "keydown", "popstate"]) {
   addEventListener(type, () => (lastInput = performance.now()), { capture: true })
 }
 
@@ -28,11 +28,12 @@ class Stream {
     this.waiting = setTimeout(() => this.notify(), rest)
   }
 
-  // A refresh at such a moment would send the previous page and URL, and so undo the input.
+  // A refresh at such a moment would send the previous page and URL, or close a dialog, and so undo the input.
   isSuspended() {
     return (
       performance.now() - lastInput < INPUT_PAUSE_MS ||
       location.pathname !== this.page ||
+      document.querySelector("[role=dialog]") !== null ||
       document.querySelector("[data-test-script-state=running]") !== null
     )
   }

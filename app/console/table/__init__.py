@@ -1,0 +1,32 @@
+"""The console's table: rows are selected by ID, sorted and paged on the server, and link to pages.
+
+Its script is built from the `source` directory next to this file.
+"""
+
+from app.console.table.actions import Action, Item, Result, confirm_each, name_items
+from app.console.table.cells import Cell, Link, badge, bars, lines, muted, switch, text, when
+from app.console.table.paging import Column, PageRequest, Rows
+from app.console.table.view import chosen_id, report_result, table
+
+__all__ = [
+    "Action",
+    "Cell",
+    "Column",
+    "Item",
+    "Link",
+    "PageRequest",
+    "Result",
+    "Rows",
+    "badge",
+    "bars",
+    "chosen_id",
+    "confirm_each",
+    "lines",
+    "muted",
+    "name_items",
+    "report_result",
+    "switch",
+    "table",
+    "text",
+    "when",
+]

@@ -1,0 +1,66 @@
+"""What a table's cells can show. The browser renders all of it as text, never as markup."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple, TypeAlias
+
+from app.console.widgets.format import clock, status_color
+
+Part: TypeAlias = dict[str, Any]
+Cell: TypeAlias = "str | int | Part | Sequence[Cell] | None"
+"""Text, one of the parts below, or several cells side by side. An empty cell shows a dash."""
+
+
+class Link(NamedTuple):
+    """A page of the console and its URL parameters.
+
+    Without a page, the parameters are changed in the current URL, and an empty one is removed.
+    """
+
+    page: str
+    params: Mapping[str, str]
+
+
+def text(value: str, link: Link | None = None) -> Part:
+    """Return text that may be a link."""
+    return {"type": "text", "text": value, "link": link and link._asdict()}
+
+
+def muted(value: str) -> Part:
+    """Return text of secondary importance."""
+    return {"type": "muted", "text": value}
+
+
+def badge(label: str, color: str = "", link: Link | None = None) -> Part:
+    """Return a coloured label. By default it has the colour of the status that it names."""
+    return text(label, link) | {"type": "badge", "color": color or status_color(label)}
+
+
+def lines(first: Cell, second: Cell) -> Cell:
+    """Return a cell with a smaller second line, if there is one."""
+    return {"type": "lines", "first": first, "second": second} if second else first
+
+
+def when(time: str | None, zone: str, link: Link | None = None) -> Cell:
+    """Return a time as "5 min ago", which the browser keeps current, above the exact time."""
+    if not time:
+        return None
+    return text(clock(time, zone), link) | {"type": "time", "time": time, "zone": zone}
+
+
+def bars(label: str, values: Sequence[tuple[float, bool, Link]], slots: int) -> Cell:
+    """Return a small bar chart. Each bar has a height, whether it is a failure, and a link."""
+    if not values:
+        return None
+    highest = max(height for height, _, _ in values) or 1
+    drawn = [
+        {"height": round(height / highest, 2), "failed": failed, "link": link._asdict()}
+        for height, failed, link in values
+    ]
+    return {"type": "bars", "text": label, "bars": drawn, "slots": slots}
+
+
+def switch(label: str, *, is_on: bool, action: str) -> Part:
+    """Return a switch that starts the table's action with this label, for its own row."""
+    return {"type": "switch", "text": label, "on": is_on, "action": action}

@@ -1,0 +1,79 @@
+// Renders the cells that cells.py describes.
+import { linkProps } from "./links.js"
+
+const UNITS = [
+  [86400, "d"],
+  [3600, "h"],
+  [60, "min"],
+  [1, "s"],
+]
+
+function relative(time) {
+  const seconds = (Date.now() - Date.parse(time)) / 1000
+  const [size, unit] = UNITS.find(([size]) => Math.abs(seconds) >= size) ?? []
+  if (!size) return "now"
+  const count = `${Math.floor(Math.abs(seconds) / size)} ${unit}`
+  return seconds > 0 ? `${count} ago` : `in ${count}`
+}
+
+function Linked({ link, children, ...props }) {
+  if (!link) return <span {...props}>{children}</span>
+  return (
+    <a {...linkProps(link)} {...props} tabIndex={-1}>
+      {children}
+    </a>
+  )
+}
+
+const PARTS = {
+  text: ({ text, link }) => (
+    <Linked link={link} title={text.length > 24 ? text : undefined}>
+      {text}
+    </Linked>
+  ),
+  muted: ({ text }) => <span class="muted">{text}</span>,
+  badge: ({ text, link, color }) => (
+    <Linked link={link} class={`badge ${color}`}>
+      {text}
+    </Linked>
+  ),
+  lines: ({ first, second }, start) => (
+    <span class="lines">
+      <span>{content(first, start)}</span>
+      <small>{content(second, start)}</small>
+    </span>
+  ),
+  time: ({ text, time, zone, link }) => (
+    <time class="lines" dateTime={time} title={`${text} ${zone}`}>
+      <Linked link={link}>{relative(time)}</Linked>
+      <small>{text}</small>
+    </time>
+  ),
+  // The bars are a shortcut for the pointer. The job's page lists the same runs for the keyboard.
+  bars: ({ text, bars, slots }) => (
+    <span class="bars" role="img" aria-label={text} title={text} style={{ "--slots": slots }}>
+      {bars.map(({ height, failed, link }) => (
+        <i class={failed ? "failed" : ""} style={{ "--height": height }} onClick={linkProps(link).onClick} />
+      ))}
+    </span>
+  ),
+  switch: ({ text, on, action }, start) => (
+    <button
+      class="switch"
+      role="switch"
+      aria-checked={on}
+      aria-label={text}
+      title={text}
+      tabIndex={-1}
+      onClick={() => start(action)}
+    />
+  ),
+}
+
+// `start` starts an action for the cell's row.
+export function content(cell, start) {
+  if (Array.isArray(cell)) return <span class="parts">{cell.map((part) => content(part, start))}</span>
+  if (cell === null || cell === "") return <span class="muted">–</span>
+  if (typeof cell === "number") return cell.toLocaleString("en")
+  return typeof cell === "string" ? PARTS.text({ text: cell }) : PARTS[cell.type](cell, start)
+}

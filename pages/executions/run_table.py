@@ -1,0 +1,154 @@
+"""The table of runs, with the actions that cancel and rerun the selected ones."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+import streamlit as st
+
+from analytics.charts.units import duration, milliseconds
+from app.console.session import Console
+from app.console.table import (
+    Action,
+    Cell,
+    Column,
+    Item,
+    Link,
+    PageRequest,
+    Result,
+    Rows,
+    badge,
+    confirm_each,
+    lines,
+    name_items,
+    table,
+    text,
+    when,
+)
+from app.console.widgets.format import cause, clock
+from app.console.widgets.live import PACE_S, live
+from app.console.widgets.run_filter import RunFilter
+from app.features.executions.output import error_line
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+STATUSES: Final = [
+    "running",
+    "pending",
+    "success",
+    "failed",
+    "missed",
+    "skipped",
+    "cancelled",
+    "unknown",
+]
+OPEN: Final = ("running", "pending")
+FAILED: Final = ("failed", "unknown")
+SLOW_PACE_S: Final = 30.0
+"""The interval between refreshes of a search, which reads the whole history."""
+
+
+def run_table(console: Console, runs: RunFilter, *, of_one_job: bool = False) -> None:
+    """Show the runs of a filter, and update them while its range follows the current time."""
+    columns = [column for column in _columns(console) if not (of_one_job and column.title == "Job")]
+
+    def draw() -> None:
+        table(
+            console,
+            partial(_fetch, console, runs),
+            columns,
+            key="runs",
+            noun="run",
+            identify=partial(_identify, console),
+            actions=_actions(console),
+            filters=runs.params,
+            empty="No run matches these filters in this time range.",
+            is_main=True,
+        )
+
+    events = {"namespace": None if runs.job else console.namespace or None}
+    live("runs_live", draw, pace_s=SLOW_PACE_S if runs.search else PACE_S, events=events)
+
+
+def failure_line(run: types.Execution) -> str:
+    """Return the line of a failed run's output that most likely explains the failure."""
+    if run["status"] not in FAILED:
+        return ""
+    return error_line(run["response"], run["request"]["method"] if run["request"] else "")
+
+
+def duration_ns(run: types.Execution) -> int | None:
+    """Return a run's duration in nanoseconds, or None if it has not both started and ended."""
+    return run["duration"] if run["started_at"] and run["completed_at"] else None
+
+
+def _fetch(console: Console, runs: RunFilter, page: PageRequest) -> Rows[types.Execution]:
+    query = runs.query(console) | page.query
+    # The SDK's list cannot start at a cursor.
+    listed: types.Executions = console.client.request("GET", "/api/v1/executions", query)
+    return Rows(listed["executions"], listed["total"], listed["next_cursor"])
+
+
+def _identify(console: Console, run: types.Execution) -> tuple[str, str]:
+    scheduled = clock(run["scheduled_time"], console.zone_of(run))
+    return run["id"], f"{run['namespace']}/{run['job_name']} at {scheduled}"
+
+
+def _columns(console: Console) -> list[Column[types.Execution]]:
+    def link(run: types.Execution) -> Link:
+        return Link("execution", {"id": run["id"]})
+
+    def job(run: types.Execution) -> Cell:
+        return lines(text(run["job_name"] or run["job_id"], link(run)), run["namespace"])
+
+    def scheduled(run: types.Execution) -> Cell:
+        return when(run["scheduled_time"], console.zone_of(run), link(run))
+
+    def status(run: types.Execution) -> Cell:
+        label = "missed" if run.get("outcome") == "missed" else run["status"]
+        return lines(badge(label), "" if run["trigger"] == "schedule" else run["trigger"])
+
+    def reason(run: types.Execution) -> Cell:
+        return lines(cause(run, console.zone_of(run)), failure_line(run))
+
+    def lateness(run: types.Execution) -> Cell:
+        return milliseconds(run["lateness_ms"] if run["trigger"] == "schedule" else None)
+
+    number = partial(Column, style="number", is_minor=True)
+    return [
+        Column("Job", job, sort="job_name"),
+        Column("Status", status),
+        Column("Scheduled", scheduled, sort="scheduled_time"),
+        Column("Reason", reason, style="prose", is_minor=True),
+        number("Duration", lambda run: duration(duration_ns(run)), sort="duration"),
+        number("Late by", lateness, sort="lateness"),
+        number("Attempts", lambda run: run["attempts"], sort="attempts"),
+    ]
+
+
+def _actions(console: Console) -> list[Action[types.Execution]]:
+    actions: dict[str, Action[types.Execution]] = {
+        "execution:replay": Action(
+            "Rerun", partial(_rerun, console), applies=lambda run: run["status"] not in OPEN
+        ),
+        "execution:cancel": Action(
+            "Cancel", partial(_cancel, console), applies=lambda run: run["status"] in OPEN
+        ),
+    }
+    return [action for permission, action in actions.items() if console.may(permission)]
+
+
+def _rerun(console: Console, items: list[Item]) -> Result | None:
+    name_items(items, "run")
+    st.caption("Each job's current definition runs now, with the run's fire time and inputs.")
+    replay = console.client.executions.replay
+    return confirm_each(console, items, replay, noun="run", verb="Rerun", past="started")
+
+
+def _cancel(console: Console, items: list[Item]) -> Result | None:
+    name_items(items, "run")
+    st.caption("The runs end as cancelled. What their targets have already done is not undone.")
+    cancel = console.client.executions.cancel
+    return confirm_each(console, items, cancel, noun="run", verb="Cancel", past="cancelled")

@@ -1,0 +1,124 @@
+"""The columns of a table of jobs."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from statistics import median
+from typing import TYPE_CHECKING, Any, Final
+
+from analytics.charts.units import milliseconds
+from app.console.session import Console
+from app.console.table import (
+    Cell,
+    Column,
+    Item,
+    Link,
+    PageRequest,
+    Rows,
+    badge,
+    bars,
+    lines,
+    switch,
+    text,
+    when,
+)
+from app.console.widgets.format import clock, health_label
+from pages.jobs.notices import notice_badges, read_notices
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+RECENT_RUNS: Final = 20
+SWITCH_ON: Final = "Switch on"
+SWITCH_OFF: Final = "Switch off"
+"""The labels of the actions that a job's switch starts."""
+
+
+class JobList:
+    """The jobs that match some filters, and the columns that show them."""
+
+    def __init__(self, console: Console, filters: dict[str, Any]):
+        self._console = console
+        self._filters = filters | {"namespace": console.namespace or None}
+        self._notices: defaultdict[str, list[types.Notice]] = defaultdict(list)
+
+    def fetch(self, page: PageRequest) -> Rows[types.ListedJob]:
+        """Request one page of jobs, and the notices of those that are shown."""
+        query = self._filters | page.query | {"recent": RECENT_RUNS if page.is_shown else 0}
+        # The SDK's method cannot start at a cursor.
+        listed: types.Jobs = self._console.client.request("GET", "/api/v1/jobs", query)
+        job_ids = [job["id"] for job in listed["jobs"]]
+        if job_ids and page.is_shown and self._console.may("execution:read"):
+            for notice in read_notices(self._console, job_ids)["notices"]:
+                self._notices[notice["job_id"]].append(notice)
+        return Rows(listed["jobs"], listed["total"], listed["next_cursor"])
+
+    def columns(self) -> list[Column[types.ListedJob]]:
+        """Return the columns, without the switch."""
+        zone_of = self._console.zone_of
+        return [
+            Column("Job", _name, sort="name"),
+            Column("Health", self._health),
+            Column("Recent runs", _recent_runs, is_minor=True),
+            Column(
+                "Last run",
+                lambda job: when(_last_run(job), zone_of(job)),
+                sort="last_run",
+                is_minor=True,
+            ),
+            Column("Schedule", _schedule, style="prose", is_minor=True),
+            Column("Next run", lambda job: when(job["next_run"], zone_of(job)), sort="next_run"),
+        ]
+
+    def _health(self, job: types.ListedJob) -> Cell:
+        """Return the health and the notices, above a pause, which a failure would hide."""
+        label = health_label(job) or ("enabled" if job["enabled"] else "disabled")
+        badges = [badge(label), *notice_badges(self._console, self._notices[job["id"]])]
+        pause = job.get("paused")
+        if not pause:
+            return badges
+        end = clock(pause["until"], self._console.zone_of(job)) if pause["until"] else "resumed"
+        return lines(badges, f"Paused until {end}")
+
+
+def identify_job(job: types.ListedJob) -> Item:
+    """Return a job's ID, its full name and its version."""
+    return Item(job["id"], f"{job['namespace']}/{job['name']}", job["version"])
+
+
+def enabled_switch(job: types.ListedJob) -> Cell:
+    """Return the switch that sets the opposite of the state that it shows."""
+    action = SWITCH_OFF if job["enabled"] else SWITCH_ON
+    return switch(f"{job['name']} is enabled", is_on=job["enabled"], action=action)
+
+
+def _name(job: types.ListedJob) -> Cell:
+    tags = (f"{key}:{value}" for key, value in job["tags"].items())
+    name = text(job["name"], Link("job", {"id": job["id"]}))
+    return lines(name, " · ".join([job["namespace"], *tags]))
+
+
+def _recent_runs(job: types.ListedJob) -> Cell:
+    """Return a bar for each recent run, above their success rate and median duration."""
+    runs = job.get("recent_runs", [])
+    if not runs:
+        return None
+    durations = [run["duration_ms"] or 0 for run in runs]
+    succeeded, usual = sum(not run["failed"] for run in runs), milliseconds(median(durations))
+    values = [
+        (duration, run["failed"], Link("execution", {"id": run["execution_id"]}))
+        for run, duration in zip(runs, durations, strict=True)
+    ]
+    label = f"{succeeded} of the last {len(runs)} runs succeeded. The median duration is {usual}."
+    return lines(bars(label, values, RECENT_RUNS), f"{succeeded / len(runs):.0%} · {usual}")
+
+
+def _last_run(job: types.ListedJob) -> str | None:
+    """Return the scheduled time of a job's latest run, or else of an imported one."""
+    runs = job.get("recent_runs")
+    return job["last_run"] or (runs[-1]["scheduled_time"] if runs else None)
+
+
+def _schedule(job: types.ListedJob) -> Cell:
+    description = (job.get("words") or job["schedule"]).replace(f", {job['timezone']}", "", 1)
+    return lines(description, f"{job['schedule']} · {job['timezone']}")

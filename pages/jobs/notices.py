@@ -1,0 +1,87 @@
+"""A job's open incident, approvals, anomalies and recommendations, as all pages show them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from http import HTTPStatus
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+import streamlit as st
+
+from app.client.errors import ApiError
+from app.console.session import Console
+from app.console.table import Cell, Link, badge
+from app.console.widgets.format import plain
+from app.console.widgets.layout import card
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
+NOTICES_MAX: Final = 1_000
+
+
+class Kind(NamedTuple):
+    """How a kind of notice is shown: its badge, and the label of the link to its details."""
+
+    label: str
+    color: str
+    action: str
+
+
+KINDS: Final = {
+    "incident": Kind("incident", "orange", "Open the incident"),
+    "approval": Kind("approval", "blue", "Approve or reject"),
+    "review": Kind("approval", "blue", "Review the change"),
+    "anomaly": Kind("anomaly", "violet", "Open the anomaly"),
+    "recommendation": Kind("recommendation", "gray", "Open the recommendation"),
+}
+
+
+def read_notices(console: Console, job_ids: Sequence[str] | None = None) -> types.Notices:
+    """Return the notices of some jobs, or else of all jobs in the chosen namespace."""
+    namespace = None if job_ids else console.namespace or None
+    try:
+        return console.client.list_notices(job_id=job_ids, namespace=namespace, limit=NOTICES_MAX)
+    except ApiError as error:
+        if error.status != HTTPStatus.NOT_FOUND:  # older nodes do not have the route
+            raise
+        return {"notices": [], "total": {}}
+
+
+def notice_link(console: Console, notice: types.Notice) -> Link:
+    """Return the page on which the user acts on a notice."""
+    identity, job = notice["id"], notice["job_id"]
+    links = {
+        "approval": Link("workflow", {"id": job, "run": identity}),
+        "review": Link("job", {"id": job, "job_tab": "Versions"}),
+        "anomaly": Link("anomalies", {"finding": identity}),
+        "recommendation": Link("schedules", {"job": notice["job"]}),
+    }
+    if console.may("channel:read"):
+        links["incident"] = Link("notifications", {"incident": identity})
+    return links.get(notice["kind"], Link("job", {"id": job}))
+
+
+def notice_badges(console: Console, notices: Sequence[types.Notice]) -> list[Cell]:
+    """Return a table cell's badges: one for each kind, which links to its first notice."""
+    first = {KINDS[notice["kind"]].label: notice for notice in reversed(notices)}
+    return [
+        badge(label, KINDS[notice["kind"]].color, notice_link(console, notice))
+        for label, notice in reversed(first.items())
+    ]
+
+
+def notices_card(console: Console, job: types.Job) -> None:
+    """Show a job's notices, if it has any. The page's own banner asks for a review."""
+    notices = [
+        row for row in read_notices(console, [job["id"]])["notices"] if row["kind"] != "review"
+    ]
+    if not notices:
+        return
+    with card("Needs attention", key="job_notices"):
+        for notice in notices:
+            kind, link = KINDS[notice["kind"]], notice_link(console, notice)
+            with st.container(horizontal=True, vertical_alignment="center", gap="xsmall"):
+                text = f":{kind.color}-badge[{kind.label}] {plain(notice['text'])}"
+                st.markdown(text, width="stretch")
+                console.link(kind.action, link.page, **link.params)

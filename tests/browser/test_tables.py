@@ -1,0 +1,95 @@
+"""Browser tests of the console's table while its rows keep changing."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from tests.browser.test_console import current_accessibility_violations
+from tests.kit.cluster import Node, job, wait_for
+from tests.kit.console import idle, navigate
+
+pytestmark = pytest.mark.browser
+
+
+def fail(node: Node, name: str) -> str:
+    document = job(name, f"{node.url}/echo?status=503", schedule="@yearly")
+    node.request("POST", "/api/v1/jobs", json=document | {"retry_policy": {"max_attempts": 1}})
+    return node.request("POST", f"/api/v1/jobs/default/{name}/trigger?wait=60s")["id"]
+
+
+def reruns(node: Node) -> list[str]:
+    runs = node.request("GET", "/api/v1/executions")["executions"]
+    return [run["replay_of"] for run in runs if run["replay_of"]]
+
+
+def test_a_selection_and_typed_text_stay_while_runs_fail(
+    node: Node, console: str, tab: Page
+) -> None:
+    page, runs = tab, {name: fail(node, name) for name in ("first", "second")}
+    navigate(page, f"{console}/dead_letters")
+    rows = page.get_by_role("table", name="runs").locator("tbody tr")
+    page.get_by_role("checkbox", name="Select default/first").check()
+    fail(node, "third")
+    expect(page.get_by_role("button", name="Show changes")).to_be_visible()
+    expect(rows).to_contain_text(["second", "first"])
+    expect(rows).to_have_count(2)
+    assert not current_accessibility_violations(page)
+
+    page.get_by_role("toolbar").get_by_role("button", name="Rerun").click()
+    note = page.get_by_role("dialog").get_by_label("Note")
+    note.press_sequentially("the database is back")
+    fail(node, "fourth")
+    expect(note).to_have_value("the database is back")
+    page.get_by_role("button", name="Rerun 1 run").click()
+    assert wait_for(lambda: reruns(node), what="the rerun") == [runs["first"]]
+    assert node.request("GET", "/api/v1/redrives")["redrives"][0]["note"] == "the database is back"
+    expect(page.get_by_text("1 selected")).to_be_hidden()
+    expect(page.get_by_role("link", name="fourth")).to_be_visible()
+
+
+def test_rows_are_sorted_selected_and_opened_by_keyboard(
+    node: Node, console: str, tab: Page
+) -> None:
+    page = tab
+    for name in ("key-a", "key-b", "key-c"):
+        fail(node, name)
+    navigate(page, f"{console}/jobs?jobs_q=key-")
+    rows = page.locator("tbody tr")
+    for order in ("name", "-name"):
+        page.get_by_role("button", name="Job", exact=True).press("Enter")
+        page.wait_for_url(f"**sort={order}")
+        idle(page)
+    expect(rows).to_contain_text(["key-c", "key-b", "key-a"])
+    expect(rows.first.get_by_role("link").first).to_have_attribute("href", re.compile(r"/job\?id="))
+
+    rows.first.focus()
+    for key in ("Space", "ArrowDown", "ArrowDown", "Shift+Space"):
+        page.keyboard.press(key)
+    expect(page.get_by_text("3 selected")).to_be_visible()
+    page.keyboard.press("Escape")
+    expect(page.get_by_text("3 jobs", exact=True)).to_be_visible()
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("heading", name="key-a")).to_be_visible()
+
+
+def test_an_incident_stays_in_place_until_another_is_chosen(
+    node: Node, console: str, tab: Page
+) -> None:
+    page, card = tab, tab.locator(".st-key-card_incident")
+    node.request("POST", "/api/v1/channels", json={"name": "ops", "address": f"{node.url}/echo"})
+    fail(node, "shown")
+    navigate(page, f"{console}/notifications")
+    expect(card).to_contain_text("default/shown")
+    card.get_by_label("Note").fill("on it")
+    fail(node, "later")
+    later = page.get_by_role("link", name="later failed")
+    expect(later.or_(page.get_by_role("button", name="Show changes"))).to_be_visible()
+    card.get_by_role("button", name="Acknowledge").click()
+    expect(card).to_contain_text("on it")
+    incidents = node.request("GET", "/api/v1/incidents?state=acknowledged")["incidents"]
+    assert [incident["jobs"] for incident in incidents] == [["default/shown"]]
+    later.click()
+    expect(card).to_contain_text("default/later")

@@ -1,0 +1,82 @@
+"""Tests of the list of runs: search, order, and actions while the list changes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from engine.core.clock import SECOND_US
+from engine.model.runs.execution import AttemptOutcome
+from tests.kit.page_node import PageNode, press, texts
+from tests.kit.tables import Table, table_of
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture(scope="module")
+def node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[PageNode]:
+    with PageNode().serve(tmp_path_factory.mktemp("node")) as node:
+        yield node
+
+
+def runs(node: PageNode, **params: str) -> Table:
+    return table_of(node.pages.open("executions.executions", **params), "runs")
+
+
+def test_search_finds_the_error_line_that_is_shown(node: PageNode) -> None:
+    job = node.create_job("dump", namespace="search")
+    failed = node.finished_run(job, response='{"message": "No space left on device"}')
+    node.finished_run(job, AttemptOutcome.SUCCESS, response="no space left, but never mind")
+    found = runs(node, executions_q="No space left")
+    assert found.ids == [failed]
+    assert found.texts("Reason")[0][-1] == "No space left on device"
+
+
+def test_all_runs_are_sorted_by_duration_across_pages(node: PageNode) -> None:
+    job, ids = node.create_job("timed", namespace="sorted"), {}
+    for seconds in (9, 100, 20):
+        ids[seconds] = node.start_run(job)
+        node.door.finish(ids[seconds], took_us=seconds * SECOND_US)
+    running = node.start_run(job)
+    node.wait_for_history()
+    expected = [running, ids[100], ids[20], ids[9]]
+    assert runs(node, ns="sorted", sort="-duration").ids == expected
+    for limit in (1, 2, 3):
+        pages = node.client.executions.list(namespace="sorted", sort="-duration", limit=limit)
+        assert [run["id"] for run in pages] == expected
+
+
+def test_the_selected_runs_are_rerun_while_others_fail(node: PageNode) -> None:
+    jobs = [node.create_job(name, namespace="rerun") for name in "abc"]
+    first, _ = (node.finished_run(job) for job in jobs[:2])
+    drawn = runs(node, ns="rerun")
+    node.finished_run(jobs[2])
+    app = drawn.act("Rerun", first)
+    node.finished_run(jobs[2])
+    press(app, "Rerun 1 run")
+    started = node.client.executions.list(namespace="rerun", status=["pending"])
+    assert [run["replay_of"] for run in started] == [first]
+
+
+def test_a_run_that_ends_before_it_is_cancelled_is_reported(node: PageNode) -> None:
+    jobs = [node.create_job(name, namespace="cancel") for name in "abc"]
+    ends, cancelled = (node.start_run(job) for job in jobs[:2])
+    app = runs(node, ns="cancel").act("Cancel")
+    node.door.finish(ends, AttemptOutcome.SUCCESS)
+    later = node.start_run(jobs[2])
+    shown = texts(press(app, "Cancel 2 runs"))
+    assert "1 run cancelled" in shown
+    assert "has already finished" in shown
+    statuses = [node.client.executions.read(run)["status"] for run in (ends, cancelled, later)]
+    assert statuses == ["success", "cancelled", "running"]
+
+
+def test_only_the_selected_pauses_end(node: PageNode) -> None:
+    for name in "ab":
+        node.client.pauses.create({"scope": f"tag:{name}=x"})
+    drawn = table_of(node.pages.open("pauses.pauses"), "pauses")
+    node.client.pauses.create({"scope": "tag:c=x"})
+    press(drawn.act("Resume"), "End 2 pauses")
+    pauses = node.client.pauses.list(past=True)["pauses"]
+    assert [pause["scope"] for pause in pauses if not pause["until"]] == ["tag:c=x"]
