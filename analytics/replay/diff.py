@@ -19,10 +19,12 @@ LOOK_AHEAD: Final = 16
 """Number of steps to search ahead in the other recording for a step of the same kind."""
 
 DEPTH_MAX: Final = 20
-TIMINGS: Final = frozenset({"dns_us", "connect_us", "tls_us", "first_byte_us", "wait_ms"})
+MEASUREMENTS: Final = frozenset(
+    {"dns_us", "connect_us", "tls_us", "first_byte_us", "wait_ms", "cpu_us", "memory_bytes"}
+)
 CIRCUMSTANCES: Final = frozenset(
     {
-        *("trigger", "node", "http", "headers.date", "headers.age", "headers.etag"),
+        *("trigger", "node", "execution_id", "http", "headers.date", "headers.age", "headers.etag"),
         *("headers.x-request-id", "headers.traceparent", "headers.server-timing"),
     }
 )
@@ -155,7 +157,8 @@ def _rows(left: Recording, right: Recording) -> Iterator[Row]:
 
 def _by_attempt(recording: Recording) -> dict[int, list[Step]]:
     steps: dict[int, list[Step]] = {attempt.number: [] for attempt in recording.attempts}
-    for step in recording.steps:
+    # Parallel steps of a workflow start in any order, so they are aligned by name.
+    for step in sorted(recording.steps, key=lambda step: step.workflow_step):
         steps.setdefault(step.attempt, []).append(step)
     return steps
 
@@ -166,12 +169,12 @@ def _aligned(
     """Pair up same-kind steps of two run recordings. An unmatched step is paired with None."""
     i = j = 0
     while i < len(left) and j < len(right):
-        if left[i].kind == right[j].kind:
+        if _alignment_key(left[i]) == _alignment_key(right[j]):
             yield left[i], right[j]
             i, j = i + 1, j + 1
             continue
-        skip_right = _distance(right, j, left[i].kind)
-        skip_left = _distance(left, i, right[j].kind)
+        skip_right = _distance(right, j, left[i])
+        skip_left = _distance(left, i, right[j])
         if skip_left <= skip_right:
             yield left[i], None
             i += 1
@@ -182,10 +185,14 @@ def _aligned(
     yield from ((None, step) for step in right[j:])
 
 
-def _distance(steps: Sequence[Step], start: int, kind: str) -> int:
-    """Return the distance to the next recorded step of a kind, or `LOOK_AHEAD` if none is near."""
-    near = steps[start : start + LOOK_AHEAD]
-    return next((far for far, step in enumerate(near) if step.kind == kind), LOOK_AHEAD)
+def _alignment_key(step: Step) -> tuple[str, str]:
+    return step.kind, step.workflow_step
+
+
+def _distance(steps: Sequence[Step], start: int, other: Step) -> int:
+    """Return the distance to the next step that pairs with `other`, or `LOOK_AHEAD` if none is."""
+    keys = [_alignment_key(step) for step in steps[start : start + LOOK_AHEAD]]
+    return keys.index(_alignment_key(other)) if _alignment_key(other) in keys else LOOK_AHEAD
 
 
 def _row(left: Recording, right: Recording, left_step: Step | None, right_step: Step | None) -> Row:
@@ -218,14 +225,15 @@ def _row(left: Recording, right: Recording, left_step: Step | None, right_step: 
 def _comparable_detail(recording: Recording, step: Step) -> Mapping[str, Any]:
     """Return a recorded step's data for comparison, adding the response body and parsing JSON."""
     detail = dict(step.detail)
-    if step.kind == "response":
+    if step.kind == "response" and not step.workflow_step:
         detail["body"] = recording.attempt(step.attempt).response
     if isinstance(body := detail.get("body"), str):
-        detail["body"] = _parse_json_body(body)
+        detail["body"] = parse_json_body(body)
     return detail
 
 
-def _parse_json_body(body: str) -> Any:
+def parse_json_body(body: str) -> Any:
+    """Return a body as an object if it is a JSON object, so that it is compared by member."""
     if body[:1] != "{":
         return body
     try:
@@ -245,10 +253,10 @@ def _outcome_row(left: Recording, right: Recording, number: int) -> Row:
 
 
 def find_differences(path: str, left: Any, right: Any, depth: int) -> Iterator[Difference]:
-    """Yield the most deeply nested differences between two values, ignoring timing fields."""
+    """Yield the most deeply nested differences between two values, ignoring measurements."""
     if isinstance(left, Mapping) and isinstance(right, Mapping) and depth < DEPTH_MAX:
         for key in dict.fromkeys([*left, *right]):
-            if key in TIMINGS:
+            if key in MEASUREMENTS:
                 continue
             inner = f"{path}.{key}" if path else str(key)
             yield from find_differences(inner, left.get(key), right.get(key), depth + 1)

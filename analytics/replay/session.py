@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 from analytics.replay.breakpoints import Breakpoint, BreakpointHit, hits, next_stop
 from analytics.replay.recording import Recording, is_error_step
 from analytics.replay.state import State, Step
+from analytics.replay.step_names import describe_step
 from analytics.replay.view import View
 from analytics.replay.watches import WatchResult, evaluate_watch, expression_error_document
 
@@ -44,6 +45,7 @@ class Change(NamedTuple):
     after: Any
 
 
+SUMMARY_CHARS_MAX: Final = 200
 ALWAYS_CHANGING: Final = frozenset({"step", "phase", "elapsed_ms"})
 """State fields that every step changes, and that are therefore not reported as changes."""
 
@@ -191,18 +193,22 @@ class Session:
             "breakpoints": [point.text for point in self.breakpoints],
             "watches": [watch.document() for watch in self.evaluate_watches()],
             "around": [
-                _timeline_entry(nearby)
+                self._list_entry(nearby)
                 for nearby in self.recording.steps_around(self.cursor, around)
             ],
         }
 
-
-def _timeline_entry(step: Step) -> dict[str, Any]:
-    """Return the summary of a recorded step for display in the replay timeline."""
-    return {
-        "number": step.number,
-        "attempt": step.attempt,
-        "kind": step.kind,
-        "offset_ms": step.offset_ms,
-        "failed": is_error_step(step),
-    }
+    def _list_entry(self, step: Step) -> dict[str, Any]:
+        """Return the summary of a recorded step for a list of steps."""
+        name, summary = describe_step(step)
+        stops = self.go_to(step.number).hits
+        return {
+            "number": step.number,
+            "attempt": step.attempt,
+            "kind": step.kind,
+            "name": name,
+            "summary": summary[:SUMMARY_CHARS_MAX],
+            "offset_ms": step.offset_ms,
+            "failed": is_error_step(step),
+            "breakpoints": [hit.breakpoint.text for hit in stops],
+        }

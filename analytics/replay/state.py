@@ -35,6 +35,11 @@ class Step:
         message = self.detail.get("error")
         return message if isinstance(message, str) and message else None
 
+    @property
+    def workflow_step(self) -> str:
+        """The name of the workflow step whose result this is, or "" for any other step."""
+        return _text(self.detail.get("workflow_step"))
+
     def document(self) -> dict[str, Any]:
         """Return the step as a JSON-serializable dict."""
         return {

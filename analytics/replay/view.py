@@ -49,7 +49,10 @@ class View:
         detail = self._detail(self.state.response)
         if detail is None:
             return None
-        return {**detail, "body": self.recording.attempt(self.state.attempt).response}
+        return {
+            **detail,
+            "body": detail.get("body", self.recording.attempt(self.state.attempt).response),
+        }
 
     def _detail(self, number: int | None) -> Mapping[str, Any] | None:
         return self.recording.steps[number - 1].detail if number else None

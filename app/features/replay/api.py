@@ -29,7 +29,8 @@ from app.api.deps import confirm_read, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Reply, answer, encode, fetched, not_found
 from app.api.routing import ApiRouter
-from app.features.executions.queries import find_execution
+from app.features.replay.differences import ranked_differences
+from app.features.replay.loading import load_recorded_run
 from app.features.replay.recordings import RecentRecordings, recent_recordings
 from app.features.replay.schemas import (
     ExecutionsCompared,
@@ -139,11 +140,12 @@ async def export_player(
 async def compare_executions(
     request: Request, execution_id: str, other: str
 ) -> Reply[ExecutionsCompared]:
-    """Compare two runs side by side and identify their first difference."""
+    """Compare two runs side by side and list their differences, most important first."""
     left, right = await _recording(request, execution_id), await _recording(request, other)
     compared = await run_in_threadpool(compare, left, right)
     sides = {"left": dict(left.execution), "right": dict(right.execution)}
-    return fetched(request, cast("ExecutionsCompared", sides | compared.document()))
+    ranked = {"differences": await run_in_threadpool(ranked_differences, left, right)}
+    return fetched(request, cast("ExecutionsCompared", sides | ranked | compared.document()))
 
 
 @router.post(
@@ -176,7 +178,7 @@ async def _recording(request: Request, execution_id: str) -> Recording:
     recordings = _recordings(request)
     if cached := recordings.of_execution(execution_id):
         return cached
-    execution = await find_execution(services_of(request), execution_id)
+    execution = await load_recorded_run(services_of(request), execution_id)
     return await run_in_threadpool(recordings.load_execution, execution)
 
 

@@ -160,6 +160,11 @@ def _comparison_lines(data: types.ExecutionsCompared) -> Iterator[str]:
     sides = [data["left"], data["right"]]
     yield "   ".join(f"{side['id']} ({side['status']})" for side in sides)
     yield ""
+    # Nodes of earlier releases do not rank the differences.
+    if main := [row for row in data.get("differences", []) if row["group"] != "detail"]:
+        for row in main:
+            yield f"{row['label']}: {cell(row['left'])} / {cell(row['right'])}"
+        yield ""
     head = ["", "ATTEMPT", "STEP", "LEFT", "RIGHT", "SLOWER", "DIFFERENCE"]
     first = data["first_difference"]
     first_row = first["row"] if first is not None else None

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal
+from typing import Any, Literal, NotRequired
 
 from pydantic import Field
 
@@ -33,11 +33,17 @@ class ReplayRecording(ResponseModel):
 
 
 class ReplayStepShort(ResponseModel):
-    """A summary of a recorded step, as shown in a timeline."""
+    """A summary of a recorded step, as shown in a list of steps."""
 
     number: int
     attempt: int
     kind: str
+    name: NotRequired[str]
+    """The step's display name, such as `Request`, `Command` or the name of a workflow step."""
+    summary: NotRequired[str]
+    """The step's main fact, such as its URL, exit status or error."""
+    breakpoints: NotRequired[list[str]]
+    """The session's breakpoints that stop at this step."""
     offset_ms: float
     failed: bool
     """Whether the step records an error or a response with status 400 or higher."""
@@ -101,6 +107,20 @@ class ReplayPlace(ResponseModel):
     around: list[ReplayStepShort]
 
 
+class RunDifference(ResponseModel):
+    """A value that differs between the last attempts of two runs. A missing value is null."""
+
+    id: str
+    """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
+    label: str
+    group: Literal["cause", "result", "detail"]
+    """A `cause` is part of what the run was told to do, and a `result` is how it ended."""
+    left: Any
+    right: Any
+    step: int | None
+    """The number of the step at which the left run recorded the value."""
+
+
 class ExecutionsCompared(ResponseModel):
     """A side-by-side comparison of two runs.
 
@@ -109,6 +129,8 @@ class ExecutionsCompared(ResponseModel):
 
     left: dict[str, Any]
     right: dict[str, Any]
+    differences: NotRequired[list[RunDifference]]
+    """Up to 100 differences, starting with those most likely to explain a failure."""
     rows: list[dict[str, Any]]
     first_difference: dict[str, Any] | None
     differing: int
