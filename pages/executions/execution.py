@@ -20,7 +20,6 @@ from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 from app.features.executions.output import LOG_METHODS, error_line
 from pages.executions.run_output import method_of, run_output
-from pages.replay.replay_session import failing_step
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -105,10 +104,9 @@ def _actions(console: Console, execution: types.ExecutionDetail) -> None:
         console.go("workflow", id=execution["job_id"], run=identity)
     if st.button("Job", icon=":material/work:", key="open_job"):
         console.go("job", id=execution["job_id"])
-    has_steps = not (is_workflow_run(execution) or is_heartbeat_run(execution))
+    has_steps = not is_heartbeat_run(execution)
     if has_steps and st.button("Replay", icon=":material/slow_motion_video:", key="open_replay"):
-        step = 0 if execution["status"] in ("success", *OPEN) else _failing_step(console, identity)
-        console.go("replay", id=identity, **({"step": str(step)} if step else {}))
+        console.go("replay", id=identity)
     if trace := execution.get("trace_url"):  # nodes of earlier releases do not report traces
         st.link_button("Trace", trace, icon=":material/account_tree:")
     namespace = execution["namespace"]
@@ -171,11 +169,6 @@ def _confirm_again(console: Console, execution: types.ExecutionDetail) -> None:
         )
         if replay is not None:
             console.go("execution", id=replay["replay_execution_id"])
-
-
-def _failing_step(console: Console, identity: str) -> int:
-    """Return the recorded step at which the replay debugger should open a failed run."""
-    return console.attempt(lambda: failing_step(console.client, identity)) or 0
 
 
 def _cancel(console: Console, identity: str) -> None:

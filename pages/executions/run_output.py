@@ -54,7 +54,7 @@ def _card(console: Console, execution: types.ExecutionDetail) -> None:
         if lines := output_lines(text):
             with toolbar:
                 query = _search_and_download(identity, number, text)
-            _show_lines(lines, query, key=f"output_{identity}_{number}", at_end=is_log)
+            show_lines(lines, query, key=f"output_{identity}_{number}", at_end=is_log)
         elif attempt or not number:
             st.caption("There is no output." if is_log else "There is no response body.")
         if attempt and attempt["steps"]:
@@ -136,7 +136,7 @@ def _search_and_download(identity: str, number: int, text: str) -> str:
     return query
 
 
-def _show_lines(lines: list[str], query: str, *, key: str, at_end: bool) -> None:
+def show_lines(lines: list[str], query: str, *, key: str, at_end: bool) -> None:
     """Show all lines, or those that contain `query` together with their line numbers."""
     if query:
         total, term = len(lines), query.casefold()

@@ -1,168 +1,131 @@
-"""Replay page panes that show the details of the current step."""
+"""The details of a replay session's current step, with the run's state and the watches."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Final, Literal
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Any, Final
 
 import streamlit as st
 
+from analytics.charts.units import milliseconds
+from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from pages.replay.replay_session import ReplayNavigator
+from app.features.executions.output import LOG_METHODS, error_line, output_lines
+from pages.executions.run_output import show_lines
+from pages.replay.replay_session import ReplaySession
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-CHANGES_PX: Final = 150
-STATE_SHOWN: Final = (
-    *("attempt", "outcome", "status", "error", "failures", "retries", "elapsed_ms", "late_ms"),
-    *("trigger", "node", "job_version", "auth"),
+_STATE: Final = ("attempt", "outcome", "status", "error", "failures", "retries", "elapsed_ms")
+_SHOWN_SEPARATELY: Final = (
+    *("body", "headers", "error", "request", "inputs", "url", "method"),
+    *("workflow_step", "execution_id"),
 )
+_LABELS: Final = {
+    "dns_us": "DNS lookup",
+    "connect_us": "Connection",
+    "tls_us": "TLS handshake",
+    "cpu_us": "CPU time",
+    "http": "HTTP version",
+}
 
 
-def panes(walk: ReplayNavigator, position: types.ReplayState) -> None:
-    """Show the replay debugger's step, request, response, state, watches and breakpoints."""
-    left, right = st.columns([3, 2])
-    with left:
-        _step(walk, position)
-    with right:
-        _changes(position)
-        _state(position)
-        _watches(walk, position)
-        _breakpoints(walk)
+def step_details(console: Console, session: ReplaySession, position: types.ReplayState) -> None:
+    """Show the current step, and then the response and the request that led to it."""
+    step, state = position["step"], position["state"]
+    assert step is not None
+    entry = next(entry for entry in position["around"] if entry["number"] == step["number"])
+    detail = state["response"] if step["kind"] == "response" else step["detail"]
+    is_workflow = "workflow_step" in (state["response"] or {})
+    request = detail.get("request") if is_workflow else state["request"]
+    is_command = isinstance(request, dict) and request.get("method") in LOG_METHODS
+    caption = f"step {step['number']} · {plain(console.time_of(position['execution'], step['at']))}"
+    with card(plain(entry.get("name", step["kind"])), caption, key="replay_step"):
+        _breakpoint_hits(position)
+        if error := detail.get("error"):
+            output = str((detail if is_workflow else state["response"] or {}).get("body", ""))
+            line = error_line(output, request["method"]) if is_command else ""
+            st.markdown(f":red[**{plain(': '.join(filter(None, (str(error), line))))}**]")
+        _recorded_fields(detail, key="step")
+        if session.run_id and (step_run := detail.get("execution_id")):
+            console.link("Replay this step", "replay", id=step_run)
+    if state["response"] and step["kind"] != "response" and not is_workflow:
+        with card("Output" if is_command else "Response", key="replay_response"):
+            _recorded_fields(state["response"], key="response")
+    if isinstance(request, dict) and step["kind"] != "request":
+        with card("Command" if is_command else "Request", key="replay_request"):
+            _recorded_fields(request, key="request")
 
 
-def _step(walk: ReplayNavigator, place: types.ReplayState) -> None:
-    step, state = place["step"], place["state"]
-    if step is None:
-        with card("Before the first step", key="replay_step"):
-            st.caption("Forward takes the first step. Continue runs to a breakpoint or to the end.")
-    else:
-        timestamp = walk.console.time_of(place["execution"], step["at"])
-        caption = f"attempt {step['attempt']} · {plain(timestamp)} · {step['elapsed_ms']:+.1f} ms"
-        with card(plain(step["kind"].capitalize()), caption, key="replay_step"):
-            _json(step["detail"])
-    with card("Request", "of this attempt, with secrets redacted", key="replay_request"):
-        if state["request"]:
-            _json(state["request"])
-        else:
-            st.caption("No request has been sent yet.")
-    with card("Response", "to this attempt, with secrets redacted", key="replay_response"):
-        if state["response"]:
-            body = state["response"].get("body")
-            _json({key: value for key, value in state["response"].items() if key != "body"})
-            if body:
-                st.code(body, language=None, wrap_lines=True)
-        else:
-            st.caption("No response has been received yet.")
+def _breakpoint_hits(position: types.ReplayState) -> None:
+    for hit in position["stopped_by"]:
+        problem = f", which cannot be evaluated: {hit['error']['reason']}" if hit["error"] else ""
+        st.markdown(f":orange[Stopped at breakpoint {plain(hit['breakpoint'] + problem)}]")
 
 
-def _json(value: Any) -> None:
-    st.code(json.dumps(value, indent=2, ensure_ascii=False), language="json", wrap_lines=True)
+def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
+    """Show what a step recorded: its target, its short values, its body and its headers."""
+    if "url" in detail and not str(detail["url"]).startswith("command:"):
+        st.code(f"{detail.get('method', '')} {detail['url']}", language=None, wrap_lines=True)
+    facts = [
+        _fact(name, value)
+        for name, value in detail.items()
+        if name not in _SHOWN_SEPARATELY and (value or name == "exit_status")
+    ]
+    if facts:
+        st.markdown(" &nbsp; &nbsp; ".join(facts))
+    if lines := output_lines(str(detail.get("body") or "")):
+        show_lines(lines, "", key=f"replay_body_{key}", at_end="exit_status" in detail)
+    for name in ("inputs", "headers"):
+        if detail.get(name):
+            with st.expander(name.capitalize(), expanded=name == "inputs", type="compact"):
+                text = json.dumps(detail[name], indent=2, ensure_ascii=False)
+                st.code(text, language="json", wrap_lines=True)
 
 
-def _changes(position: types.ReplayState) -> None:
-    """Show what the latest replay step changed, at a fixed height so the next pane stays put."""
-    with card("Difference", "how this step changed the state", key="replay_changes"):
-        lines = [line for change in position["changes"] for line in _before_and_after(change)]
-        text = "\n".join(lines) or (
-            "only the time changed" if position["cursor"] else "nothing yet"
-        )
-        st.code(text, language="diff", height=CHANGES_PX, wrap_lines=True)
+def _fact(name: str, value: Any) -> str:
+    """Format a recorded value after its label, with a unit if it is a duration."""
+    stem, _, unit = name.rpartition("_")
+    label, text = name, str(value)
+    if unit in ("us", "ms") and isinstance(value, int | float):
+        label, text = stem, milliseconds(value / 1000 if unit == "us" else value)
+    return f":gray[{plain(_LABELS.get(name, label.replace('_', ' ').capitalize()))}] {plain(text)}"
 
 
-def _before_and_after(change: types.ReplayChange) -> Iterator[str]:
-    name = change["name"].replace("_", " ")
-    of_step = "step " if name in ("request", "response") else ""
-    for sign, value in (("-", change["before"]), ("+", change["after"])):
-        if value not in (None, ""):
-            # A line break in an error message would look like the start of another change.
-            yield f"{sign} {name}: {of_step}{' '.join(str(value).split())}"
+def expressions(session: ReplaySession, position: types.ReplayState) -> None:
+    """Show the run's state and the watches, and the fields that edit watches and breakpoints."""
+    has_watches = "watch" in st.query_params
+    is_invalid = st.query_params.get_all("breakpoint") != position["breakpoints"]
+    with st.expander("State, watches and breakpoints", expanded=has_watches or is_invalid):
+        changed = {change["name"] for change in position["changes"]}
+        values = {plain(watch["expression"]): _watch_result(watch) for watch in position["watches"]}
+        for name in _STATE:
+            text = plain(json.dumps(position["state"][name], ensure_ascii=False))
+            values[plain(f"state.{name}")] = f":blue[**{text}**]" if name in changed else text
+        _expression_field(session, "watch", "Watches", "detail.headers")
+        _expression_field(session, "breakpoint", "Breakpoints", "error, or detail.status >= 500")
+        st.table(values, border="horizontal", alt=f"Values after step {position['cursor']}")
 
 
-def _state(position: types.ReplayState) -> None:
-    changed = {change["name"] for change in position["changes"]}
-    with card("State", f"after step {position['cursor']}", key="replay_state"):
-        values = {
-            name: plain(format_cell_value(position["state"].get(name))) for name in STATE_SHOWN
-        }
-        st.table(
-            {
-                name.replace("_", " "): f":blue[**{text}**]" if name in changed else text
-                for name, text in values.items()
-            },
-            border="horizontal",
-            alt=f"The state after step {position['cursor']}",
-        )
+def _watch_result(watch: Mapping[str, Any]) -> str:
+    if error := watch["error"]:
+        problem = f"at character {error['position']}: {error['reason']} ({error['hint']})"
+        return f":red[{plain(problem)}]"
+    return plain(json.dumps(watch["value"], ensure_ascii=False))
 
 
-def format_cell_value(value: Any) -> str:
-    """Format a value for a table cell, with a dash for an empty value."""
-    return "–" if value is None or value == "" else str(value)
-
-
-def _watches(walk: ReplayNavigator, position: types.ReplayState) -> None:
-    with card("Watches", "expressions evaluated at this step", key="replay_watches"):
-        for number, watch in enumerate(position["watches"]):
-            error = watch["error"]
-            result = (
-                f":red[at character {error['position']}: {plain(error['reason'])} "
-                f"({plain(error['hint'])})]"
-                if error
-                else plain(json.dumps(watch["value"], ensure_ascii=False))
-            )
-            _removable_line(walk, "watches", number, f"{plain(watch['expression'])} = {result}")
-        _add_field(walk, "watches", "Add a watch", "state.failures")
-
-
-def _breakpoints(walk: ReplayNavigator) -> None:
-    with card("Breakpoints", "where Continue stops", key="replay_breakpoints"):
-        for number, text in enumerate(walk.read_list("breakpoints")):
-            _removable_line(walk, "breakpoints", number, plain(text))
-        _add_field(
-            walk, "breakpoints", "Add a breakpoint", "5, response, error, detail.status >= 500"
-        )
-
-
-def _removable_line(walk: ReplayNavigator, kind: str, number: int, text: str) -> None:
-    """Show a replay debugger's watch expression or breakpoint with its Remove button."""
-    with st.container(horizontal=True, vertical_alignment="center"):
-        with st.container(width="stretch"):
-            st.markdown(text)
-        st.button(
-            "Remove",
-            icon=":material/close:",
-            type="tertiary",
-            key=f"replay_remove_{kind}_{number}",
-            on_click=walk.remove,
-            args=(kind, number),
-        )
-
-
-def _add_field(
-    walk: ReplayNavigator, kind: Literal["breakpoints", "watches"], label: str, example: str
-) -> None:
-    field = f"replay_add_{kind}"
-
-    def add() -> None:
-        text = st.session_state[field].strip()
-        if text and text not in walk.read_list(kind):
-            expressions = [*walk.read_list(kind), text]
-            question: types.ReplayMoveRequest = {}
-            question[kind] = expressions
-            # Store the expression only if the node accepts it. Errors appear beside the field.
-            if walk.attempt(lambda: walk.query(**question), kind) is None:
-                return
-            walk.write_list(kind, expressions)
-        st.session_state[field] = ""
-
-    walk.show_last_error(kind)
-    st.text_input(
+def _expression_field(session: ReplaySession, parameter: str, label: str, example: str) -> None:
+    """Show a field that edits the values of a repeated URL parameter."""
+    key = f"replay_{parameter}"
+    st.session_state[key] = texts = list(dict.fromkeys(st.query_params.get_all(parameter)))
+    st.multiselect(
         label,
-        key=field,
-        placeholder=f"{label}: {example}",
-        on_change=add,
-        label_visibility="collapsed",
+        texts,
+        key=key,
+        accept_new_options=True,
+        placeholder=f"For example: {example}",
+        on_change=lambda: session.update(**{parameter: st.session_state[key]}),
     )

@@ -62,6 +62,8 @@ def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) ->
     with header(f"{workflow['namespace']}/{workflow['name']}", f"run {run['id']}"):
         if st.button("Workflow", icon=":material/arrow_back:"):
             console.go(PAGE, id=workflow["id"])
+        if st.button("Replay", icon=":material/slow_motion_video:"):
+            console.go("replay", id=run["id"])
         _actions(console, workflow, run)
     _summary(console, run)
     as_run = _version_of_run(console, workflow, run)

@@ -160,7 +160,7 @@ def _page(browser: Browser, node: Node, text: str, folder: Path, times: int) -> 
         page.wait_for_selector(RAN)
         begun = time.perf_counter()
         page.locator("input[type=file]").set_input_files(file)
-        page.get_by_text("Before the first step").wait_for()
+        page.get_by_text(", from a file").wait_for()
         opened_ms = (time.perf_counter() - begun) * 1000
         yield Row(f"{LABEL}, page: a file opened, whole", f"{opened_ms:,.0f} ms")
         yield _figures(f"{LABEL}, page: a jump, click to drawn", list(_clicks(page, times)))
@@ -197,7 +197,7 @@ def _clicks(page: Page, times: int) -> Iterator[float]:
         box.fill(str(to))
         begun = time.perf_counter()
         box.press("Enter")
-        page.get_by_text(f"after step {to}", exact=True).wait_for()
+        page.get_by_text(f"step {to} ·").wait_for()
         yield (time.perf_counter() - begun) * 1000
 
 

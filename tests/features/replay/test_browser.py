@@ -9,12 +9,10 @@ import httpx
 import pytest
 from playwright.sync_api import Page, expect
 
-from tests.browser.test_console import THEMES, current_accessibility_violations, idle
+from tests.browser.test_console import THEMES, current_accessibility_violations
 from tests.kit.cluster import Node
 
 pytestmark = pytest.mark.browser
-
-STATUSES = re.compile("initialized|running|paused|at breakpoint|completed")
 
 
 @pytest.fixture(scope="module")
@@ -92,55 +90,18 @@ def test_export_has_no_serious_accessibility_violation(page: Page, file: str) ->
         assert not current_accessibility_violations(page)
 
 
-def test_page_is_navigable_by_keyboard_and_compares_runs(
-    node: Node, console: str, page: Page, failing: str
-) -> None:
-    replay_id = node.request("POST", f"/api/v1/executions/{failing}/replay")["replay_execution_id"]
-    page.goto(f"{console}/execution?id={failing}")
-    idle(page)
-    page.get_by_role("button", name="Replay", exact=True).click()
-    page.wait_for_url("**step=*")  # the failed step
-    idle(page)
-    page.keyboard.press("Home")
-    expect(page.get_by_text("Before the first step")).to_be_visible()
-    idle(page)
-    page.keyboard.press("ArrowRight")
-    page.wait_for_url("**step=1**")
-    idle(page)
-    box = page.get_by_label("Add a breakpoint")
-    box.fill("error")
-    box.press("Enter")
-    expect(page.get_by_role("button", name="Remove")).to_be_visible()
-    idle(page)
-    page.get_by_role("button", name="Continue").click()
-    expect(page.get_by_text("at breakpoint")).to_be_visible()
+def test_page_is_navigable_by_keyboard(console: str, page: Page, failing: str) -> None:
+    page.goto(f"{console}/replay?id={failing}")
+    current = page.locator("[aria-current=step]")
+    expect(current).to_contain_text("10 Response HTTP 503")
+    for key in ("Home", "ArrowRight", "ArrowRight", "b", "Home", "End"):
+        page.keyboard.press(key)
+    expect(page.get_by_text("Stopped at breakpoint 3")).to_be_visible()
+    page.get_by_role("button", name="Breakpoint at step 5").click()
+    page.wait_for_url("**breakpoint=5**")
     page.reload()
-    expect(page.get_by_text("at breakpoint")).to_be_visible()
-    idle(page)
-    page.goto(f"{console}/replay?id={failing}&other={replay_id}")
-    expect(page.get_by_text("Both runs match")).to_be_visible()
-
-
-def test_playback_stops_at_a_breakpoint(console: str, page: Page, failing: str) -> None:
-    page.goto(f"{console}/replay?id={failing}&replay_speed=1×")
-    idle(page)
-    status = page.locator(".stMarkdownBadge", has_text=STATUSES)
+    expect(current).to_contain_text("3 Request")
+    expect(page.get_by_role("button", name="Breakpoint at", pressed=True)).to_have_count(2)
     page.keyboard.press("p")
-    expect(status).to_have_text("running")
-    page.keyboard.press("p")
-    expect(status).to_have_text("paused")
-    page.wait_for_url("**step=*")
-    idle(page)
-    page.keyboard.press("Home")
-    expect(status).to_have_text("initialized")
-    box = page.get_by_label("Add a breakpoint")
-    box.fill("kind error")
-    box.press("Enter")
-    expect(page.get_by_role("button", name="Remove")).to_be_visible()
-    idle(page)
-    page.get_by_role("button", name="Play Shortcut").click()
-    expect(status).to_have_text("at breakpoint")
-    expect(page.get_by_text("after step 5", exact=True)).to_be_visible()
-    idle(page)
-    page.keyboard.press("p")
-    expect(page.get_by_text(re.compile(r"^after step 1\d$"))).to_be_visible()
+    expect(page.get_by_text("Stopped at breakpoint 5")).to_be_visible()
+    expect(page.get_by_role("button", name="Play")).to_be_visible()
