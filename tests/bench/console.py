@@ -2,8 +2,9 @@
 
 One node has 10,000 jobs, each of which runs every five minutes, and ten million runs; set
 `CHRONOS_ROWS` for fewer. A page is timed from the navigation to it, in an open console, until it
-shows something below its heading and filters ("first content") and until its script finishes
-("whole"). The result is the median of three visits, and the first visit is reported too.
+shows something below its heading and filters ("first content"; on a list, its rows) and until its
+script finishes ("whole").
+The result is the median of three visits, and the first visit is reported too.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ from app.feature import features
 from tests.bench.scale import ROWS, load_history
 from tests.bench.sink import Sink
 from tests.bench.table import Row
-from tests.kit.cluster import Node, cluster, job, wait_for
+from tests.kit.cluster import Node, cluster, job
 from tests.kit.console import GO_TO, console_of, idle, launch_chromium
 
 JOBS: Final = 10_000
@@ -40,12 +41,15 @@ _TIME_VISIT: Final = """url => new Promise(done => {
     "[data-testid=stMain] [data-testid=stElementContainer]:not([data-stale=true])")]
   const isContent = element => element.offsetHeight && !element.closest(frame)
     && !element.querySelector("[data-testid=stSkeleton], [data-testid=stSpinner]")
+  const hasRows = element => [...element.querySelectorAll("*")].some(
+    host => host.shadowRoot?.querySelector(".table :is(tbody tr, .empty)"))
+  const isShown = /\\/(jobs|upcoming|executions|dead_letters|pauses)?$/.test(url) ? hasRows : isContent
   const begun = performance.now()
   let first = 0
   const timer = setInterval(() => {
     if (document.querySelector(".st-key-head_Conflicts")) return
     const took = performance.now() - begun
-    if (!first && elements().some(isContent)) first = took
+    if (!first && elements().some(isShown)) first = took
     if (!first || app.dataset.testScriptState !== "notRunning") return
     clearInterval(timer)
     done([first, took])
@@ -106,18 +110,15 @@ def time_pages(url: str, paths: list[str]) -> Iterator[Row]:
             )
         begun = time.perf_counter()
         page.goto(url, wait_until="commit")
-        page.wait_for_selector(".st-key-card_attention")
+        page.wait_for_selector(".st-key-attention .frame")
         took_ms = (time.perf_counter() - begun) * 1000
         yield Row(f"{label}: reloading the console, first content", f"{took_ms:,.0f} ms")
         browser.close()
 
 
 def _visit(page: Page, url: str, path: str) -> tuple[float, float]:
-    def has_left() -> bool:  # a page that refreshes at the same moment cancels the navigation
-        page.evaluate(GO_TO, f"{url}/conflicts")
-        idle(page)
-        return page.locator(".st-key-head_Conflicts").is_visible()
-
-    wait_for(has_left, what="the console shows the Conflicts page")
+    page.evaluate(GO_TO, f"{url}/conflicts")
+    page.wait_for_selector(".st-key-head_Conflicts")
+    idle(page)
     first, whole = page.evaluate(_TIME_VISIT, f"{url}/{'' if path == 'overview' else path}")
     return first, whole

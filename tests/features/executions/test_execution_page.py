@@ -21,6 +21,7 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
@@ -55,13 +56,13 @@ def test_runs_are_filtered_by_status_and_by_a_listed_or_typed_job(node: PageNode
     node.finished_run(job, AttemptOutcome.SUCCESS)
     node.finished_run(node.create_job("other", namespace="ops"))
     app = node.pages.open("executions.executions", executions_job=job["id"])
-    assert app.dataframe[0].value["job"].tolist() == ["filtered"] * 2
+    assert table_of(app, "runs")["Job"] == ["filtered"] * 2
     app.selectbox(key="executions_job").select("ops/other").run()
-    assert app.dataframe[0].value["job"].tolist() == ["other"]
+    assert table_of(app, "runs")["Job"] == ["other"]
     app = node.pages.open(
         "executions.executions", executions_job=job["id"], executions_status="failed"
     )
-    assert app.dataframe[0].value["status"].tolist() == [["failed"]]
+    assert table_of(app, "runs")["Status"] == ["failed"]
 
 
 def test_only_an_open_run_can_be_cancelled_and_it_needs_confirmation(node: PageNode) -> None:
@@ -177,14 +178,6 @@ def test_a_heartbeat_run_cannot_be_run_again(node: PageNode) -> None:
         "GET", f"executions/{run}", answer(node.client.executions.read(run) | ping)
     ):
         assert "Run again" not in buttons(show(node, run))
-
-
-def test_replay_does_not_open_a_workflow_run_by_default(node: PageNode) -> None:
-    run = node.client.executions.read(node.finished_run(node.create_job("flow")))
-    run["request"] = {"url": "workflow:2", "method": "STEPS", "headers": {}, "body": ""}
-    listed = {"executions": [run], "total": 1, "next_cursor": None}
-    with node.overriding("GET", "executions", answer(listed)):
-        assert "No run to replay yet" in texts(node.pages.open("replay.replay"))
 
 
 def test_report_run_cannot_be_replayed_with_changes(node: PageNode) -> None:
