@@ -34,8 +34,8 @@ SCORE_MIN: Final = 0.15
 """The minimum score for a search result to be shown."""
 JOB_ONLY_FILTERS: Final = frozenset({"namespace", "team", "tag", "target"})
 """Search filters that only jobs, and their runs and anomalies, can match."""
-MANUAL_WEIGHT: Final = 0.8
-"""Weight of manual results unless the query asks for them, as the manual matches a lot."""
+LIBRARY_WEIGHT: Final = 0.8
+"""Weight of templates and the manual unless the query asks for them, so that jobs come first."""
 LIBRARY_OVERFETCH: Final = 4
 """How many times more entries are ranked than shown, as a manual page has many sections."""
 STATE_CHECKS_MAX: Final = 5_000
@@ -150,7 +150,7 @@ class Search:
             return
         counts = {self._kind: 1.0} if self._kind else {"page": 1.0, "action": 1.0}
         if words and not self._kind:
-            counts |= {"template": 1.0, "manual": MANUAL_WEIGHT}
+            counts |= {"template": LIBRARY_WEIGHT, "manual": LIBRARY_WEIGHT}
         namespaces = {BUILT_IN, *(versions[0].namespace for versions in view.templates())}
         needs = {entry.needs for entry in shelves.entries}
         permitted = {
