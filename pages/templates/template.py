@@ -60,7 +60,7 @@ def render(console: Console) -> None:
     st.caption(plain(template["description"]))
     for tag, notice in TAG_NOTICES.items():
         if tag in template["tags"]:
-            st.caption(f":orange-badge[{tag}] {notice}")
+            st.markdown(f":orange-badge[{tag}] {notice}")
     if requirements := template.get("requirements"):
         with card("Requirements", key="requirements"):
             st.markdown("\n".join(f"- {plain(text)}" for text in requirements))

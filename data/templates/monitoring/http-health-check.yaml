@@ -8,7 +8,7 @@ icon: health_and_safety
 tags: [http, uptime]
 documentation: https://developer.mozilla.org/en-US/docs/Web/HTTP/Status
 variables:
-  endpoint_url: {type: url, title: URL, required: true, example: "https://www.example.org/healthz"}
+  endpoint_url: {type: url, title: Address, required: true, example: "https://www.example.org/healthz"}
   patience: {type: duration, title: Timeout, default: 5s, min: 100ms, max: 5m}
   tries: {type: integer, title: Attempts before the run fails, default: 2, min: 1, max: 10}
   schedule: {type: cron, title: Schedule, default: "*/2 * * * *"}

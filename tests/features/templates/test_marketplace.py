@@ -121,6 +121,14 @@ def test_featured_templates_list_requirements_and_keep_values_out_of_scripts() -
         assert not [path for path in fields if path.endswith((".run", ".input"))], ref
 
 
+@pytest.mark.parametrize("ref", FEATURED_REFS)
+def test_a_featured_template_needs_only_its_required_values(ref: str) -> None:
+    template = CATALOG[ref].newest
+    given = {item.name: item.example for item in template.variables if item.required}
+    spec, _ = parse_job(job_from_template(template, validate_template_values(template, given)))
+    assert spec.retry_policy.max_attempts == 1
+
+
 @pytest.mark.parametrize("directory", ["", " ", "-delete", "relative", "/tmp\n/etc"])
 def test_a_directory_must_be_one_absolute_path(directory: str) -> None:
     template = CATALOG["maintenance/delete-old-files"].newest
