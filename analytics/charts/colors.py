@@ -15,6 +15,8 @@ STATUS_COLOR: Final = {
     "cancelled": "#7C8794",
     "unknown": "#C77E05",
 }
+SUCCESS_OPACITY: Final = 0.55
+"""Opacity of successful runs, reduced so that failures stand out."""
 GREY: Final = "#7C8794"
 GRID: Final = "#7C879422"
 BAND: Final = "rgba(124, 135, 148, 0.18)"

@@ -8,7 +8,7 @@ from html import escape
 from typing import Any, Final
 
 from analytics.charts.clock import ChartClock
-from analytics.charts.colors import GRID
+from analytics.charts.colors import GRID, SUCCESS_OPACITY
 
 Figure = dict[str, Any]
 Json = Mapping[str, Any]
@@ -100,7 +100,11 @@ def run_markers(
         "name": name,
         "x": x,
         "y": y,
-        "marker": {"color": color, "size": size, "opacity": 0.55 if name in _MUTED_SERIES else 1},
+        "marker": {
+            "color": color,
+            "size": size,
+            "opacity": SUCCESS_OPACITY if name in _MUTED_SERIES else 1,
+        },
         "customdata": [[execution_id] for execution_id in ids],
         "text": words,
         "hovertemplate": "%{text}<extra></extra>",

@@ -10,9 +10,9 @@ from zoneinfo import ZoneInfo
 
 import msgspec
 
+from analytics.charts.query_chart import INFINITE_YEARS, query_charts
 from analytics.charts.query_options import ChartOptions, is_time
 from analytics.reports.document import Cell, Column, Figure, Report, Section, Table, Unit, table
-from analytics.reports.query_chart import INFINITE_YEARS, query_charts
 from analytics.reports.wording import comparison_note
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem

@@ -12,7 +12,7 @@ from analytics.charts.units import describe_gain
 from app.console.session import Console
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
-from app.console.widgets.run_filter import RunFilter, run_links
+from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from app.console.widgets.time_range import ALL_TIME, TimeRange
 from engine.core.english import counted
 from pages.advice import evidence
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
 COLUMNS: Final = (1, 1)
 JUST_APPLIED: Final = "schedules_just_applied"
 """Session state key of the job whose recommendation was applied last."""
+BY_ATTEMPTS: Final = "attempts, count(*) AS runs, count(*) FILTER (is_success) AS succeeded"
 
 
 def recommendation_card(
@@ -49,7 +50,8 @@ def recommendation_card(
             with columns[1]:
                 explore(chart[0], key=f"evidence_{name}", alt=chart[1])
                 runs = RunFilter(TimeRange.parse(ALL_TIME), job=row["job_id"])
-                run_links(console, runs, found["sql"] if found else "")
+                sql = found["sql"] if found else runs.sql(console, BY_ATTEMPTS, BY_FIRST_COLUMN)
+                run_links(console, runs, sql)
 
 
 def _summary(row: types.RankedRecommendation) -> None:

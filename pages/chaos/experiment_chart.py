@@ -46,7 +46,8 @@ def experiment_chart(timeline: types.ExperimentTimeline, zone: str) -> Figure:
     """Build a chart of run lateness, unsuccessful runs and the injected faults."""
     points: Sequence[Json] = timeline["points"]
     faults: Sequence[Json] = timeline["faults"]
-    clock = chart_clock_for((point["time"] for point in points), zone)
+    ends = [*filter(None, (timeline["since"], timeline["until"]))]
+    clock = chart_clock_for(ends, zone)
     x = [clock.position(point["time"]) for point in points]
     late = curve(x, [point["late_ms"] for point in points], STATUS_COLOR["running"])
     late |= {"name": LATE, "showlegend": True, "hoverinfo": "y+name", "yaxis": "y2"}
@@ -61,6 +62,7 @@ def experiment_chart(timeline: types.ExperimentTimeline, zone: str) -> Figure:
         for name, color in BARS.items()
     ]
     figure = time_figure([late, *bars], clock, "runs", height=260)
+    figure["layout"]["xaxis"]["range"] = [*map(clock.position, ends)]  # a fault may end later
     most = max((sum(point.get(name, 0) for name in BARS) for point in points), default=0)
     figure["layout"]["yaxis"] |= count_axis(most) | {"range": [0, max(most, 1) * 1.1]}
     figure["layout"] |= {

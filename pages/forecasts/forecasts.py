@@ -374,7 +374,8 @@ def _job(console: Console, identity: str) -> None:
                 alt=descriptions.upcoming_runs(forecast["runs"], zone),
             )
             st.caption(_accuracy_text(forecast["duration_card"]))
-            _links(console, "duration_ms", forecast["job_id"])
+            if forecast["enabled"]:  # the table `forecasts` leaves out disabled jobs
+                _links(console, "duration_ms", forecast["job_id"])
         else:
             _no_forecast_notice(forecast["duration_card"])
     past_forecasts(partial(console.client.jobs.accuracy, identity), zone, "durations")

@@ -10,9 +10,8 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from analytics.charts.clock import format_in_zone, moment
-from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR
+from analytics.charts.colors import ACCENT, GREY, STATUS_COLOR, SUCCESS_OPACITY
 from analytics.charts.units import milliseconds
-from pages.overview.charts import SUCCESS_OPACITY, Spec
 from pages.overview.time_axis import TimeAxis
 
 if TYPE_CHECKING:
@@ -55,7 +54,7 @@ def frame_of(board: types.Timeline, zone: str) -> Frame:
     return Frame(since, until, zone, now)
 
 
-def gantt(board: types.Timeline, zone: str) -> Spec:
+def gantt(board: types.Timeline, zone: str) -> Json:
     """Return a Gantt chart. A click sets `go` in `chosen`; a drag sets `begin` in `zoom`.
 
     `go` is `run:<execution>`, `job:<id>` or, on a merged bar, `zoom:<from>:<to>` in milliseconds.
@@ -271,6 +270,7 @@ def _tooltip(*names: str) -> list[Json]:
 
 def _bar_layer(bars: list[Json]) -> Json:
     names = [name for name in STATUS_COLOR if any(bar["status"] == name for bar in bars)]
+    scale = {"domain": names, "range": [STATUS_COLOR[name] for name in names]}
     return {
         "data": {"values": bars},
         "params": [
@@ -279,12 +279,14 @@ def _bar_layer(bars: list[Json]) -> Json:
         ],
         "mark": {"type": "rect", "clip": True, "cornerRadius": 2, "cursor": "pointer"},
         "encoding": {
+            # The outline keeps a short run visible on a narrow screen.
+            "stroke": {"field": "status", "type": "nominal", "scale": scale, "legend": None},
             "x2": {"field": "end"},
             "y2": {"field": "y2"},
             "color": {
                 "field": "status",
                 "type": "nominal",
-                "scale": {"domain": names, "range": [STATUS_COLOR[name] for name in names]},
+                "scale": scale,
                 "legend": {
                     "orient": "top",
                     "title": None,

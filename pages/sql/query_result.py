@@ -7,11 +7,12 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING, Any, Final
 
+import msgspec
 import pandas as pd
 import streamlit as st
 
-from analytics.charts.colors import ACCENT, series_colors
-from analytics.charts.parts import LEGEND, day_axis, escape_for_plotly
+from analytics.charts import figures
+from analytics.charts.query_chart import query_charts
 from analytics.charts.query_options import (
     GROUPS_MAX,
     KINDS,
@@ -19,27 +20,24 @@ from analytics.charts.query_options import (
     ChartOptions,
     default_axes,
     default_kind,
-    is_time,
 )
 from app.console.session import Console
 from app.console.widgets import descriptions
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.explore import explore
-from app.console.widgets.format import clock
+from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from app.console.widgets.rows import link_column
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from engine.core.english import counted
+from engine.core.errors import InvalidDocument
 from engine.model.saved_query import distinct_columns
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 LINKED_IDS: Final = {r"exe_[0-9a-f]{20}": "execution", r"job_[0-9a-f]{20}": "job"}
-PANELS_PER_ROW: Final = 3
-MARKER_POINTS_MAX: Final = 60
-"""Lines with up to this many x values get markers, so that a single point is visible."""
 
 
 def query_result_card(console: Console, query: dict[str, Any]) -> None:
@@ -109,17 +107,16 @@ def _chart(
         return None
     types = {column["name"]: column["type"] for column in columns}
     chart = _chart_controls(table, types, numbers, query.get("chart") or {})
-    x, y = chart.x, chart.y
-    points = [point for point in zip(table[x], table[y], strict=True) if pd.notna(point[1])]
-    alt_text = descriptions.query_chart(points, x, y, chart.kind)
-    if is_time(types[x]):
-        table = table.assign(**{x: pd.to_datetime(table[x], errors="coerce", format="ISO8601")})
-    if is_time(types[x]) or x in numbers:
-        table = table.sort_values(x, kind="stable")
-    color, facet = chart.color or None, chart.panels or None
-    figure = _build_figure(table, chart.kind, x=x, y=y, color=color, facet=facet)
-    explore(figure, key="sql_chart", alt=alt_text)
-    if types[x].startswith("TIMESTAMP"):
+    try:
+        panels = query_charts(columns, query["answer"]["rows"], chart)
+    except (InvalidDocument, ValueError):  # such as a time that Python cannot represent
+        st.caption("These values cannot be drawn. Choose other columns for the chart.")
+        return None
+    for index, panel in enumerate(map(msgspec.to_builtins, panels)):
+        st.caption(plain(panel["title"]))
+        alt = descriptions.report_chart(panel)
+        explore(figures.report_chart(panel), key=f"sql_panel_{index}", alt=alt)
+    if types[chart.x].startswith("TIMESTAMP"):
         st.caption("Times are shown as the query returns them. Times in the history are in UTC.")
     return chart
 
@@ -153,37 +150,6 @@ def _chart_controls(
         "Split by", groups, None, key=f"{key}_panels_{color}", placeholder="None"
     )
     return ChartOptions(kind, x, y, color or "", panels or "")
-
-
-def _build_figure(
-    table: pd.DataFrame, kind: str, *, x: str, y: str, color: str | None, facet: str | None
-) -> Any:
-    """Build a Plotly Express figure from a table."""
-    import plotly.express as px  # imported late, because it takes half a second
-
-    table = table.map(lambda cell: escape_for_plotly(cell) if isinstance(cell, str) else cell)
-    draw = {"bar": px.bar, "line": px.line, "area": px.area, "point": px.scatter}[kind]
-    plain: dict[str, Any] = {"labels": {name: escape_for_plotly(name) for name in table.columns}}
-    if color:
-        table[color] = table[color].map(lambda cell: "NULL" if cell is None else str(cell))
-        plain["color_discrete_map"] = series_colors(table[color])
-    if kind in ("line", "area"):
-        plain["markers"] = table[x].nunique() <= MARKER_POINTS_MAX
-    if not color:
-        plain["color_discrete_sequence"] = [ACCENT]
-    if facet:
-        plain |= {"facet_col": facet, "facet_col_wrap": PANELS_PER_ROW}
-        rows = -(-table[facet].nunique() // PANELS_PER_ROW)
-    else:
-        rows = 1
-    figure = draw(table, x=x, y=y, color=color, height=80 + 260 * rows, **plain)
-    if pd.api.types.is_datetime64_any_dtype(table[x]):
-        times = table[x].dropna()
-        if (times == times.dt.normalize()).all():
-            figure.update_xaxes(day_axis(times.min(), times.max()))
-    if not facet:  # panel titles would overlap the legend
-        figure.update_layout(legend=LEGEND)
-    return figure.update_layout(margin={"l": 8, "r": 8, "t": 24, "b": 8})
 
 
 def _index_of(names: Sequence[str], *preferred: str | None) -> int:

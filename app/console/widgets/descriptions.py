@@ -29,16 +29,6 @@ def board(board: Mapping[str, Any], span: str) -> str:
     )
 
 
-def throughput(series: Sequence[Mapping[str, Any]], window: str) -> str:
-    """Describe the chart of finished runs by outcome."""
-    totals = {
-        name: sum(bucket[name] for bucket in series) for name in ("success", "failed", "other")
-    }
-    most = max((sum(bucket[name] for name in totals) for bucket in series), default=0)
-    counts = ", ".join(f"{count:,} {name}" for name, count in totals.items())
-    return f"Runs that ended in the last {window}: {counts}; at most {most:,} in one bar"
-
-
 def durations(series: Sequence[Mapping[str, Any]], zone: str) -> str:
     """Describe the chart of a job's run durations."""
     took = [run["duration_ms"] for run in series]
@@ -161,15 +151,6 @@ def _value(value: float, unit: str) -> str:
     return f"{value:,.2f}" if value % 1 else f"{value:,.0f}"
 
 
-def query_chart(rows: Sequence[tuple[Any, float]], across: str, up: str, kind: str) -> str:
-    """Describe the chart of two columns of a query result."""
-    if not rows:
-        return f"{up} by {across}, as {kind}: no numbers"
-    (lowest, low), (highest, high) = (pick(rows, key=itemgetter(1)) for pick in (min, max))
-    value_range = f"from {low:,.6g} ({lowest}) to {high:,.6g} ({highest})"
-    return f"{up} by {across}, as {kind}, {counted(len(rows), 'row')}: {value_range}"
-
-
 def slots(analysis: Mapping[str, Any]) -> str:
     """Describe the chart of a job's score by hour of day.
 
@@ -193,7 +174,7 @@ def what_if(comparison: Mapping[str, Any]) -> str:
         if before != then
     ]
     changes = f"; changed at {', '.join(moved)}" if moved else ""
-    return f"Fires by hour, {today['fires']} today and {after['fires']} as suggested{changes}"
+    return f"Fires by hour, {today['fires']} now and {after['fires']} as suggested{changes}"
 
 
 def herd(plan: Mapping[str, Any]) -> str:
@@ -202,7 +183,7 @@ def herd(plan: Mapping[str, Any]) -> str:
         max(enumerate(plan[side]["per_minute"]), key=itemgetter(1)) for side in ("before", "after")
     )
     return (
-        f"Starts per minute over the day, UTC: at most {most} today, "
+        f"Starts per minute over the day, UTC: at most {most} now, "
         f"at {_format_minute_of_day(peak_minute)}; at "
         f"most {fewer} as suggested, at {_format_minute_of_day(then)}"
     )

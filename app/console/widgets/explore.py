@@ -23,8 +23,8 @@ USAGE_HINT: Final = (
 )
 
 
-def explore(figure: Figure | Any, *, key: str, alt: str) -> None:
-    """Show an interactive Plotly figure, including one from Plotly Express."""
+def explore(figure: Figure, *, key: str, alt: str) -> None:
+    """Show an interactive Plotly figure."""
     st.plotly_chart(figure, key=key, alt=alt, config=CONFIG)
 
 

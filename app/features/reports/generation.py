@@ -13,11 +13,11 @@ from zoneinfo import ZoneInfo
 
 from msgspec import structs
 
+from analytics.charts.query_chart import query_charts
 from analytics.charts.query_options import NO_CHART, ChartOptions
 from analytics.reports.document import Figure, Report, Section, Table
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.query import QueryResult, in_zone, result_figures, result_table, take_summary
-from analytics.reports.query_chart import query_charts
 from analytics.reports.registry import kinds
 from app.api.deps import find_job
 from app.api.problems import not_found

@@ -146,7 +146,7 @@ def test_suggested_schedule_is_drawn_beside_the_current_one() -> None:
     figure = figures.what_if(sides)
     go.Figure(figure)
     assert [(trace["name"], trace["y"][:2]) for trace in figure["data"]] == [
-        ("today", [30, 0]),
+        ("current", [30, 0]),
         ("suggested", [0, 30]),
     ]
 

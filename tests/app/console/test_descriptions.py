@@ -22,13 +22,6 @@ def test_board_description_has_lanes_and_failures() -> None:
     )
 
 
-def test_throughput_description_has_totals_and_the_highest_bar() -> None:
-    series = [{"success": 3, "failed": 1, "other": 0}, {"success": 2, "failed": 0, "other": 0}]
-    assert descriptions.throughput(series, "1h") == (
-        "Runs that ended in the last 1h: 5 success, 1 failed, 0 other; at most 4 in one bar"
-    )
-
-
 def test_duration_description_has_the_range_and_the_latest_run_in_the_zone() -> None:
     assert descriptions.durations([run(SECOND, 1500), run(FIRST, 90_000, "failed")], ZONE) == (
         "Durations of 2 runs, 1 success, 1 failed: from 1.5 s to 90 s, "
@@ -126,14 +119,6 @@ def test_report_chart_description_covers_each_series() -> None:
     assert descriptions.report_chart(empty).endswith("nothing")
 
 
-def test_query_chart_description_has_the_minimum_and_maximum() -> None:
-    rows = [("a", 2.0), ("b", 3.0), ("c", 7.5)]
-    assert descriptions.query_chart(rows, "job", "runs", "bar") == (
-        "runs by job, as bar, 3 rows: from 2 (a) to 7.5 (c)"
-    )
-    assert descriptions.query_chart([], "job", "runs", "bar").endswith("no numbers")
-
-
 def test_advice_descriptions_have_the_best_and_worst_values() -> None:
     ranked = [{"hour": 5, "score": 0.9}, {"hour": 14, "score": 0.4}]
     assert descriptions.slots({"optimal_time_slots": ranked, "timezone": "Asia/Tokyo"}) == (
@@ -142,10 +127,10 @@ def test_advice_descriptions_have_the_best_and_worst_values() -> None:
     today = {"fires": 3, "by_hour": [1, 2, 0]}
     after = {"fires": 3, "by_hour": [1, 0, 2]}
     assert descriptions.what_if({"today": today, "suggested": after}) == (
-        "Fires by hour, 3 today and 3 as suggested; changed at 01:00 2 to 0, 02:00 0 to 2"
+        "Fires by hour, 3 now and 3 as suggested; changed at 01:00 2 to 0, 02:00 0 to 2"
     )
     plan = {"before": {"per_minute": [0] * 120 + [15]}, "after": {"per_minute": [4, 1]}}
     assert descriptions.herd(plan) == (
-        "Starts per minute over the day, UTC: at most 15 today, at 02:00; "
+        "Starts per minute over the day, UTC: at most 15 now, at 02:00; "
         "at most 4 as suggested, at 00:00"
     )

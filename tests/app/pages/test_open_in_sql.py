@@ -133,6 +133,17 @@ def test_report(node: PageNode, scope: dict[str, str]) -> None:
     assert shown == [[next(iter(row.values())) for row in rows] for rows in sections if rows]
 
 
+@pytest.mark.parametrize("page", ["costs.costs", "overview.calendar"])
+def test_range_of_more_than_a_year_is_refused(node: PageNode, page: str) -> None:
+    (error,) = node.pages.open(page, since="400d").exception
+    assert "366 days" in error.message
+
+
+def test_costs_of_a_range_are_compared_with_as_many_days_before_it(node: PageNode) -> None:
+    summary = node.client.cost.summary(period="2026-03-03..2026-03-09")
+    assert summary["trend"]["previous_period"] == "2026-02-24 to 2026-03-02"
+
+
 def test_audit_log_is_limited_to_the_range(node: PageNode) -> None:
     assert "No matching records" in texts(node.pages.open("audit.audit", **RANGE))
     assert node.pages.open("audit.audit", audit_period="7 days").dataframe

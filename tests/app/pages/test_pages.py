@@ -22,6 +22,7 @@ from engine.state.messages.findings import RecordFindings
 from engine.state.messages.models import RecordModels
 from tests.engine.history.events import make_finding
 from tests.kit.cluster import wait_for
+from tests.kit.fixtures.pages import links
 from tests.kit.page_node import (
     PageNode,
     assert_rendered,
@@ -93,6 +94,15 @@ def test_job_charts_use_the_chosen_time_zone(
     # An hourly run can enter or leave the chart between the two pages.
     offset = first_time("job", ZONE) - first_time("UTC", "UTC")
     assert timedelta(hours=8) <= offset <= timedelta(hours=9)
+
+
+def test_query_of_the_load_forecast_returns_the_drawn_values(node: PageNode) -> None:
+    app = node.pages.open("forecasts.forecasts", forecast_measure="runs")
+    (chart,) = (chart for chart in app.get("plotly_chart") if chart.proto.alt.startswith("Load"))
+    traces = msgspec.json.decode(chart.proto.spec)["data"]
+    (drawn,) = (trace["y"] for trace in traces if trace.get("name") == "expected")
+    rows = node.client.sql.run({"sql": links(app, "Open in SQL")[0]["sql"]})["rows"]
+    assert drawn[-24:] == pytest.approx([row[1] for row in rows[-24:]], abs=0.01)
 
 
 def test_slowdown_chart_shows_the_runs_beside_their_level(node: PageNode) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import orjson
 import pytest
 
 from app.features.sql.saved_queries import built_in_names
@@ -55,6 +56,19 @@ def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pag
     assert at.dataframe[0].value.to_dict("records") == [{"id": "exe_1", "id_1": 2, "id_2": 3}]
     assert "Chart type" in [box.label for box in at.selectbox]
     assert "Chart type" not in [box.label for box in at.toggle[0].set_value(False).run().selectbox]
+
+
+def test_a_chart_has_a_panel_per_value_and_shows_text_as_text(module_pages: Pages) -> None:
+    sql = "SELECT '<b>Log in</b>' AS error, 1 AS runs, 'x' AS job, range AS node FROM range(2)"
+    at = result_of(module_pages, sql)
+    next(box for box in at.selectbox if box.label == "Split by").set_value("node").run()
+    charts = [orjson.loads(chart.proto.spec) for chart in at.get("plotly_chart")]
+    assert [chart["data"][0]["x"] for chart in charts] == [["&lt;b&gt;Log in&lt;/b&gt;"]] * 2
+
+
+@pytest.mark.parametrize("value", ["'infinity'::DATE", "NULL::DATE"])
+def test_a_value_that_cannot_be_drawn_leaves_the_rows(module_pages: Pages, value: str) -> None:
+    assert result_of(module_pages, f"SELECT {value} AS day, 1 AS runs").dataframe
 
 
 def test_explain_shows_a_drawing_of_the_plan(module_pages: Pages) -> None:

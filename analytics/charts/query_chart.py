@@ -1,4 +1,4 @@
-"""Builds a report's charts from the result of an SQL query."""
+"""Builds charts from the result of an SQL query, for reports and for the SQL page."""
 
 from __future__ import annotations
 
