@@ -35,4 +35,6 @@ def _summary(detail: Mapping[str, Any]) -> str:
             return f"job version {version}"
         case {"wait_ms": int(wait_ms) | float(wait_ms)}:
             return f"after {milliseconds(wait_ms)}"
-    return str(detail.get("trigger") or detail.get("type") or "")
+        case {"trigger": trigger}:
+            return f"trigger: {trigger}"
+    return str(detail.get("type", ""))

@@ -101,7 +101,7 @@ def _select_run(
         format_func=labels.__getitem__,
         key="replay_other",
         label_visibility="collapsed",
-        width=270,
+        width=260,
         on_change=lambda: session.update(other=st.session_state["replay_other"]),
     )
 

@@ -135,7 +135,7 @@ def capture_target_outage(camera: Camera, node: Node, served: Services) -> None:
         if letter["attempts"] and WAREHOUSE in letter["target"]
     )
     camera.take("dead-letters", "dead_letters")
-    camera.take("replay", f"replay?id={failed}&step=5&breakpoint=3")
+    camera.take("replay", f"replay?id={failed}&step=4&breakpoint=3", height=760)
     camera.take("again", f"again?id={failed}", change_body)
     camera.take("search", "", search)
 

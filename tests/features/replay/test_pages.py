@@ -18,6 +18,7 @@ from analytics.replay.export import (
 from analytics.replay.recording import recording_of
 from analytics.replay.session import Session
 from app.client.api import ApiClient
+from app.features.replay.downloads import download_session
 from app.features.replay.recordings import recent_recordings
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
@@ -131,7 +132,7 @@ def exported(*stops: Breakpoint, **fields: Any) -> bytes:
 def test_steps_are_listed_by_name(pages: Pages, run: str) -> None:
     steps = listed(pages.open(PAGE, id=run))["steps"]
     assert [(step["name"], step["summary"], step["failed"]) for step in steps[:5]] == [
-        ("Schedule", "schedule", False),
+        ("Schedule", "trigger: schedule", False),
         ("Preparation", "job version 3", False),
         ("Request", "POST http://127.0.0.1:9/run?token=***", False),
         ("Response", "status 503", True),
@@ -262,6 +263,20 @@ def test_a_workflow_lists_its_steps_and_is_compared_by_input_and_step(
     press(at, "Replay this step")
     load = pages.client.workflows.read_run(workflow, run)["node_states"]["load"]
     assert pages.went == [("replay", {"id": load["execution_id"]})]
+
+
+def test_a_waiting_workflow_is_exported_without_its_secret_input(
+    pages: Pages, module_node: ServedNode
+) -> None:
+    leader = FakeLeader(module_node.door)
+    document = {"name": "signed", "inputs": {"day": "mon", "password": ""}}
+    nodes = {"sign": {"type": "approval", "config": {"message": "Publish?"}}}
+    workflow = pages.client.workflows.create({**document, "nodes": nodes})["id"]
+    run = pages.client.workflows.trigger(workflow, {"inputs": {"password": SECRET}})["id"]
+    leader.finish()
+    file = download_session(pages.client, run)
+    assert SECRET.encode() not in file
+    assert '"day": "mon"' in upload(pages, file).code[0].value
 
 
 def test_a_run_without_steps_shows_a_notice(pages: Pages, module_node: ServedNode) -> None:
