@@ -283,7 +283,8 @@ def test_install_a_template(user: User, node: Node) -> None:
 
 
 def test_replay_a_run(user: User, ended: dict[str, str]) -> None:
-    with user.task(clicks=1) as page:
+    with user.task(clicks=2) as page:
+        user.click("link", "Runs")
         user.click("link", "Replay")
         expect(page.locator(".st-key-card_replay_step")).to_contain_text("503")
         idle(page)
