@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, table, text, when
+from app.console.widgets.button_keys import resource_key
+from app.console.widgets.format import plain
 from app.console.widgets.groups import group_choice
 from app.console.widgets.layout import card, confirm_button, empty_state
-from app.console.widgets.row_selection import url_row_selection
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
 from engine.core.english import counted
@@ -39,11 +40,11 @@ def keys(console: Console, *, is_admin: bool) -> None:
         _form(console, is_admin=is_admin)
     with left:
         if not keys_by_name:
-            text = (
+            hint = (
                 "An API key gives a program the permissions of the key's roles. It can be "
                 "set to expire."
             )
-            empty_state("No API keys yet", text, key="keys")
+            empty_state("No API keys yet", hint, key="keys")
             return
         _table(console, keys_by_name)
         chosen = keys_by_name.get(st.query_params.get(CHOSEN, ""))
@@ -57,18 +58,33 @@ def _applies(key: types.Key, namespace: str) -> bool:
 
 def _table(console: Console, keys_by_name: dict[str, types.Key]) -> None:
     with card("API keys", counted(len(keys_by_name), "key"), key="keys_kept"):
-        rows = keys_by_name.values()
-        table = pd.DataFrame(
-            {
-                "name": list(keys_by_name),
-                "access": [_describe_access(key) for key in rows],
-                "last used": [clock(key["last_used_at"], console.zone) for key in rows],
-                "expires": [clock(key["expires_at"], console.zone) for key in rows],
-            }
+        columns: list[Column[types.Key]] = [
+            Column(
+                "Name",
+                lambda row: text(row["name"], Link("", {CHOSEN: row["name"]})),
+                order=itemgetter("name"),
+            ),
+            Column("Access", _describe_access, style="prose"),
+            Column(
+                "Last used",
+                lambda row: when(row["last_used_at"], console.zone),
+                order=itemgetter("last_used_at"),
+            ),
+            Column(
+                "Expires",
+                lambda row: when(row["expires_at"], console.zone),
+                order=itemgetter("expires_at"),
+            ),
+        ]
+        table(
+            console,
+            [*keys_by_name.values()],
+            columns,
+            key="keys_table",
+            noun="key",
+            identify=itemgetter("name", "name"),
+            current=st.query_params.get(CHOSEN, ""),
         )
-        alt_text = f"{counted(len(keys_by_name), 'key')} and when each was last used"
-        picks = url_row_selection(CHOSEN, list(keys_by_name), "keys_table")
-        st.dataframe(table, hide_index=True, alt=alt_text, **picks)
 
 
 def _describe_access(key: types.Key) -> str:
@@ -120,12 +136,14 @@ def _key_details(console: Console, key: types.Key) -> None:
             "Old secret remains valid for", OVERLAPS, key="key_overlap", width=220
         )
         with row:
-            if st.button("Rotate", icon=":material/sync:"):
+            if st.button("Rotate", icon=":material/sync:", key=resource_key("rotate", key)):
                 rotate = partial(console.client.keys.rotate, name, overlap=overlap)
                 _issue_secret(console, f"rotate_{name}_{key['version']}", rotate)
             effect = f"The key **{plain(name)}** stops working immediately."
             delete = partial(_delete, console, name)
-            confirm_button("Delete", f"key_{name}", effect, delete, ":material/delete:")
+            confirm_button(
+                "Delete", resource_key("delete", key), effect, delete, ":material/delete:"
+            )
 
 
 def _delete(console: Console, name: str) -> None:

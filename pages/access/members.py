@@ -5,15 +5,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
-import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
+from app.console.table import Column, Link, table, text
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state
-from app.console.widgets.rows import linked_table
 from engine.core.english import counted
 from pages.access.access_form import PASSWORDS_NEED_LOGINS, set_new_password
 
@@ -29,8 +30,8 @@ def members(console: Console) -> None:
     if access:
         _table(console, users, access)
     else:
-        text = "Choose **Give access** to add a user and select what they may do."
-        empty_state("No users yet", text, key="users")
+        hint = "Choose **Give access** to add a user and select what they may do."
+        empty_state("No users yet", hint, key="users")
     chosen = st.query_params.get("id") or st.query_params.get("person")
     if chosen in access:
         _user_details(console, chosen, users.get(chosen), teams)
@@ -58,32 +59,45 @@ def _scope_of(user: types.User) -> str:
 
 
 def _table(console: Console, users: dict[str, types.User], access: dict[str, list[str]]) -> None:
-    total = counted(len(access), "user")
-    with card("Users", total, key="everybody"):
-        rows = pd.DataFrame(
-            {
-                "name": list(access),
-                "roles": [" · ".join(roles) or "no access" for roles in access.values()],
-                "login": [_login_method(users.get(name)) for name in access],
-            }
+    with card("Users", counted(len(access), "user"), key="everybody"):
+        columns: list[Column[str]] = [
+            Column("Name", lambda name: text(name, Link("", {"id": name})), order=str),
+            Column("Roles", lambda name: " · ".join(access[name]) or "no access", style="prose"),
+            Column("Login", lambda name: _login_method(users.get(name)), is_minor=True),
+        ]
+        table(
+            console,
+            [*access],
+            columns,
+            key="people_table",
+            noun="user",
+            identify=lambda name: (name, name),
+            current=st.query_params.get("id", ""),
         )
-        alt_text = f"{total} with their roles"
-        linked_table(console, rows, "people", list(access), key="people_table", alt=alt_text)
 
 
 def _teams(console: Console, teams: list[types.Team]) -> None:
     with card("Teams", "users who share namespaces", key="teams"):
-        rows = pd.DataFrame(
-            {
-                "name": [team["name"] for team in teams],
-                "namespaces": [", ".join(team["namespaces"]) for team in teams],
-                "members": [", ".join(sorted(team["members"])) for team in teams],
-                "single sign-on groups": [", ".join(sorted(team["groups"])) for team in teams],
-            }
+        columns: list[Column[types.Team]] = [
+            Column(
+                "Name",
+                lambda row: text(row["name"], Link("resources", {"id": f"team//{row['name']}"})),
+                order=itemgetter("name"),
+            ),
+            Column("Namespaces", lambda row: ", ".join(row["namespaces"])),
+            Column("Members", lambda row: ", ".join(sorted(row["members"])), style="prose"),
+            Column(
+                "Single sign-on groups", lambda row: ", ".join(sorted(row["groups"])), is_minor=True
+            ),
+        ]
+        table(
+            console,
+            teams,
+            columns,
+            key="teams_table",
+            noun="team",
+            identify=itemgetter("name", "name"),
         )
-        ids = [f"team//{team['name']}" for team in teams]
-        alt_text = "Teams with their namespaces and members"
-        linked_table(console, rows, "resources", ids, key="teams_table", alt=alt_text)
 
 
 def _login_method(user: types.User | None) -> str:
@@ -105,7 +119,7 @@ def _user_details(
             row = st.container(horizontal=True, vertical_alignment="center")
             namespaces = ", ".join(team["namespaces"])
             row.markdown(f"{plain(team['members'][name])} in {plain(namespaces)}", width="stretch")
-            if row.button("Revoke access", key=f"leave_{team['name']}"):
+            if row.button("Revoke access", key=resource_key(f"leave_{name}", team)):
                 leave = partial(console.client.teams.patch, team["name"], {"members": {name: None}})
                 _apply_change(console, f"leave_{name}_{team['name']}", leave, "Access revoked")
         if user is None:
@@ -113,7 +127,7 @@ def _user_details(
         if user["roles"]:
             row = st.container(horizontal=True, vertical_alignment="center")
             row.markdown(plain(f"{', '.join(user['roles'])} in {_scope_of(user)}"), width="stretch")
-            if row.button("Revoke access", key="revoke_own_roles"):
+            if row.button("Revoke access", key=resource_key("revoke", user)):
                 revoke = partial(console.client.users.patch, name, {"roles": []})
                 _apply_change(console, f"revoke_{name}_{user['version']}", revoke, "Access revoked")
         with st.container(horizontal=True):
@@ -121,6 +135,7 @@ def _user_details(
             if st.button(
                 label,
                 icon=":material/lock:",
+                key=resource_key("lock", user),
                 help="Locking a user immediately ends their sessions and disables their API keys",
             ):
                 switch = partial(console.client.users.patch, name, {"enabled": not user["enabled"]})
@@ -128,6 +143,7 @@ def _user_details(
             if st.button(
                 "Reset password",
                 icon=":material/password:",
+                key=resource_key("reset", user),
                 disabled=not console.person,
                 help=None if console.person else PASSWORDS_NEED_LOGINS,
             ):
@@ -136,7 +152,9 @@ def _user_details(
                     st.rerun()
             effect = f"The user **{plain(name)}** and their API keys will be deleted."
             remove = partial(_remove, console, name, teams)
-            confirm_button("Delete", f"person_{name}", effect, remove, ":material/delete:")
+            confirm_button(
+                "Delete", resource_key("delete", user), effect, remove, ":material/delete:"
+            )
 
 
 def _remove(console: Console, name: str, teams: list[types.Team]) -> None:

@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
-import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
+from app.console.table import Column, Link, badge, table, text
 from app.console.widgets.layout import card, empty_state
-from app.console.widgets.rows import link_column
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -25,37 +25,51 @@ def owners(console: Console) -> None:
         entry for entry in entries if console.namespace in ("", *entry["resource"].split("/")[1:2])
     ]
     if not entries:
-        text = (
+        hint = (
             "Workflows, triggers and subscriptions that reach into another namespace act with the "
             "permissions of their owner. They are listed here."
         )
-        empty_state("No resource has an owner", text, key="owners")
+        empty_state("No resource has an owner", hint, key="owners")
         return
     entries.sort(key=lambda entry: not entry["suspended_reason"])
     with card("Owners", counted(len(entries), "resource"), key="owners_list"):
-        jobs = [_job_name(entry["resource"]) for entry in entries]
-        table = pd.DataFrame(
-            {
-                "resource": entry["resource"],
-                "owner": entry["owner"] or "none",
-                "state": "suspended" if entry["suspended_reason"] else "active",
-                "permissions": ", ".join(entry["permissions"]),
-            }
-            for entry in entries
-        )
-        st.dataframe(
-            table,
-            hide_index=True,
-            alt="Resources, their owners and their permissions",
-            column_config={"resource": link_column(console, "job", jobs, key="owners")},
+        columns: list[Column[types.OwnedResource]] = [
+            Column(
+                "Resource",
+                lambda row: text(row["resource"], _job_link(row["resource"])),
+                order=itemgetter("resource"),
+            ),
+            Column("Owner", itemgetter("owner"), order=itemgetter("owner")),
+            Column(
+                "State",
+                lambda row: (
+                    badge("suspended", "red")
+                    if row["suspended_reason"]
+                    else badge("active", "green")
+                ),
+            ),
+            Column(
+                "Permissions",
+                lambda row: ", ".join(row["permissions"]),
+                style="prose",
+                is_minor=True,
+            ),
+        ]
+        table(
+            console,
+            entries,
+            columns,
+            key="owners",
+            noun="resource",
+            identify=itemgetter("resource", "resource"),
         )
     _transfer_form(console, entries)
 
 
-def _job_name(resource: str) -> str:
-    """Return a job's or workflow's namespace/name, or "" for another kind of resource."""
+def _job_link(resource: str) -> Link | None:
+    """Return the link to a job or workflow, or None for another kind of resource."""
     kind, _, name = resource.partition("/")
-    return name if kind == "job" else ""
+    return Link("job", {"id": name}) if kind == "job" else None
 
 
 def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None:

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 import re
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
+from app.console.table import Column, Link, chosen_id, lines, table, text, when
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.differences import changed_lines
 from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.format import clock, localize_timestamps, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
-from app.console.widgets.row_selection import url_row_selection
-from app.console.widgets.rows import link_column
 from app.console.widgets.time_range import ALL_TIME, TimeRange, time_range_control
 from app.features.audit.client import describe_protection, export_lines
 from engine.core.english import counted
@@ -34,6 +34,7 @@ PAGE = Page(
     needs="admin:audit",
     keywords="who changed history log proof evidence legal hold",
 )
+TABLE: Final = "audit_records"
 RECORDS_SHOWN: Final = 200
 """Maximum number of lines in a browser export. `chronosctl access audit export` has no limit."""
 OUTCOMES: Final = {"done": True, "refused": False}
@@ -54,10 +55,13 @@ def render(console: Console) -> None:
     with exporting:
         _export(console, filters)
     response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
+    ids = [record["id"] for record in response["records"]]
+    view = (period.params, {name: filters[name] for name in filters if not name.endswith("_time")})
+    chosen = chosen_id(TABLE, "record", ids[0] if ids else "", view)
     left, right = st.columns([7, 3])
     with left:
         if response["records"]:
-            _records(console, response)
+            _records(console, response, chosen, view)
         else:
             empty_state(
                 "No matching records",
@@ -66,8 +70,6 @@ def render(console: Console) -> None:
             )
     with right:
         if response["records"]:
-            ids = [record["id"] for record in response["records"]]
-            chosen = st.query_params.get("record", "")
             _record(console, response["records"][ids.index(chosen) if chosen in ids else 0])
         _proof(console)
         _holds(console)
@@ -129,32 +131,41 @@ def _export_bytes(console: Console, form: str, filters: dict[str, Any]) -> bytes
     return collect_download(export_lines(console.client, form, **filters))
 
 
-def _records(console: Console, response: types.AuditRecords) -> None:
+def _records(console: Console, response: types.AuditRecords, chosen: str, filters: object) -> None:
     records = response["records"]
-    table = pd.DataFrame(
-        {
-            "time": [clock(record["timestamp"], console.zone) for record in records],
-            "user": [record["user_id"] or "unknown" for record in records],
-            "action": [record["action"].replace("_", " ") for record in records],
-            "resource": [_subject(record) for record in records],
-            "result": [_outcome_text(record) for record in records],
-            "IP address": [record["ip_address"] for record in records],
-        }
-    )
-    ids = [record["id"] for record in records]
-    job_ids = [record["resource"] if record["resource_name"] else "" for record in records]
-    total = counted(response["total"], "record")
-    st.dataframe(
-        table,
-        **url_row_selection("record", ids, f"audit_{hash(''.join(ids))}"),
-        hide_index=True,
-        row_height=36,
-        height="content" if len(records) < 15 else 620,
-        alt=f"The latest {len(records)} of {total}",
-        column_config={"resource": link_column(console, "job", job_ids, key="audit_job")},
+    columns: list[Column[types.AuditRecord]] = [
+        Column(
+            "Action",
+            lambda row: lines(
+                text(row["action"].replace("_", " "), Link("", {"record": row["id"]})),
+                _outcome_text(row),
+            ),
+            style="prose",
+        ),
+        Column(
+            "Resource",
+            lambda row: text(
+                _subject(row),
+                Link("job", {"id": row["resource"]}) if row["resource_name"] else None,
+            ),
+            style="prose",
+        ),
+        Column("User", lambda row: lines(row["user_id"] or "unknown", row["ip_address"])),
+        Column("Time", lambda row: when(row["timestamp"], console.zone)),
+    ]
+    table(
+        console,
+        records,
+        columns,
+        key=TABLE,
+        noun="record",
+        identify=itemgetter("id", "action"),
+        filters=filters,
+        current=chosen,
+        page_size=20,
     )
     if response["total"] > len(records):
-        st.caption(f"The latest {len(records)} of {total}")
+        st.caption(f"The latest {len(records)} of {counted(response['total'], 'record')}")
 
 
 def _subject(record: types.AuditRecord) -> str:
@@ -229,7 +240,7 @@ def _holds(console: Console) -> None:
                     f"**{plain(hold['name'])}** :gray[{plain(scope)}] {plain(hold['reason'])}",
                     width="stretch",
                 )
-                _lift_button(console, hold["name"])
+                _lift_button(console, hold)
             st.markdown(_protection(hold))
         with st.popover("New legal hold", icon=":material/gavel:"), st.form("hold", border=False):
             document = {
@@ -244,13 +255,15 @@ def _holds(console: Console) -> None:
 
 
 def _protection(hold: types.Hold) -> str:
-    protection, text = hold.get("protection"), plain(describe_protection(hold))
+    protection, summary = hold.get("protection"), plain(describe_protection(hold))
     if protection and protection["state"] == "active" and not protection["unmatched"]:
-        return text
-    return f":orange[:material/warning: {text}]"
+        return summary
+    return f":orange[:material/warning: {summary}]"
 
 
-def _lift_button(console: Console, name: str) -> None:
+def _lift_button(console: Console, hold: types.Hold) -> None:
+    name = hold["name"]
+
     def lift() -> None:
         act = partial(console.client.holds.delete, name)
         done = console.carry_out(f"lift_{name}", lambda key: act(idempotency_key=key), "Lifted")
@@ -260,7 +273,7 @@ def _lift_button(console: Console, name: str) -> None:
     effect = (
         f"The data held by **{plain(name)}** will expire under the normal retention rules again."
     )
-    confirm_button("Lift", f"hold_{name}", effect, lift, ":material/lock_open:")
+    confirm_button("Lift", resource_key("lift", hold), effect, lift, ":material/lock_open:")
 
 
 def _split_commas(text: str) -> list[str]:

@@ -58,7 +58,7 @@ def _scaler(console: Console) -> str | None:
             "to describe your own workers."
         )
         return None
-    name = select_autoscaler(autoscalers)
+    name = select_autoscaler(console, autoscalers)
     edit_link(console, "scaler", name)
     return name
 

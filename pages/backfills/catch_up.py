@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal, cast
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts.clock import format_in_zone
@@ -12,11 +12,11 @@ from analytics.charts.units import milliseconds
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
+from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import clock, plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
-from app.console.widgets.rows import link_column
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -57,8 +57,7 @@ def _missed(console: Console) -> None:
         for row in response["missed"]
         if console.namespace in ("", row["namespace"]) and not row.get("is_heartbeat")
     ]
-    caption = "last 7 days; select a row to backfill it"
-    with card("Missed runs", caption, key="missed"):
+    with card("Missed runs", "last 7 days", key="missed"):
         if not rows:
             st.caption(
                 "None among the latest missed runs of all namespaces."
@@ -69,29 +68,39 @@ def _missed(console: Console) -> None:
             return
         more = " and more" if response["more"] else ""
         st.markdown(f"**{counted(sum(row['fires'] for row in rows), 'missed run')}**{more}")
-        table = pd.DataFrame(
-            {
-                "job": [f"{row['namespace']}/{row['job_name']}" for row in rows],
-                "runs": [row["fires"] for row in rows],
-                "first": [clock(row["first"], console.zone) for row in rows],
-                "last": [clock(row["last"], console.zone) for row in rows],
-                "reason": [_short_reason(row["reason"]) for row in rows],
-            }
+        columns: list[Column[types.MissedRange]] = [
+            Column(
+                "Job",
+                lambda row: lines(
+                    text(row["job_name"], Link("job", {"id": row["job_id"]})), row["namespace"]
+                ),
+                order=itemgetter("job_name"),
+            ),
+            Column("Runs", itemgetter("fires"), order=itemgetter("fires"), style="number"),
+            Column(
+                "First", lambda row: when(row["first"], console.zone), order=itemgetter("first")
+            ),
+            Column(
+                "Last",
+                lambda row: when(row["last"], console.zone),
+                order=itemgetter("last"),
+                is_minor=True,
+            ),
+            Column(
+                "Reason", lambda row: _short_reason(row["reason"]), style="prose", is_minor=True
+            ),
+        ]
+        if console.may("backfill:create"):
+            columns.append(Column("Action", lambda row: text("Backfill", _form_link(console, row))))
+        table(
+            console,
+            rows,
+            columns,
+            key="missed_table",
+            noun="missed period",
+            identify=itemgetter("execution_id", "job_name"),
+            page_size=10,
         )
-        event = st.dataframe(
-            table,
-            hide_index=True,
-            key=f"missed_table_{console.namespace}",
-            on_select="rerun",
-            selection_mode="single-row",
-            row_height=36,
-            alt=f"{counted(len(rows), 'row')} of missed runs, the newest first",
-            column_config={
-                "job": link_column(console, "job", [row["job_id"] for row in rows], key="missed")
-            },
-        )
-        if (chosen := event["selection"]["rows"]) and chosen[0] < len(rows):
-            _prefill_form(console, rows[chosen[0]])
 
 
 def _short_reason(reason: str) -> str:
@@ -104,12 +113,10 @@ def _short_reason(reason: str) -> str:
     return reason.partition(" while ")[2] or reason.removeprefix("missed: ")
 
 
-def _prefill_form(console: Console, row: types.MissedRange) -> None:
-    """Copy a selected row into the backfill form once, so that the user can still edit it."""
-    if st.session_state.get("missed_chosen") != row["execution_id"]:
-        st.session_state["missed_chosen"] = row["execution_id"]
-        st.session_state["backfill_job"] = f"{row['namespace']}/{row['job_name']}"
-        st.session_state["backfill_from"] = format_in_zone(row["first"], console.zone)
+def _form_link(console: Console, row: types.MissedRange) -> Link:
+    """Return the link that fills in the backfill form for missed runs."""
+    job = f"{row['namespace']}/{row['job_name']}"
+    return Link("", {"job": job, "from": format_in_zone(row["first"], console.zone)})
 
 
 def _backfills(console: Console) -> None:
@@ -127,38 +134,47 @@ def _backfills(console: Console) -> None:
                 key="backfills",
             )
             return
-        states = list(STATES)
-        table = pd.DataFrame(
-            {
-                "state": [[row["state"]] for row in rows],
-                "job": [row["job_name"] or "(deleted job)" for row in rows],
-                "started": [row["begun"] / max(1, row["total"]) for row in rows],
-                "runs": [row["total"] for row in rows],
-                "failed": [row["failed"] for row in rows],
-                "from": [clock(row["from"], console.zone) for row in rows],
-                "until": [clock(row["until"], console.zone) for row in rows],
-                "by": [row["by"] for row in rows],
-                "note": [row["note"] or row["reason"] for row in rows],
-            }
-        )
-        st.dataframe(
-            table,
-            hide_index=True,
+        columns: list[Column[types.Backfill]] = [
+            Column(
+                "Job",
+                lambda row: lines(
+                    text(row["job_name"], Link("job", {"id": row["job_id"]}))
+                    if row["job_name"]
+                    else "(deleted job)",
+                    row["note"] or row["reason"],
+                ),
+                style="prose",
+            ),
+            Column(
+                "State",
+                lambda row: lines(badge(row["state"], STATES[row["state"]]), row["by"]),
+                order=itemgetter("state"),
+            ),
+            Column(
+                "Started",
+                lambda row: f"{row['begun']:,} of {counted(row['total'], 'run')}",
+                order=itemgetter("total"),
+            ),
+            Column("Failed", itemgetter("failed"), order=itemgetter("failed"), style="number"),
+            Column(
+                "From",
+                lambda row: when(row["from"], console.zone),
+                order=itemgetter("from"),
+            ),
+            Column(
+                "Until",
+                lambda row: when(row["until"], console.zone),
+                order=itemgetter("until"),
+            ),
+        ]
+        table(
+            console,
+            rows,
+            columns,
             key="backfills_table",
-            row_height=36,
-            alt=f"{counted(len(rows), 'backfill')}, the newest first",
-            column_config={
-                "state": st.column_config.MultiselectColumn(
-                    options=states, color=[STATES[state] for state in states]
-                ),
-                "started": st.column_config.ProgressColumn(format="percent"),
-                "job": link_column(
-                    console,
-                    "job",
-                    [row["job_name"] and row["job_id"] for row in rows],
-                    key="backfills",
-                ),
-            },
+            noun="backfill",
+            identify=itemgetter("id", "job_name"),
+            page_size=10,
         )
         for row in rows:
             if row["state"] == "running":
@@ -182,8 +198,9 @@ def _cancel_button(console: Console, row: types.Backfill) -> None:
 
 
 def _form(console: Console) -> None:
-    if linked := st.query_params.pop("job", None):
-        st.session_state["backfill_job"] = linked
+    for name in ("job", "from"):
+        if linked := st.query_params.pop(name, None):
+            st.session_state[f"backfill_{name}"] = linked
     with card("New backfill", key="backfill_form"):
         ref = job_choice(console, key="backfill_job")
         which = st.selectbox(

@@ -8,6 +8,7 @@ from typing import Any
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import confirm_button
 
@@ -25,4 +26,10 @@ def location_error(console: Console, name: str, error: str, take_over: Callable[
         st.markdown(f":red[{plain(error)}]")
     if error.endswith(f"take-over {name}"):
         effect = "The other cluster stops writing there. Do this only if this cluster replaces it."
-        confirm_button("Take over location", name, effect, confirmed, ":material/move_down:")
+        confirm_button(
+            "Take over location",
+            subject_key(f"take_over_{name}", error),
+            effect,
+            confirmed,
+            ":material/move_down:",
+        )

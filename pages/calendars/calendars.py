@@ -10,6 +10,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
+from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.upload import uploaded_text
@@ -129,7 +130,7 @@ def _using_jobs(console: Console, calendar: types.BusinessCalendar) -> None:
 
             effect = f"The calendar **{plain(calendar['name'])}** will be deleted."
             confirm_button(
-                "Delete", f"calendar_{calendar['name']}", effect, delete, ":material/delete:"
+                "Delete", resource_key("delete", calendar), effect, delete, ":material/delete:"
             )
             return
         with st.container(horizontal=True):
@@ -150,7 +151,12 @@ def _form(console: Console, stored: types.BusinessCalendar | None) -> None:
         if previewed and document:
             _preview(console, document)
         saved = save.button(
-            "Save", type="primary", icon=":material/check:", width="stretch", disabled=unread
+            "Save",
+            type="primary",
+            icon=":material/check:",
+            width="stretch",
+            disabled=unread,
+            key=subject_key("save_calendar", version),
         )
         if saved and document:
             _save(console, stored, document)

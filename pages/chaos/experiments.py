@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -11,6 +12,8 @@ import streamlit as st
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import Column, when
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header, unreachable
@@ -18,6 +21,9 @@ from app.console.widgets.resource_form import edit_link, in_chosen_namespace, st
 from app.console.widgets.states import select_status
 from engine.model.faults import FAULTS
 from pages.chaos.experiment_chart import describe_experiment_chart, experiment_chart
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Chaos experiments",
@@ -88,17 +94,38 @@ def render(console: Console) -> None:
             key="experiments",
         )
         return
-    columns: dict[str, list[Any]] = {
-        "started": [clock(status["begun_at"], console.zone) for status in experiments],
-        "runs": [status["during"]["runs"] for status in experiments],
-        "failed": [status["during"]["failed"] for status in experiments],
-        "skipped": [status["during"].get("skipped") for status in experiments],
-        "latest event": [
-            status["notes"][-1]["text"] if status["notes"] else "" for status in experiments
-        ],
-    }
-    about = "chaos experiments with their results"
-    selected = select_status("experiment", experiments, columns, STATES, about, labels=LABELS)
+    columns: list[Column[types.ExperimentStatus]] = [
+        Column(
+            "Started", lambda row: when(row["begun_at"], console.zone), order=itemgetter("begun_at")
+        ),
+        Column(
+            "Runs",
+            lambda row: row["during"]["runs"],
+            order=lambda row: row["during"]["runs"],
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Failed",
+            lambda row: row["during"]["failed"],
+            order=lambda row: row["during"]["failed"],
+            style="number",
+        ),
+        Column(
+            "Skipped",
+            lambda row: row["during"].get("skipped"),
+            order=lambda row: row["during"].get("skipped"),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Latest event",
+            lambda row: row["notes"][-1]["text"] if row["notes"] else "",
+            style="prose",
+            is_minor=True,
+        ),
+    ]
+    selected = select_status(console, "experiment", experiments, columns, STATES, labels=LABELS)
     chosen, runs = selected["experiment"], selected["state"] in ACTIVE_STATES
     with card(plain(chosen), "", key="experiment"):
         st.fragment(run_every=PACE if runs else None, key="experiment_live")(_report)(
@@ -167,7 +194,7 @@ def _begin(console: Console, name: str) -> None:
 
     confirm_button(
         "Start experiment",
-        "begin",
+        resource_key("begin", spec),
         f"For {spec['duration']}, {effect}.",
         begin,
         ":material/play_arrow:",

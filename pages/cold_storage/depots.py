@@ -2,18 +2,23 @@
 
 from __future__ import annotations
 
-from typing import Final
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import Column
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, edit_link, status_actions
 from app.console.widgets.states import select_status
 from pages.backups.location_error import location_error
 from pages.backups.location_fields import location_fields
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Cold storage",
@@ -41,14 +46,24 @@ def render(console: Console) -> None:
             key="depots",
         )
         return
-    columns = {
-        "from": [depot["first_day"] or "" for depot in depots],
-        "to": [depot["last_day"] or "" for depot in depots],
-        "attempts": [f"{depot['attempts']:,}" for depot in depots],
-        "size": [f"{depot['size_bytes'] / 1e6:,.1f} MB" for depot in depots],
-    }
-    about = "cold storage locations with the days that each holds"
-    depot = select_status("depot", depots, columns, STATES, about, labels=LABELS)
+    columns: list[Column[types.DepotStatus]] = [
+        Column("From", itemgetter("first_day"), order=itemgetter("first_day"), is_minor=True),
+        Column("To", itemgetter("last_day"), order=itemgetter("last_day")),
+        Column(
+            "Attempts",
+            lambda row: f"{row['attempts']:,}",
+            order=itemgetter("attempts"),
+            style="number",
+        ),
+        Column(
+            "Size",
+            lambda row: f"{row['size_bytes'] / 1e6:,.1f} MB",
+            order=itemgetter("size_bytes"),
+            style="number",
+            is_minor=True,
+        ),
+    ]
+    depot = select_status(console, "depot", depots, columns, STATES, labels=LABELS, noun="location")
     with card(plain(depot["depot"]), "", key="depot"):
         location_error(console, depot["depot"], depot["fault"], console.client.depots.take_over)
         if depot["last_day"]:

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 from urllib.parse import quote
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_error
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, badge, lines, table, text, when
+from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, unreachable
-from app.console.widgets.row_selection import url_row_selection
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -49,56 +49,70 @@ def clusters(console: Console) -> None:
         _notice(console, cluster)
     if len(unhealthy) > NOTICES_MAX:
         st.caption(f"See the table for {counted(len(unhealthy) - NOTICES_MAX, 'other')}.")
-    names = _table(console, fleet)
-    chosen = st.query_params.get(CHOSEN)
-    if chosen in names:
-        _cluster_details(console, fleet[names.index(chosen)])
+    chosen = st.query_params.get(CHOSEN, "")
+    _table(console, fleet, chosen)
+    if shown := next((cluster for cluster in fleet if cluster["cluster"] == chosen), None):
+        _cluster_details(console, shown)
 
 
 def _notice(console: Console, cluster: types.FleetCluster) -> None:
     """Show what is wrong with a cluster, and since when."""
-    badge = f":{COLORS[cluster['state']]}-badge[{LABELS[cluster['state']]}]"
+    state = f":{COLORS[cluster['state']]}-badge[{LABELS[cluster['state']]}]"
     since = f"since {clock(cluster['since'], console.zone)}"
     st.markdown(
-        f"{badge} **{plain(cluster['cluster'])}** {since}: {plain('; '.join(cluster['why']))}"
+        f"{state} **{plain(cluster['cluster'])}** {since}: {plain('; '.join(cluster['why']))}"
     )
 
 
-def _table(console: Console, fleet: Sequence[types.FleetCluster]) -> list[str]:
-    """Show a table with one row per cluster, and return the cluster names."""
-    names = [cluster["cluster"] for cluster in fleet]
-    table = pd.DataFrame(
-        {
-            "state": [[LABELS[cluster["state"]]] for cluster in fleet],
-            "cluster": names,
-            "labels": [[f"{k}={v}" for k, v in cluster["labels"].items()] for cluster in fleet],
-            "version": [cluster["version"] for cluster in fleet],
-            "nodes": [_nodes(cluster) for cluster in fleet],
-            "jobs": [cluster["jobs"] for cluster in fleet],
-            "running": [cluster["running"] for cluster in fleet],
-            "failed (24 h)": [cluster["failed"] for cluster in fleet],
-            "success rate": [cluster["success_rate"] for cluster in fleet],
-            "last seen": [clock(cluster["seen_at"], console.zone) for cluster in fleet],
-            "console": [cluster["console"] or None for cluster in fleet],
-        }
-    )
-    st.dataframe(
-        table,
-        **url_row_selection(CHOSEN, names, "fleet_table"),
-        hide_index=True,
-        row_height=36,
-        placeholder="–",
-        alt=f"{counted(len(fleet), 'cluster')} with their state, version, jobs and failures",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=list(LABELS.values()), color=list(COLORS.values())
+def _table(console: Console, fleet: Sequence[types.FleetCluster], chosen: str) -> None:
+    columns: list[Column[types.FleetCluster]] = [
+        Column(
+            "Cluster",
+            lambda row: lines(
+                text(row["cluster"], Link("", {CHOSEN: row["cluster"]})),
+                ", ".join(map("=".join, row["labels"].items())),
             ),
-            "labels": st.column_config.ListColumn(),
-            "success rate": st.column_config.NumberColumn(format="percent"),
-            "console": st.column_config.LinkColumn(display_text="open"),
-        },
+            order=itemgetter("cluster"),
+        ),
+        Column(
+            "State",
+            lambda row: badge(LABELS[row["state"]], COLORS[row["state"]]),
+            order=itemgetter("state"),
+        ),
+        Column("Version", itemgetter("version"), is_minor=True),
+        Column("Nodes", _nodes, is_minor=True),
+        Column("Jobs", itemgetter("jobs"), order=itemgetter("jobs"), style="number", is_minor=True),
+        Column(
+            "Running",
+            itemgetter("running"),
+            order=itemgetter("running"),
+            style="number",
+            is_minor=True,
+        ),
+        Column("Failed (24 h)", itemgetter("failed"), order=itemgetter("failed"), style="number"),
+        Column(
+            "Success rate",
+            lambda row: percent(row["success_rate"]),
+            order=itemgetter("success_rate"),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Last seen",
+            lambda row: when(row["seen_at"], console.zone),
+            order=itemgetter("seen_at"),
+            is_minor=True,
+        ),
+    ]
+    table(
+        console,
+        fleet,
+        columns,
+        key="fleet_table",
+        noun="cluster",
+        identify=itemgetter("cluster", "cluster"),
+        current=chosen,
     )
-    return names
 
 
 def _nodes(cluster: types.FleetCluster) -> str | None:
@@ -109,8 +123,8 @@ def _cluster_details(console: Console, cluster: types.FleetCluster) -> None:
     """Show a cluster's details, with links to its own console."""
     url, name = cluster["console"].rstrip("/"), cluster["cluster"]
     with card(plain(name), cluster["version"] or "", key="fleet_cluster"):
-        for text in cluster["why"]:
-            st.markdown(f":red[{plain(text)}]")
+        for reason in cluster["why"]:
+            st.markdown(f":red[{plain(reason)}]")
         if cluster["failing"]:
             st.markdown("Failing jobs on this cluster:")
         for job in cluster["failing"]:

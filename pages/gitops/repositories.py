@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, when
+from app.console.widgets.button_keys import subject_key
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import edit_link, status_actions
 from app.console.widgets.states import select_status
@@ -55,14 +58,28 @@ def render(console: Console) -> None:
             key="repositories",
         )
         return
-    columns: dict[str, Sequence[object]] = {
-        "commit": [repository["commit"][:SHORT] for repository in repositories],
-        "last sync": [clock(repository["synced_at"], console.zone) for repository in repositories],
-        "resources": [repository["things"] for repository in repositories],
-        "drifted": [len(repository["drifted"]) for repository in repositories],
-    }
-    about = "repositories with their commits"
-    chosen = select_status("repository", repositories, columns, STATES, about)
+    columns: list[Column[types.RepositoryStatus]] = [
+        Column("Commit", lambda row: row["commit"][:SHORT], is_minor=True),
+        Column(
+            "Last sync",
+            lambda row: when(row["synced_at"], console.zone),
+            order=itemgetter("synced_at"),
+        ),
+        Column(
+            "Resources",
+            itemgetter("things"),
+            order=itemgetter("things"),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Drifted",
+            lambda row: len(row["drifted"]),
+            order=lambda row: len(row["drifted"]),
+            style="number",
+        ),
+    ]
+    chosen = select_status(console, "repository", repositories, columns, STATES)
     _repository_details(console, console.client.repositories.status(chosen["repository"]))
 
 
@@ -90,7 +107,8 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             )
             show_lines(removing)
             effect = f"This deletes {counted(len(removing), 'resource')} and syncs everything else."
-            confirm_button("Approve deletion", "agree", effect, lambda: sync(status["tried"]))
+            key = subject_key("agree", name, status["tried"], removing)
+            confirm_button("Approve deletion", key, effect, lambda: sync(status["tried"]))
         if changed := status["drifted"]:
             st.markdown("Changed in the cluster, and now different from Git:")
             show_lines([line for drifted in changed for line in _edits(drifted)])
@@ -104,7 +122,7 @@ def _repository_details(console: Console, status: types.RepositoryStatus) -> Non
             st.caption("Syncing is disabled for this repository.")
         elif not (removing or changed or status["fault"]):
             st.caption("The cluster is in sync with the repository.")
-        if st.button("Sync now", icon=":material/sync:", key="sync_now"):
+        if st.button("Sync now", icon=":material/sync:", key=subject_key("sync_now", name)):
             sync()
         edit_link(console, "repository", name)
     with card("Plan", "What a branch would change if it were merged", key="repository_plan"):
@@ -132,11 +150,15 @@ def _plan(console: Console, name: str) -> None:
                     effect = (
                         "A pull request will be opened for someone with merge permission to review."
                     )
-                promote = partial(_promote, console, name, branch, merge=merge)
+                promote = partial(_promote, console, name, branch, plan["commit"], merge=merge)
                 confirm_button(label, f"promote_{merge}", effect, promote, ":material/publish:")
 
 
-def _promote(console: Console, name: str, branch: str, *, merge: bool) -> None:
+def _promote(console: Console, name: str, branch: str, commit: str, *, merge: bool) -> None:
+    """Merge a branch or open a pull request, unless the branch has moved since it was planned."""
+    if console.client.repositories.plan(name, branch=branch)["commit"] != commit:
+        st.warning("Nothing was done, because there are new commits. Show the plan again.")
+        return
     done = console.carry_out(
         f"promote_{name}_{branch}_{merge}",
         lambda key: console.client.repositories.promote_branch(

@@ -12,6 +12,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.drafts import yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console, show_failure
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import confirm_button
 from app.console.widgets.resource_form import FormBody, ResourceForm, is_form_open, ref_of
@@ -98,7 +99,13 @@ def resource_list(
                 if _may(console, "delete", kind, resource):
                     effect = f"**{plain(ref)}** will be deleted."
                     delete = partial(_delete, console, kind, ref)
-                    confirm_button("Delete", ref, effect, delete, ":material/delete:")
+                    confirm_button(
+                        "Delete",
+                        resource_key("delete", resource),
+                        effect,
+                        delete,
+                        ":material/delete:",
+                    )
     for resource in () if is_form_open() else resources:
         if ref_of(resource) == st.query_params.get(EDIT_PARAM):
             discard = EditForm(console, kind, resource).discard

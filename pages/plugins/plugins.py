@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Final
 
 import pandas as pd
 import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import Column
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import select_from_state_table
+from app.console.widgets.states import select_status
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
 from app.sdk.chronos_client.errors import NotFound
@@ -71,27 +72,41 @@ def render(console: Console) -> None:
 
 
 def _plugins(console: Console, plugins: list[types.PluginState]) -> None:
-    calls = [[*plugin["calls"].values()] for plugin in plugins]
-    columns: dict[str, list[Any]] = {
-        "state": [plugin["state"] for plugin in plugins],
-        "plugin": [plugin["name"] for plugin in plugins],
-        "called when": [
-            ", ".join(HOOKS.get(hook, hook) for hook in plugin["hooks"]) for plugin in plugins
-        ],
-        "calls": [f"{sum(stats['calls'] for stats in hook_stats):,}" for hook_stats in calls],
-        "99th percentile": [
-            _format_micros(max((stats["p99_us"] for stats in hook_stats), default=0))
-            for hook_stats in calls
-        ],
-        "errors": [sum(stats["faults"] for stats in hook_stats) for hook_stats in calls],
-    }
-    chosen = select_from_state_table(
-        "plugin", columns, STATES, "plugins with their calls and latency", labels=LABELS
-    )
-    plugin = next(plugin for plugin in plugins if plugin["name"] == chosen)
+    columns: list[Column[types.PluginState]] = [
+        Column(
+            "Called when",
+            lambda row: ", ".join(HOOKS.get(hook, hook) for hook in row["hooks"]),
+            style="prose",
+            is_minor=True,
+        ),
+        Column(
+            "Calls",
+            lambda row: sum(stats["calls"] for stats in row["calls"].values()),
+            order=lambda row: sum(stats["calls"] for stats in row["calls"].values()),
+            style="number",
+        ),
+        Column(
+            "99th percentile",
+            lambda row: _format_micros(_p99_us(row)),
+            order=_p99_us,
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Errors",
+            lambda row: sum(stats["faults"] for stats in row["calls"].values()),
+            order=lambda row: sum(stats["faults"] for stats in row["calls"].values()),
+            style="number",
+        ),
+    ]
+    plugin = select_status(console, "plugin", plugins, columns, STATES, labels=LABELS)
     size = f"{plugin['size'] / 1024:,.0f} KiB"
-    with card(plain(chosen), f"version {plugin['version']} · {size}", key="plugin"):
+    with card(plain(plugin["name"]), f"version {plugin['version']} · {size}", key="plugin"):
         _plugin_details(console, plugin)
+
+
+def _p99_us(plugin: types.PluginState) -> int:
+    return max((stats["p99_us"] for stats in plugin["calls"].values()), default=0)
 
 
 def _plugin_details(console: Console, plugin: types.PluginState) -> None:

@@ -12,9 +12,10 @@ from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console, show_failure
+from app.console.table import Column, Link, lines, table, text, when
+from app.console.widgets.button_keys import resource_key, subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
-from app.console.widgets.rows import link_column
 from app.formats.document import parse, write_yaml
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument
@@ -137,10 +138,11 @@ def _editor(
         text = st.text_area("Policy (YAML)", key=TEXT, height=320, persist_state="session")
         with st.container(horizontal=True):
             is_tried = st.button("Preview", icon=":material/visibility:", key="policy_preview")
-            is_saved = st.button("Save", type="primary", icon=":material/check:", key="policy_save")
-            name = chosen.removeprefix("cluster ")
-            if name in policies and chosen != name:
-                _delete_button(console, name)
+            stored = policies.get(chosen.removeprefix("cluster "))
+            key = subject_key("policy_save", chosen, stored and stored["version"])
+            is_saved = st.button("Save", type="primary", icon=":material/check:", key=key)
+            if stored:
+                _delete_button(console, stored)
         document = _document(text) if is_tried or is_saved else None
         if document is not None and is_saved:
             save_resource(
@@ -187,7 +189,9 @@ def _document(text: str) -> dict[str, Any] | None:
     return documents[0]
 
 
-def _delete_button(console: Console, name: str) -> None:
+def _delete_button(console: Console, policy: types.Policy) -> None:
+    name = policy["id"]
+
     def delete() -> None:
         done = console.carry_out(
             f"delete_policy_{name}",
@@ -200,7 +204,7 @@ def _delete_button(console: Console, name: str) -> None:
 
     confirm_button(
         "Delete",
-        "policy",
+        resource_key("delete", policy),
         f"The policy **{plain(name)}** will be deleted and no longer enforced.",
         delete,
         ":material/delete:",
@@ -215,30 +219,46 @@ def _show_preview(console: Console, preview: types.PolicyPreview, *, of_jobs: bo
     summary = preview["words"]
     st.markdown(f":{color}-badge[{icon} {plain(summary[:1].upper() + summary[1:])}]")
     for advice in preview["advice"]:
-        text = _ADVICE[advice["says"]].format(
+        message = _ADVICE[advice["says"]].format(
             rule=plain(advice["rule"]), other=plain(advice["other"])
         )
-        st.warning(text, icon=":material/lightbulb:")
+        st.warning(message, icon=":material/lightbulb:")
     for unknown in preview["unknown_fields"]:
-        text = f"The field {unknown['field']} does not exist: {unknown['hint']}."
-        st.warning(plain(text), icon=":material/lightbulb:")
+        message = f"The field {unknown['field']} does not exist: {unknown['hint']}."
+        st.warning(plain(message), icon=":material/lightbulb:")
     for failure in preview["tests"]:
         st.error(plain(f"{failure['field']} {failure['reason']}"), icon=":material/error:")
     broken = [(resource, rule) for resource in preview["first"] for rule in resource["violations"]]
     if broken:
-        table = pd.DataFrame(
-            {
-                "name": [resource["name"] for resource, _ in broken],
-                "rule": [rule["rule_name"] for _, rule in broken],
-                "field": [rule["field"] for _, rule in broken],
-                "value": [_short(rule["actual_value"]) for _, rule in broken],
-                "exempt until": [resource["excepted_until"] or "" for resource, _ in broken],
-            }
+        columns: list[Column[tuple[types.ViolatingResource, Any]]] = [
+            Column(
+                "Name",
+                lambda row: text(
+                    row[0]["name"], Link("job", {"id": row[0]["name"]}) if of_jobs else None
+                ),
+            ),
+            Column("Rule", lambda row: row[1]["rule_name"]),
+            Column(
+                "Field",
+                lambda row: lines(row[1]["field"], _short(row[1]["actual_value"])),
+                style="prose",
+            ),
+            Column(
+                "Exempt until",
+                lambda row: when(row[0]["excepted_until"], console.zone),
+                is_minor=True,
+            ),
+        ]
+        table(
+            console,
+            broken,
+            columns,
+            key="policy_first",
+            noun="violation",
+            identify=lambda row: (f"{row[0]['name']} {row[1]}", row[0]["name"]),
+            page_size=10,
         )
-        text = f"The first {counted(len(preview['first']), 'resource')} that violate a rule"
-        names = [resource["name"] for resource, _ in broken]
-        links = {"name": link_column(console, "job", names, key="policy_first")} if of_jobs else {}
-        st.dataframe(table, hide_index=True, key="policy_first", alt=text, column_config=links)
+        st.caption(f"The first {counted(len(preview['first']), 'resource')} that violate a rule")
 
 
 def _short(value: Any) -> str:
@@ -272,7 +292,7 @@ def _exceptions(console: Console, policies: list[str]) -> None:
                 if console.person in filter(None, (exception["owner"], exception["updated_by"])):
                     st.caption("Another user must approve this exception.")
                 else:
-                    _approval(console, name)
+                    _approval(console, name, resource_key("approve", exception))
         if policies:
             with st.expander("Request an exception"):
                 _request(console, policies)
@@ -283,7 +303,7 @@ def _request(console: Console, policies: list[str]) -> None:
     with st.form("exception", border=False):
         row = st.columns(2)
         document = {
-            "policy": row[0].selectbox("Exception from policy", policies),
+            "policy": row[0].selectbox("Exception from policy", policies, key="exception_policy"),
             "name": row[1].text_input("Exception name", placeholder="old-reports"),
             "namespace": row[0].text_input(
                 "Namespace", console.default_namespace_for("exception:create")
@@ -305,8 +325,8 @@ def _request(console: Console, policies: list[str]) -> None:
     )
 
 
-def _approval(console: Console, name: str) -> None:
-    if st.button("Approve", icon=":material/how_to_reg:", key=f"approve_{name}"):
+def _approval(console: Console, name: str, button_key: str) -> None:
+    if st.button("Approve", icon=":material/how_to_reg:", key=button_key):
         done = console.carry_out(
             f"approve_{name}",
             lambda key: console.client.exceptions.approve(name, idempotency_key=key),

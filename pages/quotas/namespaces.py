@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
@@ -11,9 +12,10 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, table, text, when
+from app.console.widgets.button_keys import resource_key, subject_key
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
-from app.console.widgets.rows import linked_table
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -158,12 +160,17 @@ def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse])
                 ),
             )
             quotas = _quota_fields(stored.get("quotas", {}))
-            submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
+            submitted = st.form_submit_button(
+                "Save",
+                type="primary",
+                icon=":material/check:",
+                key=resource_key("save", stored or {"name": name}),
+            )
         if submitted:
             fields = {"name": name, "title": title, "owner": owner, "weight": weight}
             save_resource(console, "namespaces", stored | fields | {"quotas": quotas})
         if stored and not namespaces[name]["jobs"]:
-            _delete_button(console, "namespaces", name)
+            _delete_button(console, "namespaces", name, resource_key("delete", stored))
 
 
 def _namespace_resource(console: Console, name: str) -> dict[str, Any]:
@@ -221,33 +228,28 @@ def _semaphores(console: Console, semaphores: list[types.SemaphoreUse]) -> None:
                 about = f" &nbsp; :gray[{plain(semaphore['description'])}]"
                 st.markdown(f"**{plain(name)}** {taken}{waiting}{about}", width="stretch")
                 if not semaphore["taken"] and not semaphore["waiting"]:
-                    _delete_button(console, "semaphores", name)
+                    _delete_button(
+                        console, "semaphores", name, subject_key(f"delete_{name}", semaphore)
+                    )
             _runs(console, name, semaphore)
 
 
 def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
-    runs = [
-        (state, run)
-        for state, group in (
-            ("holds a permit", semaphore["holders"]),
-            ("waiting", semaphore["line"]),
-        )
-        for run in group
+    columns: list[Column[types.PlacedRun]] = [
+        Column("Job", lambda row: text(row["job"], Link("execution", {"id": row["execution_id"]}))),
+        Column("State", lambda row: "holds a permit" if row in semaphore["holders"] else "waiting"),
+        Column("Since", lambda row: when(row["started_at"] or row["scheduled_time"], console.zone)),
     ]
-    if not runs:
-        return
-    table = pd.DataFrame(
-        {
-            "job": [run["job"] for _, run in runs],
-            "state": [state for state, _ in runs],
-            "since": [
-                clock(run["started_at"] or run["scheduled_time"], console.zone) for _, run in runs
-            ],
-        }
-    )
-    ids = [run["execution_id"] for _, run in runs]
-    alt_text = f"The runs that hold or wait for the semaphore {name}"
-    linked_table(console, table, "execution", ids, key=f"runs_{name}", alt=alt_text)
+    if runs := [*semaphore["holders"], *semaphore["line"]]:
+        table(
+            console,
+            runs,
+            columns,
+            key=f"runs_{name}",
+            noun="run",
+            identify=itemgetter("execution_id", "job"),
+            page_size=10,
+        )
 
 
 def _semaphore_form(console: Console) -> None:
@@ -274,7 +276,7 @@ def _semaphore_form(console: Console) -> None:
             )
 
 
-def _delete_button(console: Console, plural: str, name: str) -> None:
+def _delete_button(console: Console, plural: str, name: str, button_key: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_{plural}_{name}",
@@ -285,4 +287,4 @@ def _delete_button(console: Console, plural: str, name: str) -> None:
             st.rerun()
 
     effect = f"**{plain(name)}** will be deleted. This is refused if a job still uses it."
-    confirm_button("Delete", f"{plural}_{name}", effect, delete, ":material/delete:")
+    confirm_button("Delete", button_key, effect, delete, ":material/delete:")

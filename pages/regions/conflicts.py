@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final, Literal
 
 import pandas as pd
@@ -12,9 +13,11 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, when
+from app.console.widgets.button_keys import subject_key
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.states import select_from_state_table
+from app.console.widgets.states import select_status
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -49,20 +52,22 @@ def render(console: Console) -> None:
             key="conflicts",
         )
         return
-    columns = {
-        "state": [conflict["state"] for conflict in conflicts],
-        "conflict": [conflict["conflict"] for conflict in conflicts],
-        "edited": [clock(conflict["edited_at"], console.zone) for conflict in conflicts],
-        "region": [conflict["region"] for conflict in conflicts],
-        "differing fields": [
-            ", ".join(field["field"] for field in conflict["fields"]) for conflict in conflicts
-        ],
-    }
-    chosen = select_from_state_table(
-        "conflict", columns, STATES, "edits that were overwritten by another region", labels=LABELS
-    )
+    columns: list[Column[types.RegionConflict]] = [
+        Column(
+            "Edited",
+            lambda row: when(row["edited_at"], console.zone),
+            order=itemgetter("edited_at"),
+        ),
+        Column("Region", itemgetter("region"), order=itemgetter("region")),
+        Column(
+            "Differing fields",
+            lambda row: ", ".join(field["field"] for field in row["fields"]),
+            style="prose",
+            is_minor=True,
+        ),
+    ]
     _conflict_details(
-        console, next(conflict for conflict in conflicts if conflict["conflict"] == chosen)
+        console, select_status(console, "conflict", conflicts, columns, STATES, labels=LABELS)
     )
 
 
@@ -119,7 +124,11 @@ def _button(
     console: Console, conflict: types.RegionConflict, label: str, take: Literal["present", "edit"]
 ) -> None:
     name = conflict["conflict"]
-    if not st.button(plain(label), key=f"{take}_{name}", width="stretch"):
+    if not st.button(
+        plain(label),
+        key=subject_key(f"{take}_{name}", conflict["present"], conflict["edit"]),
+        width="stretch",
+    ):
         return
     act = partial(console.client.regions.decide_conflict, {"conflict": name, "take": take})
     done = console.carry_out(

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
 import pandas as pd
@@ -11,10 +12,10 @@ import streamlit as st
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.table import Column, Link, PageRequest, Rows, lines, table, text
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header, unreachable
 from app.console.widgets.resource_form import new_resource_button
-from app.console.widgets.rows import linked_table
 from engine.core.english import counted
 from pages.regions.world import world
 
@@ -131,9 +132,9 @@ def _notices(console: Console, response: types.RegionStates) -> None:
 def _notice(console: Console, region: types.RegionStatus) -> None:
     """Show what happened to a region, with a button that lists its jobs."""
     state, name = _state(region), region["region"]
-    badge = f":{STATES[state]}-badge[{state}]"
+    label = f":{STATES[state]}-badge[{state}]"
     with st.container(horizontal=True, vertical_alignment="center", key=f"region_{name}"):
-        st.markdown(f"{badge} **{plain(name)}** {_status_text(console, region)}", width="content")
+        st.markdown(f"{label} **{plain(name)}** {_status_text(console, region)}", width="content")
         if region["elsewhere"]:
             st.button("Show jobs", key=f"jobs_of_{name}", on_click=_filter_by_owner, args=(name,))
 
@@ -204,48 +205,41 @@ def _jobs(console: Console, regions: Sequence[str]) -> None:
     """Show the region in which each job that regions share runs, and why."""
     with card("Job placement", "where each job runs, and why", key="placed"):
         filters = _filters(regions) | {"namespace": console.namespace}
-        key = f"regions_page_{hash(str(filters))}"
-        page = st.session_state.get(key, 1)
-        paging = {"limit": PAGE_SIZE, "offset": (page - 1) * PAGE_SIZE}
-        response: types.PlacedJobs = console.client.request(
-            "GET", "/api/v1/regions/-/jobs", filters | paging
-        )
-        jobs, total = response["jobs"], response["total"]
-        if not total:
-            st.caption(
-                "No shared job matches these filters."
-                if any(filters.values())
-                else (
-                    "The regions do not share any jobs yet. Create a placement to choose "
-                    "which jobs they share."
-                )
+
+        def fetch(page: PageRequest) -> Rows[types.PlacedJob]:
+            offset = int(page.cursor or 0)
+            response: types.PlacedJobs = console.client.request(
+                "GET", "/api/v1/regions/-/jobs", filters | {"limit": page.limit, "offset": offset}
             )
-            return
-        table = pd.DataFrame(
-            {
-                "job": [job["job"] for job in jobs],
-                "enabled": [job["enabled"] for job in jobs],
-                "runs in": [", ".join(job["regions"]) or "nowhere" for job in jobs],
-                "why": [job["why"] for job in jobs],
-                "belongs to": [job["owner"] for job in jobs],
-                "placement": [job["placement"] for job in jobs],
-            }
-        )
-        if not jobs:  # there are fewer pages than a moment ago
-            del st.session_state[key]
-            st.rerun()
-        ids = [job["job"] for job in jobs]
-        linked_table(
+            end, total = offset + page.limit, response["total"]
+            return Rows(response["jobs"], total, str(end) if end < total else None)
+
+        columns: list[Column[types.PlacedJob]] = [
+            Column(
+                "Job",
+                lambda row: lines(
+                    text(row["job"], Link("job", {"id": row["job"]})),
+                    "" if row["enabled"] else "disabled",
+                ),
+            ),
+            Column("Runs in", lambda row: ", ".join(row["regions"]) or "nowhere"),
+            Column("Why", itemgetter("why"), style="prose"),
+            Column("Belongs to", itemgetter("owner"), is_minor=True),
+            Column("Placement", itemgetter("placement"), is_minor=True),
+        ]
+        table(
             console,
-            table,
-            "job",
-            ids,
-            key=f"regions_jobs_{hash(tuple(ids))}",
-            height="content",
-            alt=f"{counted(total, 'job')} with the regions that run them, and why",
-            column_config={"enabled": st.column_config.CheckboxColumn(width=70)},
+            fetch,
+            columns,
+            key="regions_jobs",
+            noun="job",
+            identify=itemgetter("job", "job"),
+            page_size=PAGE_SIZE,
+            filters=filters,
+            empty="No shared job matches these filters."
+            if any(filters.values())
+            else "The regions do not share any jobs yet. Create a placement to share some.",
         )
-        st.pagination(-(-total // PAGE_SIZE), key=key)
 
 
 def _filters(regions: Sequence[str]) -> dict[str, str]:

@@ -12,6 +12,7 @@ from app.console.drafts import Draft, new_yaml_draft, yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.together.text import text_editor
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.connection_check import show_connection_test
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, header
@@ -304,7 +305,7 @@ def _deletion(console: Console, kind: types.ResourceKind, stored: Json) -> None:
         f"**{plain(ref)}** will be deleted. `chronosctl rollback` can restore it, but not its "
         "secrets."
     )
-    confirm_button("Delete", "resource", effect, delete, ":material/delete:")
+    confirm_button("Delete", resource_key("delete", stored), effect, delete, ":material/delete:")
 
 
 def _versions(console: Console, kind: types.ResourceKind, stored: Json) -> None:

@@ -3,20 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import TYPE_CHECKING, Any
+from operator import itemgetter
+from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.documents import as_written
 from app.console.navigation import find_pages
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, table, text, when
+from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header
 from app.console.widgets.resource_form import in_chosen_namespace, ref_of
-from app.console.widgets.rows import linked_table
-from engine.core.english import counted
 from engine.model.kinds import KINDS
 from pages.resources.resource_editor import (
     IDENTITY_FIELDS,
@@ -39,6 +38,7 @@ PAGE = Page(
     keywords="yaml versions history undo channels rules rotas teams roles users keys",
 )
 Json = dict[str, Any]
+SUMMARY_MAX: Final = 200
 
 
 def render(console: Console) -> None:
@@ -47,11 +47,11 @@ def render(console: Console) -> None:
     new, key = st.query_params.get("new", ""), st.query_params.get("id", "")
     name = new or key.partition("/")[0]
     if name and name not in kinds:
-        text = (
+        hint = (
             "Newer nodes in the cluster can show this resource. This node stores it, and "
             "will show it after an upgrade."
         )
-        empty_state(f"This node does not know the kind {plain(name)}", text, key="unknown_kind")
+        empty_state(f"This node does not know the kind {plain(name)}", hint, key="unknown_kind")
     elif name:
         resource_editor(console, kinds[name], key)
     else:
@@ -112,8 +112,8 @@ def _table(console: Console, kind: types.ResourceKind) -> None:
     resources = console.client.request("GET", path_of(kind))[kind["plural"]]
     resources = [item for item in resources if in_chosen_namespace(console, ref_of(item))]
     if not resources:
-        text = "Create one here, or with `chronosctl apply -f FILE`."
-        empty_state(f"No {plain(noun_of(kind))} yet", text, key="resources")
+        hint = "Create one here, or with `chronosctl apply -f FILE`."
+        empty_state(f"No {plain(noun_of(kind))} yet", hint, key="resources")
         return
     query = st.text_input(
         "Filter",
@@ -122,25 +122,50 @@ def _table(console: Console, kind: types.ResourceKind) -> None:
         placeholder="Filter by name or content",
         label_visibility="collapsed",
     )
-    summaries = [_summarize(resource) for resource in resources]
     rows = [
-        (resource, text)
-        for resource, text in zip(resources, summaries, strict=True)
-        if query.casefold() in f"{ref_of(resource)} {text}".casefold()
+        row
+        for row in resources
+        if query.casefold() in f"{ref_of(row)} {_summarize(row)}".casefold()
     ]
-    table = pd.DataFrame(
-        {
-            "name": [ref_of(resource) for resource, _ in rows],
-            "settings": [text for _, text in rows],
-            "used by": [len(resource["used_by"]) for resource, _ in rows],
-            "version": [resource["version"] for resource, _ in rows],
-            "changed": [clock(resource["updated_at"], console.zone) for resource, _ in rows],
-            "by": [resource["updated_by"] for resource, _ in rows],
-        }
+    columns: list[Column[Json]] = [
+        Column(
+            "Name",
+            lambda row: text(ref_of(row), Link("resources", {"id": id_of(row)})),
+            order=ref_of,
+        ),
+        Column("Settings", lambda row: _summarize(row)[:SUMMARY_MAX], style="prose", is_minor=True),
+        Column(
+            "Used by",
+            lambda row: len(row["used_by"]),
+            order=lambda row: len(row["used_by"]),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Version",
+            itemgetter("version"),
+            order=itemgetter("version"),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Changed",
+            lambda row: when(row["updated_at"], console.zone),
+            order=itemgetter("updated_at"),
+        ),
+        Column("By", itemgetter("updated_by"), is_minor=True),
+    ]
+    table(
+        console,
+        rows,
+        columns,
+        key="resources_table",
+        noun="resource",
+        identify=lambda row: (id_of(row), ref_of(row)),
+        filters=(kind["name"], query),
+        empty="No resource matches this filter.",
+        is_main=True,
     )
-    keys = [id_of(resource) for resource, _ in rows]
-    alt_text = f"{len(rows)} of {counted(len(resources), kind['name'])}"
-    linked_table(console, table, "resources", keys, key=f"resources_{kind['name']}", alt=alt_text)
 
 
 def _summarize(resource: Json) -> str:

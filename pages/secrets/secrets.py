@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.console.page import Page
 from app.console.saving import save_resource
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, lines, table, text, when
+from app.console.widgets.button_keys import resource_key, subject_key
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
@@ -18,7 +20,6 @@ from app.console.widgets.resource_form import (
     new_resource_button,
     ref_of,
 )
-from app.console.widgets.rows import linked_table
 from engine.core.english import counted
 from engine.model.credentials.redaction import HIDDEN
 
@@ -96,20 +97,41 @@ def _vaults(console: Console) -> None:
             with st.spinner("Checking the vaults"):
                 checks = console.client.vaults.test()["vaults"]
             error_by_vault = {check["vault"]: check["fault"] for check in checks}
-            errors = [error_by_vault.get(vault["name"]) for vault in vaults]
-            table = pd.DataFrame(
-                {
-                    "name": [vault["name"] for vault in vaults],
-                    "description": [vault["description"] or vault["provider"] for vault in vaults],
-                    "namespaces": [", ".join(vault["namespaces"]) or "all" for vault in vaults],
-                    "allowed hosts": [", ".join(vault["hosts"]) for vault in vaults],
-                    "jobs": [len(vault["used_by"]) for vault in vaults],
-                    "reachable": [f"no: {error}" if error else "yes" for error in errors],
-                }
+            columns: list[Column[types.Vault]] = [
+                Column(
+                    "Name",
+                    lambda row: lines(
+                        text(row["name"], Link("resources", {"id": f"vault//{row['name']}"})),
+                        row["description"] or row["provider"],
+                    ),
+                    order=itemgetter("name"),
+                ),
+                Column(
+                    "Namespaces", lambda row: ", ".join(row["namespaces"]) or "all", is_minor=True
+                ),
+                Column("Allowed hosts", lambda row: ", ".join(row["hosts"]), is_minor=True),
+                Column(
+                    "Jobs",
+                    lambda row: len(row["used_by"]),
+                    order=lambda row: len(row["used_by"]),
+                    style="number",
+                ),
+                Column(
+                    "Reachable",
+                    lambda row: (
+                        f"no: {error}" if (error := error_by_vault.get(row["name"])) else "yes"
+                    ),
+                    style="prose",
+                ),
+            ]
+            table(
+                console,
+                vaults,
+                columns,
+                key="vaults_table",
+                noun="vault",
+                identify=itemgetter("name", "name"),
             )
-            alt_text = f"{counted(len(vaults), 'vault')}, and whether the node can access each"
-            ids = [f"vault//{vault['name']}" for vault in vaults]
-            linked_table(console, table, "resources", ids, key="vaults_table", alt=alt_text)
             st.caption("To use a value from a vault in a job, write:")
             st.code(f"${{secret:{vaults[0]['name']}/PATH#FIELD}}", language=None)
         else:
@@ -145,24 +167,47 @@ def _inline_secrets(console: Console) -> None:
                 st.rerun()
 
         effect = "Each of these jobs gets a new version that refers to its secrets by name."
-        confirm_button("Move to secrets", "move_secrets", effect, move, ":material/key:")
+        confirm_button(
+            "Move to secrets", subject_key("move_secrets", inline), effect, move, ":material/key:"
+        )
 
 
 def _table(console: Console, secrets: list[types.Secret]) -> None:
     with card("Stored secrets", counted(len(secrets), "secret"), key="secrets_kept"):
-        table = pd.DataFrame(
-            {
-                "name": [ref_of(secret) for secret in secrets],
-                "description": [secret["description"] for secret in secrets],
-                "allowed hosts": [", ".join(secret.get("hosts", ())) for secret in secrets],
-                "jobs": [len(secret["used_by"]) for secret in secrets],
-                "changed": [clock(secret["updated_at"], console.zone) for secret in secrets],
-                "changed by": [secret["updated_by"] for secret in secrets],
-            }
+        columns: list[Column[types.Secret]] = [
+            Column(
+                "Name",
+                lambda row: lines(
+                    text(ref_of(row), Link("", {"id": ref_of(row)})), row["description"]
+                ),
+                order=ref_of,
+                style="prose",
+            ),
+            Column("Allowed hosts", lambda row: ", ".join(row.get("hosts", ())), is_minor=True),
+            Column(
+                "Jobs",
+                lambda row: len(row["used_by"]),
+                order=lambda row: len(row["used_by"]),
+                style="number",
+            ),
+            Column(
+                "Changed",
+                lambda row: when(row["updated_at"], console.zone),
+                order=itemgetter("updated_at"),
+            ),
+            Column("By", itemgetter("updated_by"), is_minor=True),
+        ]
+        table(
+            console,
+            secrets,
+            columns,
+            key="secrets_table",
+            noun="secret",
+            identify=lambda row: (ref_of(row), ref_of(row)),
+            current=st.query_params.get("id", ""),
+            page_size=20,
+            is_main=True,
         )
-        alt_text = f"{counted(len(secrets), 'secret')} and how many jobs use each"
-        refs = [ref_of(secret) for secret in secrets]
-        linked_table(console, table, "secrets", refs, key="secrets_table", alt=alt_text)
 
 
 def _new_form(form: ResourceForm) -> None:
@@ -195,7 +240,9 @@ def _edit_form(console: Console, secret: types.Secret) -> None:
             placeholder="api.example.com, *.example.com",
             help=HOSTS_HELP,
         )
-        submitted = st.form_submit_button("Save", type="primary", icon=":material/check:")
+        submitted = st.form_submit_button(
+            "Save", type="primary", icon=":material/check:", key=resource_key("save", secret)
+        )
     if submitted:
         document = {
             "name": secret["name"],
@@ -230,4 +277,4 @@ def _delete_button(console: Console, secret: types.Secret) -> None:
             st.rerun()
 
     effect = f"The secret **{plain(ref_of(secret))}** will be deleted. No job uses it."
-    confirm_button("Delete", f"secret_{ref_of(secret)}", effect, delete, ":material/delete:")
+    confirm_button("Delete", resource_key("delete", secret), effect, delete, ":material/delete:")

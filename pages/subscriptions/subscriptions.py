@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
 import pandas as pd
@@ -11,6 +12,8 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.table import Column, when
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.moments import moment_field
@@ -53,17 +56,26 @@ def render(console: Console) -> None:
             key="subscriptions",
         )
         return
-    subscriptions = [specs[status["subscription"]] for status in statuses]
-    columns = {
-        "events": [", ".join(subscription["event_types"]) for subscription in subscriptions],
-        "destination": [
-            subscription["url"] or f"{subscription['connection']}: {subscription['topic']}"
-            for subscription in subscriptions
-        ],
-        "oldest waiting event": [clock(status["waits_since"], console.zone) for status in statuses],
-    }
-    about = "subscriptions with events and targets"
-    chosen = select_status("subscription", statuses, columns, STATES, about)
+
+    def destination(status: types.SubscriptionState) -> str:
+        spec = specs[status["subscription"]]
+        return spec["url"] or f"{spec['connection']}: {spec['topic']}"
+
+    columns: list[Column[types.SubscriptionState]] = [
+        Column(
+            "Events",
+            lambda row: ", ".join(specs[row["subscription"]]["event_types"]),
+            is_minor=True,
+        ),
+        Column("Destination", destination, style="prose"),
+        Column(
+            "Oldest waiting event",
+            lambda row: when(row["waits_since"], console.zone),
+            order=itemgetter("waits_since"),
+            is_minor=True,
+        ),
+    ]
+    chosen = select_status(console, "subscription", statuses, columns, STATES)
     edit_link(console, "subscription", chosen["subscription"])
     try:
         _undelivered(console, chosen["subscription"])
@@ -123,7 +135,9 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
         st.caption("A resend is in progress.")
     with st.container(horizontal=True, vertical_alignment="bottom", key="resend"):
         if status["undelivered"] and st.button(
-            "Resend undelivered events", icon=":material/replay:"
+            "Resend undelivered events",
+            icon=":material/replay:",
+            key=subject_key("resend_undelivered", name),
         ):
             send("")
         since = moment_field(
@@ -131,4 +145,6 @@ def _resend(console: Console, name: str, status: types.SubscriptionStatus) -> No
         )
         if since:
             effect = f"Every event since that time will be sent to {plain(name)} again."
-            confirm_button("Resend events", "resend", effect, lambda: send(since))
+            confirm_button(
+                "Resend events", subject_key("resend_since", name), effect, lambda: send(since)
+            )

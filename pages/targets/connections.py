@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.documents import as_written
@@ -12,8 +12,10 @@ from app.console.drafts import Draft, yaml_draft_for
 from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
+from app.console.table import Column, Link, lines, table, text, when
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.connection_check import show_connection_test
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
@@ -21,10 +23,8 @@ from app.console.widgets.resource_form import (
     new_resource_button,
     ref_of,
 )
-from app.console.widgets.rows import linked_table
 from app.console.widgets.schema_form import more_options, schema_form, with_fields
 from app.formats.document import write_yaml
-from engine.core.english import counted
 from engine.model.kinds.connection import ConnectionSpec
 from engine.model.resource import CONNECTION
 
@@ -86,18 +86,38 @@ def render(console: Console) -> None:
 
 
 def _table(console: Console, connections: dict[str, types.Connection]) -> None:
-    rows = connections.values()
-    table = pd.DataFrame(
-        {
-            "name": [*connections],
-            "URL": [connection["url"] for connection in rows],
-            "description": [connection["description"] for connection in rows],
-            "used by": [len(connection["used_by"]) for connection in rows],
-            "changed": [clock(connection["updated_at"], console.zone) for connection in rows],
-        }
+    columns: list[Column[types.Connection]] = [
+        Column(
+            "Name",
+            lambda row: lines(text(ref_of(row), Link("", {"id": ref_of(row)})), row["description"]),
+            order=ref_of,
+        ),
+        Column("URL", itemgetter("url"), style="prose"),
+        Column(
+            "Used by",
+            lambda row: len(row["used_by"]),
+            order=lambda row: len(row["used_by"]),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Changed",
+            lambda row: when(row["updated_at"], console.zone),
+            order=itemgetter("updated_at"),
+            is_minor=True,
+        ),
+    ]
+    table(
+        console,
+        [*connections.values()],
+        columns,
+        key="connections",
+        noun="connection",
+        identify=lambda row: (ref_of(row), ref_of(row)),
+        current=st.query_params.get("id", ""),
+        page_size=20,
+        is_main=True,
     )
-    alt_text = f"{counted(len(rows), 'connection')} with their URLs"
-    linked_table(console, table, "connections", [*connections], key="connections", alt=alt_text)
 
 
 def _main_fields(draft: Draft) -> dict[str, dict[str, Any]]:
@@ -123,8 +143,9 @@ def _new_form(form: ResourceForm) -> None:
 
 def _editor(console: Console, connection: types.Connection) -> None:
     ref, namespace = ref_of(connection), connection["namespace"]
-    text = write_yaml(as_written(connection))
-    draft = yaml_draft_for(f"connection {ref}", text, connection["version"])
+    draft = yaml_draft_for(
+        f"connection {ref}", write_yaml(as_written(connection)), connection["version"]
+    )
     with card(plain(ref), key="connection"):
         if users := connection["used_by"]:
             more = " and others" if len(users) > USERS_SHOWN else ""
@@ -147,7 +168,7 @@ def _editor(console: Console, connection: types.Connection) -> None:
             ):
                 st.session_state[_TO_TEST] = ref
             if not users and console.may("connection:delete", namespace):
-                _delete_button(console, ref)
+                _delete_button(console, ref, resource_key("delete", connection))
             console.link("Show versions", "resources", id=f"{CONNECTION}/{ref}")
         if st.session_state.pop(_TO_TEST, None) == ref:
             with result:
@@ -180,7 +201,7 @@ def _save(console: Console, ref: str, draft: Draft) -> None:
     st.rerun()
 
 
-def _delete_button(console: Console, ref: str) -> None:
+def _delete_button(console: Console, ref: str, button_key: str) -> None:
     def delete() -> None:
         done = console.carry_out(
             f"delete_connection_{ref}",
@@ -191,4 +212,4 @@ def _delete_button(console: Console, ref: str) -> None:
             st.rerun()
 
     effect = f"The connection **{plain(ref)}** and its credentials will be deleted."
-    confirm_button("Delete", "connection", effect, delete, ":material/delete:")
+    confirm_button("Delete", button_key, effect, delete, ":material/delete:")

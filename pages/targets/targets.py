@@ -9,6 +9,7 @@ import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import new_resource_button
@@ -126,9 +127,9 @@ def _switch(console: Console, target: str) -> None:
         reason = st.text_input("Reason", max_chars=200, key="target_reason")
         document: types.SwitchRequest = {"target": target, "for": length or "1h", "reason": reason}
         row = st.container(horizontal=True)
-        if row.button("Block", icon=":material/block:", key="target_open"):
+        if row.button("Block", icon=":material/block:", key=subject_key("target_open", target)):
             _carry_out(console, "open", document)
-        if row.button("Allow", icon=":material/check:", key="target_close"):
+        if row.button("Allow", icon=":material/check:", key=subject_key("target_close", target)):
             _carry_out(console, "close", document)
 
 

@@ -32,8 +32,7 @@ def render(console: Console) -> None:
         text = "When a trigger receives an event, it is listed here with the run that it started."
         empty_state("No events yet", text, key="event_log")
         return
-    height = "content" if len(log["events"]) < 15 else 620
-    event_table(console, log["events"], key="event_log_table", height=height)
+    event_table(console, log["events"], key="event_log_table")
     st.caption(
         f"Showing the latest {counted(len(log['events']), 'event')}. To search all of them, query "
         "the table `events` on the SQL page."

@@ -3,19 +3,12 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Final
-
-import pandas as pd
-import streamlit as st
+from collections.abc import Mapping, Sequence
+from operator import itemgetter
+from typing import Any, Final
 
 from app.console.session import Console
-from app.console.widgets.format import clock
-from app.console.widgets.rows import link_column
-from engine.core.english import counted
-
-if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
+from app.console.table import Cell, Column, Link, badge, lines, table, text, when
 
 RESULTS: Final = {
     "success": "green",
@@ -33,44 +26,37 @@ DATA_SHOWN: Final = 200
 _WITHOUT_RUN: Final = ("left", "waiting", "dropped")
 
 
-def event_table(
-    console: Console,
-    events: Sequence[types.TriggerEvent | types.LoggedEvent],
-    *,
-    key: str,
-    **options: Any,
-) -> None:
-    """Show events, newest first. `options` are further arguments for `st.dataframe`."""
-    runs = ["" if event["state"] in _WITHOUT_RUN else event["execution_id"] for event in events]
-    table = pd.DataFrame(
-        {
-            "received": [clock(event["at"], console.zone) for event in events],
-            "trigger": [event.get("trigger") for event in events],
-            "type": [event["type"] for event in events],
-            "result": [
-                ["ignored" if event["state"] == "left" else event["state"]] for event in events
-            ],
-            "run": ["Open run" if run else None for run in runs],
-            "reason": [event["reason"] for event in events],
-            "data": [json.dumps(event["event"].get("data"))[:DATA_SHOWN] for event in events],
-            "key": [event["key"] for event in events],
-            "event ID": [event["id"] for event in events],
-        }
-    )
-    unused = [column for column in ("trigger", "reason", "key") if not any(table[column])]
-    st.dataframe(
-        table.drop(columns=unused),
-        hide_index=True,
+def event_table(console: Console, events: Sequence[Mapping[str, Any]], *, key: str) -> None:
+    """Show events, newest first."""
+    columns: list[Column[Mapping[str, Any]]] = [
+        Column("Event", lambda row: lines(row["type"], row["id"]), order=itemgetter("type")),
+        Column("Result", _result, order=itemgetter("state")),
+        Column("Received", lambda row: when(row["at"], console.zone), order=itemgetter("at")),
+        Column(
+            "Data",
+            lambda row: lines(json.dumps(row["event"].get("data"))[:DATA_SHOWN], row["key"]),
+            style="prose",
+            is_minor=True,
+        ),
+    ]
+    if any("trigger" in event for event in events):
+        columns.insert(0, Column("Trigger", itemgetter("trigger"), order=itemgetter("trigger")))
+    table(
+        console,
+        events,
+        columns,
         key=key,
-        row_height=36,
-        placeholder="",
-        alt=f"{counted(len(events), 'event')}, newest first",
-        column_config={
-            "run": link_column(console, "execution", runs, key=key),
-            "reason": st.column_config.TextColumn(width=150),
-            "result": st.column_config.MultiselectColumn(
-                options=list(RESULTS), color=list(RESULTS.values())
-            ),
-        },
-        **options,
+        noun="event",
+        identify=lambda row: (
+            f"{row.get('trigger')} {row['source']} {row['id']} {row['at']}",
+            row["id"],
+        ),
+        page_size=20,
     )
+
+
+def _result(event: Mapping[str, Any]) -> Cell:
+    state = "ignored" if event["state"] == "left" else event["state"]
+    run = text("Open run", Link("execution", {"id": event["execution_id"]}))
+    label = badge(state, RESULTS.get(state, "gray"))
+    return lines(label if event["state"] in _WITHOUT_RUN else [label, run], event["reason"])

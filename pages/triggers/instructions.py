@@ -10,6 +10,7 @@ from urllib.parse import urlencode
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button
 from app.console.widgets.resource_form import ref_of
@@ -66,7 +67,10 @@ def webhook_instructions(console: Console, trigger: types.Trigger) -> None:
         st.code(request.curl(console.client.url + path), language=None)
         with st.container(horizontal=True, vertical_alignment="center"):
             is_pressed = st.button(
-                "Send test", icon=":material/send:", help="Sends this request, which runs the job."
+                "Send test",
+                icon=":material/send:",
+                key=resource_key("test", trigger),
+                help="Sends this request, which runs the job.",
             )
             if sender not in ISSUE_THEIR_SECRET:
                 _replace_secret_button(console, trigger)
@@ -105,7 +109,9 @@ def _replace_secret_button(console: Console, trigger: types.Trigger) -> None:
 
     if console.may("trigger:update", trigger["namespace"]):
         effect = "Chronos generates a new secret, and rejects requests that use the old one."
-        confirm_button("Replace secret", "trigger_secret", effect, replace, ":material/key:")
+        confirm_button(
+            "Replace secret", resource_key("replace", trigger), effect, replace, ":material/key:"
+        )
 
 
 def api_instructions(console: Console, trigger: types.Trigger) -> None:

@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.table import Column, Link, chosen_id, lines, table, text
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button
-from app.console.widgets.row_selection import url_row_selection
-from app.console.widgets.rows import link_column
+from app.console.widgets.resource_form import edit_link, is_form_open, new_resource_button, ref_of
 from app.console.widgets.started_by import unwatched_folder_warning, warn_if_job_disabled
 from engine.core.english import counted
 from pages.triggers.event_table import event_table
@@ -54,33 +52,31 @@ def render(console: Console) -> None:
         return
     if any(trigger["connection"] or trigger["silence"] for trigger in triggers):
         _sources(console)
-    names = [f"{trigger['namespace']}/{trigger['name']}" for trigger in triggers]
-    table = pd.DataFrame(
-        {
-            "trigger": names,
-            "job": [trigger["job"] for trigger in triggers],
-            "events": [_source(trigger) for trigger in triggers],
-            "filter": [trigger["filter"] for trigger in triggers],
-            "starts the job": [_start_condition(trigger) for trigger in triggers],
-        }
+    names = [*map(ref_of, triggers)]
+    chosen = chosen_id("triggers_table", CHOSEN, names[0], console.namespace)
+    columns: list[Column[types.Trigger]] = [
+        Column(
+            "Trigger", lambda row: text(ref_of(row), Link("", {CHOSEN: ref_of(row)})), order=ref_of
+        ),
+        Column(
+            "Job",
+            lambda row: text(row["job"], Link("job", {"id": _job_of(row)})),
+            order=itemgetter("job"),
+        ),
+        Column("Events", lambda row: lines(_source(row), row["filter"]), style="prose"),
+        Column("Starts the job", _start_condition, is_minor=True),
+    ]
+    table(
+        console,
+        triggers,
+        columns,
+        key="triggers_table",
+        noun="trigger",
+        identify=lambda row: (ref_of(row), ref_of(row)),
+        current=chosen,
+        page_size=20,
+        is_main=True,
     )
-    st.dataframe(
-        table,
-        **url_row_selection(CHOSEN, names, "triggers_table"),
-        hide_index=True,
-        row_height=36,
-        alt=f"{counted(len(triggers), 'trigger')} with their jobs and filters",
-        column_config={
-            "trigger": st.column_config.ButtonColumn(
-                type="tertiary",
-                alignment="left",
-                key="trigger_link",
-                on_click=partial(_select, names),
-            ),
-            "job": link_column(console, "job", [*map(_job_of, triggers)], key="trigger_jobs"),
-        },
-    )
-    chosen = st.query_params.get(CHOSEN, names[0])
     try:
         is_listed = chosen in names  # a link can name a trigger in another namespace
         shown = triggers[names.index(chosen)] if is_listed else console.client.triggers.read(chosen)
@@ -90,11 +86,6 @@ def render(console: Console) -> None:
         show_error(error)
     if not is_form_open():
         redraw_on_changes("trigger_runs", pace_s=PACE_S, filters={"kind": "queued,ended"})
-
-
-def _select(names: list[str]) -> None:
-    if click := st.session_state["trigger_link"]:
-        st.query_params[CHOSEN] = names[click["row"]]
 
 
 def _job_of(trigger: types.Trigger) -> str:

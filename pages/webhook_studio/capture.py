@@ -11,6 +11,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console, show_error
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from app.console.widgets.references import reference_choices
@@ -246,7 +247,9 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
     new_name = st.text_input("Name", request_bin["name"], key="turned_name")
     job, url, secret = None, None, ""
     if form == "trigger":
-        job = st.selectbox("Job to start", reference_choices(console, "")(["job"]))
+        job = st.selectbox(
+            "Job to start", reference_choices(console, "")(["job"]), key="turned_job"
+        )
         secret = st.text_input("Secret of the sender", type="password", autocomplete="new-password")
     else:
         url = st.text_input("URL", key="turned_url", placeholder="The URL of the request bin")
@@ -264,7 +267,9 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
         )
     if form == "job" and st.button("Create job", icon=":material/add:"):
         _create_job(console, cast("types.JobDocument", converted["document"]))
-    if form == "trigger" and st.button("Create trigger", disabled=not secret):
+    if form == "trigger" and st.button(
+        "Create trigger", disabled=not secret, key=subject_key("create_trigger", job)
+    ):
         trigger = cast("types.TriggerRequest", converted["document"])
         _create_trigger(console, trigger | {"secret": secret})
 

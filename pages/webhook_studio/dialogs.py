@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.references import reference_choices
 from engine.model.events.hooks import SENDERS
 
@@ -62,7 +63,9 @@ def capture_job_dialog(console: Console, name: str) -> None:
         "The request is captured as the job's target would receive it now, and is not "
         "sent anywhere else. Secrets appear by name only."
     )
-    if st.button("Capture request", type="primary", disabled=not job):
+    if st.button(
+        "Capture request", type="primary", disabled=not job, key=subject_key("capture_job", job)
+    ):
         capture = console.attempt(
             lambda: console.client.bins.capture_job_request(name, {"job": job})
         )

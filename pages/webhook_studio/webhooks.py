@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Final
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.page import Page
 from app.console.session import Console
-from app.console.widgets.format import clock, plain
+from app.console.table import Column, Link, lines, table, text, when
+from app.console.widgets.button_keys import resource_key
+from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
-from app.console.widgets.row_selection import url_row_selection
 from engine.core.english import counted
 from pages.webhook_studio.capture import show_capture
 from pages.webhook_studio.dialogs import capture_job_dialog, new_bin_dialog
+
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
 
 PAGE = Page(
     "Request bins",
@@ -64,7 +68,7 @@ def render(console: Console) -> None:
         if console.may("bin:update", request_bin["namespace"]):
             if st.button("Edit", icon=":material/edit:"):
                 console.go("resources", id=f"bin/{name}")
-            destructive_actions(console, name)
+            destructive_actions(console, name, request_bin)
     if request_bin["capture_path"]:
         st.code(console.client.url + request_bin["capture_path"], language=None)
     latest = _captures(console, name)
@@ -73,7 +77,7 @@ def render(console: Console) -> None:
         show_capture(console, request_bin, chosen)
 
 
-def destructive_actions(console: Console, name: str) -> None:
+def destructive_actions(console: Console, name: str, request_bin: types.Bin) -> None:
     """Show the irreversible actions on a request bin: emptying it and changing its URL."""
 
     def clear() -> None:
@@ -95,13 +99,15 @@ def destructive_actions(console: Console, name: str) -> None:
 
     confirm_button(
         "Clear",
-        "clear_bin",
+        resource_key("clear", request_bin),
         "All requests captured so far will be deleted.",
         clear,
         ":material/mop:",
     )
     effect = "The old URL will stop accepting requests."
-    confirm_button("Replace URL", "renew_bin", effect, renew, ":material/key:")
+    confirm_button(
+        "Replace URL", resource_key("renew", request_bin), effect, renew, ":material/key:"
+    )
 
 
 def _captures(console: Console, name: str) -> str:
@@ -117,25 +123,34 @@ def _captures(console: Console, name: str) -> str:
         if not captures:
             st.caption("No requests yet. Send one to the URL above.")
             return ""
-        table = pd.DataFrame(
-            {
-                "received": [clock(capture["at"], console.zone) for capture in captures],
-                "method": [capture["method"] for capture in captures],
-                "path": [capture["path"] or "/" for capture in captures],
-                "content type": [capture["content_type"] for capture in captures],
-                "bytes": [capture["size"] for capture in captures],
-                "response": [str(capture["status"] or "dropped") for capture in captures],
-                "client": [capture["client"] for capture in captures],
-            }
-        )
+        columns: list[Column[types.CaptureSummary]] = [
+            Column(
+                "Request",
+                lambda row: lines(
+                    text(f"{row['method']} {row['path'] or '/'}", Link("", {CHOSEN: row["id"]})),
+                    row["content_type"],
+                ),
+                style="prose",
+            ),
+            Column("Received", lambda row: when(row["at"], console.zone), order=itemgetter("at")),
+            Column(
+                "Bytes", itemgetter("size"), order=itemgetter("size"), style="number", is_minor=True
+            ),
+            Column("Response", lambda row: str(row["status"] or "dropped")),
+            Column("Client", itemgetter("client"), is_minor=True),
+        ]
         if any(capture["signed"] is not None for capture in captures):
-            table["signature"] = [SIGNED[capture["signed"]] for capture in captures]
-        st.dataframe(
-            table,
-            **url_row_selection(CHOSEN, [capture["id"] for capture in captures], "captures_table"),
-            hide_index=True,
-            height=min(300, 36 * (len(captures) + 1)),
-            alt=f"{counted(len(captures), 'request')}, the latest first",
+            columns.append(Column("Signature", lambda row: SIGNED[row["signed"]]))
+        table(
+            console,
+            captures,
+            columns,
+            key="captures_table",
+            noun="request",
+            identify=itemgetter("id", "path"),
+            filters=name,
+            current=st.query_params.get(CHOSEN, ""),
+            page_size=10,
         )
     return captures[0]["id"]
 

@@ -36,7 +36,7 @@ def render(console: Console) -> None:
     _live(console)
     if autoscalers := list_autoscalers(console):
         with card("Autoscalers", "adjust the number of workers to the load", key="autoscalers"):
-            name = select_autoscaler(autoscalers)
+            name = select_autoscaler(console, autoscalers)
             with st.container(horizontal=True):
                 console.link("Show capacity plan", "capacity", scaler=name)
                 edit_link(console, "scaler", name)

@@ -18,7 +18,6 @@ from tests.browser.test_console import (
     idle,
 )
 from tests.kit.cluster import Node, wait_for
-from tests.kit.console import choose_row
 
 pytestmark = pytest.mark.browser
 
@@ -63,7 +62,8 @@ def test_user_finds_who_changed_a_job(console: str, page: Page, broken: str) -> 
     idle(page)
     page.get_by_role("link", name="Changed by ann").click()
     page.wait_for_url(f"**audit_on={broken}**")
-    choose_row(page, 2, shows=page.get_by_text("ann: update job"))  # row 1 is the later run
+    page.get_by_role("link", name="update job").first.click()
+    expect(page.get_by_text("ann: update job")).to_be_visible()
     expect(page.get_by_text("status=503").first).to_be_visible()
 
 
@@ -183,7 +183,7 @@ def test_captured_webhook_appears_live_and_its_signature_is_explained(
     headers = {"X-Hub-Signature-256": f"sha256={signed}", "Content-Type": "application/json"}
     httpx.post(f"{node.url}{path}/git", content=b'{"ref": "main"}', headers=headers)
     expect(page.get_by_text("1 request", exact=True)).to_be_visible()
-    choose_row(page, 1, shows=page.get_by_text("POST /git", exact=True))
+    page.get_by_role("link", name="POST /git").click()
     idle(page)
     page.get_by_text("Signature", exact=True).click()
     idle(page)

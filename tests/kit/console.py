@@ -19,7 +19,7 @@ from tests.kit.forks import Forks
 from tests.kit.programs import require_program
 
 if TYPE_CHECKING:
-    from playwright.sync_api import Browser, Locator, Page, Playwright
+    from playwright.sync_api import Browser, Page, Playwright
 
 FLAGS = [
     "--no-sandbox",
@@ -121,13 +121,3 @@ def navigate(page: Page, url: str) -> None:
         page.evaluate(GO_TO, url)
         empty_page.wait_for(state="detached")
     idle(page)
-
-
-def choose_row(page: Page, number: int, *, shows: Locator) -> None:
-    """Select a row of the first table, and wait until the page shows that row's details."""
-    idle(page)
-    table = page.get_by_test_id("stDataFrame").first
-    # A table is a canvas that ignores clicks until it is drawn.
-    table.locator("canvas tbody tr").nth(number - 1).wait_for(state="attached")
-    table.locator(".dvn-scroller").click(position={"x": 16, "y": 17 + 36 * number})
-    shows.wait_for()

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any, Final
+from operator import itemgetter
+from typing import TYPE_CHECKING, Final
 
 from app.console.session import Console
+from app.console.table import Column
 from app.console.widgets.resource_form import in_chosen_namespace
 from app.console.widgets.states import select_status
 
@@ -23,13 +25,28 @@ def list_autoscalers(console: Console) -> list[types.ScalerStatus]:
     return [status for status in statuses if in_chosen_namespace(console, status["scaler"])]
 
 
-def select_autoscaler(autoscalers: list[types.ScalerStatus]) -> str:
+def select_autoscaler(console: Console, autoscalers: list[types.ScalerStatus]) -> str:
     """Show a table of autoscalers, and return the name of the selected one."""
-    columns: dict[str, list[Any]] = {
-        "strategy": [status["strategy"].replace("_", " ") for status in autoscalers],
-        "workers requested": [status["workers"] for status in autoscalers],
-        "workers planned": [status["planned"] for status in autoscalers],
-        "workers needed now": [status["needed"] for status in autoscalers],
-    }
-    about = "autoscalers with the worker counts that they request"
-    return select_status("scaler", autoscalers, columns, COLORS, about, labels=LABELS)["scaler"]
+    columns: list[Column[types.ScalerStatus]] = [
+        Column("Strategy", lambda row: row["strategy"].replace("_", " "), is_minor=True),
+        Column(
+            "Workers requested", itemgetter("workers"), order=itemgetter("workers"), style="number"
+        ),
+        Column(
+            "Planned",
+            itemgetter("planned"),
+            order=itemgetter("planned"),
+            style="number",
+            is_minor=True,
+        ),
+        Column(
+            "Needed now",
+            itemgetter("needed"),
+            order=itemgetter("needed"),
+            style="number",
+            is_minor=True,
+        ),
+    ]
+    return select_status(
+        console, "scaler", autoscalers, columns, COLORS, labels=LABELS, noun="autoscaler"
+    )["scaler"]

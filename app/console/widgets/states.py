@@ -1,69 +1,62 @@
-"""A table of resources with their states, in which the user selects one row."""
+"""A table of resources with their states, in which the user chooses one row."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from operator import itemgetter
 from typing import Any, TypeVar
 
-import pandas as pd
-import streamlit as st
-
-from app.console.widgets.row_selection import url_row_selection
+from app.console.session import Console
+from app.console.table import Column, Link, badge, chosen_id, table, text
 
 S = TypeVar("S", bound=Mapping[str, Any])
 
 
 def select_status(
+    console: Console,
     kind: str,
     statuses: Sequence[S],
-    columns: Mapping[str, Sequence[Any]],
+    columns: Sequence[Column[S]],
     colors: Mapping[str, str],
-    about: str,
     *,
     labels: Mapping[str, str] | None = None,
+    noun: str = "",
 ) -> S:
-    """Show a table of resources' state, name, `columns` and error; return the selected one."""
-    names = [status[kind] for status in statuses]
-    table = {"state": [status["state"] for status in statuses], kind: names, **columns}
-    if "fault" in statuses[0]:
-        table["why"] = [status["fault"] for status in statuses]
-    chosen = select_from_state_table(kind, table, colors, about, labels=labels)
-    return statuses[names.index(chosen)]
-
-
-def select_from_state_table(
-    kind: str,
-    columns: Mapping[str, Sequence[Any]],
-    colors: Mapping[str, str],
-    about: str,
-    *,
-    labels: Mapping[str, str] | None = None,
-) -> str:
-    """Show a table of resource states; return the name in the selected row, or else the first.
+    """Show each resource's name, state, `columns` and error, and return the chosen resource.
 
     Args:
-        kind: the column that holds the names, which is also the URL parameter.
-        columns: the columns by title. Each row of `state` is a key of `colors`, or "".
+        console: the context of the current page run.
+        kind: the URL parameter. It is also the field with the name, if there is such a field.
+        statuses: the rows. There must be at least one.
+        columns: the columns that follow the state.
         colors: the colour for each state.
-        about: a description of the table for screen readers.
         labels: the text to show for states whose names in the API are not self-explanatory.
+        noun: what a row is, if that is not `kind`.
     """
-    names: list[str] = list(columns[kind])
-    labels = labels or {}
-    states = [[labels.get(state, state)] if state else [] for state in columns["state"]]
-    st.dataframe(
-        pd.DataFrame({**columns, "state": states}),
-        **url_row_selection(kind, names, f"{kind}_table"),
-        hide_index=True,
-        row_height=36,
-        alt=f"{len(names)} {about}",
-        column_config={
-            "state": st.column_config.MultiselectColumn(
-                options=[labels.get(state, state) for state in colors], color=list(colors.values())
+    key, name = f"{kind}_table", itemgetter(kind if kind in statuses[0] else "name")
+    chosen = chosen_id(key, kind, name(statuses[0]), console.namespace)
+    status = next((row for row in statuses if name(row) == chosen), statuses[0])
+    shown: list[Column[S]] = [
+        Column("Name", lambda row: text(name(row), Link("", {kind: name(row)})), order=name),
+        Column(
+            "State",
+            lambda row: badge(
+                (labels or {}).get(row["state"], row["state"]), colors.get(row["state"], "gray")
             ),
-            kind: "name",
-            "why": "reason",
-        },
+            order=itemgetter("state"),
+        ),
+        *columns,
+    ]
+    if any(row.get("fault") for row in statuses):
+        shown.append(Column("Error", itemgetter("fault"), style="prose", is_minor=True))
+    table(
+        console,
+        statuses,
+        shown,
+        key=key,
+        noun=noun or kind,
+        identify=lambda row: (name(row), name(row)),
+        current=name(status),
+        page_size=20,
     )
-    chosen = st.query_params.get(kind, names[0])
-    return chosen if chosen in names else names[0]
+    return status

@@ -14,6 +14,7 @@ from analytics.charts.units import milliseconds
 from engine.core.clock import SystemClock, to_datetime
 from tests.kit.fixtures.pages import links
 from tests.kit.page_node import PageNode, assert_rendered, texts
+from tests.kit.tables import table_of
 
 pytestmark = pytest.mark.slow
 
@@ -146,4 +147,4 @@ def test_costs_of_a_range_are_compared_with_as_many_days_before_it(node: PageNod
 
 def test_audit_log_is_limited_to_the_range(node: PageNode) -> None:
     assert "No matching records" in texts(node.pages.open("audit.audit", **RANGE))
-    assert node.pages.open("audit.audit", audit_period="7 days").dataframe
+    assert table_of(node.pages.open("audit.audit", audit_period="7 days"), "audit_records").ids

@@ -13,6 +13,7 @@ from tests.kit.fixtures.cli import server
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import field, press, texts, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 PASSWORD = "four plain words here"
 
@@ -108,7 +109,7 @@ def test_the_form_previews_the_role_and_keeps_its_input_after_an_error(admin: Pa
 def test_a_role_in_all_namespaces_does_not_widen_other_roles(admin: Pages) -> None:
     admin.client.users.create({"name": "jo", "roles": ["admin"], "namespaces": ["web"]})
     assert "First revoke" in texts(give_access(admin, "jo", "All namespaces", role="viewer"))
-    assert "jo" not in admin.open("access.people", ns="etl").dataframe[0].value["name"].tolist()
+    assert "jo" not in table_of(admin.open("access.people", ns="etl"), "people_table").ids
     press(admin.open("access.people", id="jo"), "Revoke access")
     give_access(admin, "jo", "All namespaces", role="viewer")
     user = admin.client.users.read("jo")

@@ -15,6 +15,7 @@ from engine.state.messages.audit import Attempt, NoteAttempts
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 
 def create_job(pages: Pages, name: str, namespace: str = "default") -> str:
@@ -32,7 +33,7 @@ def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: P
     at = pages.open("audit.audit", audit_on=job, audit_outcome="done")
     assert not at.exception
     assert "- @daily\n+ @hourly" in [block.value for block in at.code]
-    assert at.dataframe[0].value["user"].tolist() == ["anonymous"] * 2
+    assert table_of(at, "audit_records")["User"] == ["anonymous"] * 2
     assert pages.client.audit.show_head()["head"]["fingerprint"] in texts(at)
     with served.door.history.cursor() as db:
         db.execute("UPDATE audit SET actor = 'eve' WHERE actor = 'anonymous'")
@@ -86,7 +87,7 @@ def test_denials_show_their_reason(module_node: ServedNode, module_pages: Pages)
     denial = Attempt(action="delete_job", first_us=now, last_us=now, code="*no*", times=3)
     module_node.door.store.apply(NoteAttempts(attempts=(denial,)))
     at = module_pages.open("audit.audit", audit_outcome="refused")
-    assert at.dataframe[0].value["result"].tolist() == ["refused: *no* (3 times)"]
+    assert table_of(at, "audit_records").texts("Action")[0][1] == "refused: *no* (3 times)"
     assert r"\*no\*" in texts(at)
 
 

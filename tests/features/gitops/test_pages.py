@@ -18,12 +18,12 @@ PLAN = Preview(
 
 @pytest.mark.slow
 def test_a_branch_is_planned_and_promoted(pages: Pages, monkeypatch: pytest.MonkeyPatch) -> None:
-    requests = []
+    requests, plans = [], [PLAN]
 
     # These two replace the Git server and the forge, which other tests cover.
     async def plan(_self, repository, branch):
         requests.append(("plan", repository.name, branch))
-        return PLAN
+        return plans[-1]
 
     async def promote(_self, repository, branch, _actor, *, merge):
         requests.append(("merge" if merge else "pull request", repository.name, branch))
@@ -41,6 +41,10 @@ def test_a_branch_is_planned_and_promoted(pages: Pages, monkeypatch: pytest.Monk
     press(at, "Show plan")
     assert "1 changed" in unescaped_texts(at)
     assert "Night: is at noon" in unescaped_texts(at)
+    plans.append(Preview("decade", PLAN.changes))
+    assert "new commits" in press(at, "Merge now").warning[-1].value
+    press(at, "Show plan")
     press(at, "Open a pull request now")
-    assert requests == [("plan", "ops", "staging"), ("pull request", "ops", "staging")]
+    writes = [request for request in requests if request[0] != "plan"]
+    assert writes == [("pull request", "ops", "staging")]
     assert "pull/7" in at.toast[0].value

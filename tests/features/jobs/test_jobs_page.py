@@ -300,7 +300,7 @@ def test_pauses_and_backfills_are_filtered_by_namespace(node: PageNode) -> None:
         node.client.pauses.jobs({"scope": f"job:{job['id']}"})
     assert table_of(node.pages.open("pauses.pauses", ns="east"), "pauses")["Scope"] == ["east/held"]
     page = "backfills.catch_up"
-    assert node.pages.open(page, ns="east").dataframe[0].value["job"].tolist() == ["east/held"]
+    assert table_of(node.pages.open(page, ns="east"), "backfills_table")["Job"] == ["east/held"]
     assert node.pages.open(page, job="west/held").selectbox(key="backfill_job").value == "west/held"
 
 

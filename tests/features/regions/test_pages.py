@@ -17,6 +17,7 @@ from tests.kit.door import Door
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 JOB = {"schedule": "@hourly", "webhook": {"url": "http://127.0.0.1:9/"}, "enabled": True}
 
@@ -68,14 +69,12 @@ def test_jobs_are_filtered_and_paginated(
 ) -> None:
     monkeypatch.setattr(regions, "PAGE_SIZE", 2)
     at = module_pages.open("regions.regions", regions_of="us", regions_q="night")
-    table = at.dataframe[1].value
-    assert table["job"].tolist() == ["default/night-a", "default/night-b"]
-    assert set(table["why"]) == {"us is away"}
-    (page_key,) = (key for key in at.session_state if key.startswith("regions_page_"))
-    at.session_state[page_key] = 2
-    assert at.run().dataframe[1].value["job"].tolist() == ["default/night-c"]
+    table = table_of(at, "regions_jobs")
+    assert table["Job"] == ["default/night-a", "default/night-b"]
+    assert set(table["Why"]) == {"us is away"}
+    assert table.send(next=table.data["next"]).ids == ["default/night-c"]
     at.selectbox(key="regions_of").set_value("ap").run()
-    assert "No shared job matches" in texts(at)
+    assert "No shared job matches" in table_of(at, "regions_jobs").data["empty"]
 
 
 def test_without_regions_the_page_shows_setup_instructions(pages: Pages) -> None:
@@ -98,6 +97,10 @@ def test_a_conflict_is_resolved_with_one_click(
     at = module_pages.open("regions.conflicts", conflict=conflict)
     (table,) = (frame.value for frame in at.dataframe if "current" in frame.value)
     assert table.loc["schedule"].tolist() == ["@hourly", "@daily"]
+    job = module_pages.client.jobs.read("default/load")
+    module_pages.client.jobs.patch(job["id"], {"schedule": "@weekly"}, if_match=job["version"])
+    press(at, "Apply the edit in ap")
+    assert module_pages.client.jobs.read("default/load")["schedule"] == "@weekly"
     press(at, "Apply the edit in ap")
     assert module_pages.client.jobs.read("default/load")["schedule"] == "@daily"
     assert view.replicated.conflict(conflict).state == "decided"

@@ -11,6 +11,7 @@ from engine.state.messages.resources import ApplyResources, Draft
 from tests.kit.fixtures.pages import Pages, pages_of, write, written
 from tests.kit.page_node import press, texts, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 SINCE = "2026-12-21 09:00"
 NUMBERS = count()
@@ -129,10 +130,10 @@ def test_the_list_is_filtered_and_links_to_dedicated_pages(
     robot = Draft(kind="robot", namespace="default", name="r2", body={})
     module_node.door.store.apply(ApplyResources(save=(robot,)))
     at = module_pages.open("resources.resources", kind="Rotas")
-    assert f"default/{rota}" in list(at.dataframe[0].value["name"])
+    assert f"default/{rota}" in table_of(at, "resources_table")["Name"]
     assert "robot (1)" in unescaped_texts(at)
     at.text_input(key="resources_filter").set_value("nothing").run(timeout=30)
-    assert len(at.dataframe[0].value) == 0
+    assert not table_of(at, "resources_table").ids
     press(at, "Open the On-call page")
     assert module_pages.went == [("on_call", {})]
 

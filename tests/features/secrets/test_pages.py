@@ -11,6 +11,7 @@ from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import field, press, texts, unescaped_texts
 from tests.kit.served import ServedNode
 from tests.kit.servers.clouds import Clouds
+from tests.kit.tables import table_of
 
 
 @pytest.fixture
@@ -68,8 +69,7 @@ def test_a_vault_is_tested_in_the_list_and_in_the_editor(
     listing = module_pages.open("secrets.secrets")
 
     def result() -> str:
-        (table,) = (frame.value for frame in listing.run().dataframe if "reachable" in frame.value)
-        return table["reachable"][0]
+        return table_of(listing.run(), "vaults_table")["Reachable"][0]
 
     assert "None yet: HashiCorp Vault" in texts(listing)
     vault = {"name": "k8s", "provider": "kubernetes", "url": clouds.url, "password": clouds.token()}

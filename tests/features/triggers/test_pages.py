@@ -15,6 +15,7 @@ from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import field, press, texts
 from tests.kit.programs import require_program
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of
 
 PAGE = "triggers.triggers"
 
@@ -62,7 +63,7 @@ def test_events_are_shown_even_without_a_leader(
     monkeypatch.setattr(leader, "request", ask, raising=False)
     at = module_pages.open(PAGE, trigger="default/paid")
     assert "there is no leader" in at.error[0].value
-    assert list(at.dataframe[1].value["type"]) == ["order.paid"]
+    assert table_of(at, "trigger_events_table")["Event"] == ["order.paid"]
 
 
 def test_the_event_log_lists_the_events_of_the_chosen_namespace(module_pages: Pages) -> None:
@@ -73,12 +74,12 @@ def test_the_event_log_lists_the_events_of_the_chosen_namespace(module_pages: Pa
         trigger = {"name": "sent", "job": "ship", "event_types": ["parcel.sent"], "filter": wanted}
         client.triggers.create(trigger | {"namespace": namespace})
     client.events.send({"type": "parcel.sent", "data": {}})
-    everywhere = module_pages.open("triggers.event_log").dataframe[0].value
-    assert {"shop/sent", "ops/sent"} <= {*everywhere["trigger"]}
-    (row,) = module_pages.open("triggers.event_log", ns="ops").dataframe[0].value.itertuples()
-    assert (row.trigger, [*row.result]) == ("ops/sent", ["ignored"])
+    everywhere = table_of(module_pages.open("triggers.event_log"), "event_log_table")
+    assert {"shop/sent", "ops/sent"} <= {*everywhere["Trigger"]}
+    log = table_of(module_pages.open("triggers.event_log", ns="ops"), "event_log_table")
+    assert (log["Trigger"], log["Result"]) == (["ops/sent"], ["ignored"])
     assert "No events yet" in texts(module_pages.open("triggers.event_log", ns="unused"))
-    assert [*module_pages.open(PAGE, ns="shop").dataframe[0].value["trigger"]] == ["shop/sent"]
+    assert table_of(module_pages.open(PAGE, ns="shop"), "triggers_table").ids == ["shop/sent"]
 
 
 @pytest.mark.slow

@@ -8,6 +8,7 @@ import pytest
 
 from app.api.problems import answer
 from tests.kit.page_node import PageNode, assert_rendered, buttons, texts
+from tests.kit.tables import table_of
 
 
 @pytest.mark.slow
@@ -27,5 +28,5 @@ def test_the_page_explains_how_to_start_a_worker_and_then_lists_it(tmp_path: Pat
             assert_rendered(app.run())
         assert "host=web" in app.warning[0].value
         assert app.dataframe[0].value["running"].tolist() == ["0 of 16"]
-        assert app.dataframe[1].value["scaler"].tolist() == ["etl/pool"]
+        assert table_of(app, "scaler_table").ids == ["etl/pool"]
         assert "Show capacity plan" not in buttons(node.pages.open("workers.workers", ns="web"))
