@@ -77,4 +77,6 @@ def _parsed(path: str, value: Any) -> Any:
         fields = {name: value} if name == "dispatch" else {"webhook": _VALID_WEBHOOK, name: value}
     spec, enabled = parse_job(_VALID_JOB | fields)
     document = job_document(unsaved_job(spec, enabled=enabled))
+    if name == "dispatch" and (span := (value.get("report") or {}).get("span")):
+        document[name]["report"]["span"] = str(span)  # 30d, instead of 720h
     return document["webhook"][name] if name != path else document[name]

@@ -42,6 +42,7 @@ def test_concurrent_edits_are_merged(two: tuple[Page, Page], node: Node, console
         expect(page.locator(".people li")).to_have_count(0 if page is first else 1)
     expect(first.locator(".people li")).to_have_text("AN")
     append_line(first, "# by one")
+    second.locator(".cm-content").press("Control+End")  # only lines near the view are rendered
     expect(second.locator(".cm-content")).to_contain_text("# by one")
     for page in two:
         expect(page.get_by_text("Not saved yet")).to_be_visible()
@@ -55,6 +56,7 @@ def test_concurrent_edits_are_merged(two: tuple[Page, Page], node: Node, console
     for page in two:
         expect(page.locator(".cm-content")).to_contain_text("# alone, too")
         expect(page.locator(".cm-line", has_text="alone")).to_have_count(2)
+    first.keyboard.press("Control+Home")
     first.locator(".cm-line", has_text="@daily").dblclick()
     first.keyboard.press("Home")
     first.keyboard.press("Shift+End")

@@ -308,6 +308,7 @@ def test_scheduled_report_is_the_one_on_screen(node: PageNode) -> None:
     app = node.pages.open("reports.reports", report="Reliability", ns="finance", **params)
     press(app, "Schedule report")
     app = node.pages.open("jobs.editor", ns="finance", **node.pages.went[-1][1])
+    assert field(app, "Period").value == "30d"
     assert "Send to" in [box.label for box in app.selectbox]
     assert "Not saved" not in unescaped_texts(press(app, "Save"))
     assert node.client.jobs.read("finance/reliability-report")["dispatch"]["report"] == {
