@@ -12,7 +12,7 @@ import numpy as np
 from analytics.advice.comparison import MIN_FAILURE_RATE_INCREASE, MIN_FAILURES, MIN_SLOWDOWN
 from analytics.advice.job_history import JobHistory, Mask
 from engine.core.clock import rfc3339
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 
 
 class Group(NamedTuple):

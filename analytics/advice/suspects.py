@@ -24,7 +24,7 @@ from analytics.stats.hours import hours_of_week
 from engine.core.clock import HOUR_US, MINUTE_US
 from engine.core.containment import contained
 from engine.core.extras import missing_extra
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 
 MIN_HISTORY: Final = 20
 """Minimum number of scheduled runs of a job whose time is examined."""

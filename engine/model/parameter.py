@@ -1,4 +1,7 @@
-"""Typed `$name` parameters of SQL queries. Values are always bound, never interpolated."""
+"""Typed `$name` parameters of SQL queries, and quoting for SQL that cannot have parameters.
+
+The values of parameters are always bound, never interpolated.
+"""
 
 from __future__ import annotations
 
@@ -8,6 +11,8 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from enum import StrEnum
 from typing import Any, Final, TypeAlias
+
+import orjson
 
 from engine.core.errors import InvalidDocument, Problem
 
@@ -164,3 +169,15 @@ def validate_parameter(name: str, value: Any, kind: ParameterType) -> Value:
         reason = f"{excerpt!r} is not {article} {kind.value}"
         problem = Problem(f"parameters.{name}", reason, f"such as {EXAMPLES[kind]}")
         raise InvalidDocument([problem]) from None
+
+
+def quote_literal(text: str) -> str:
+    """Return text as a SQL string literal."""
+    return "'" + text.replace("'", "''") + "'"
+
+
+def tag_condition(key: str, value: str | None) -> str:
+    """Return the condition that the column `tags` has a tag, with any value if it is None."""
+    if value is None:
+        return f"list_contains(json_keys(tags), {quote_literal(key)})"
+    return f"json_contains(tags, {quote_literal(orjson.dumps({key: value}).decode())})"

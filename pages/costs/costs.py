@@ -25,7 +25,7 @@ from app.console.widgets.time_range import (
     time_range_control,
 )
 from engine.core.english import counted
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 from pages.costs.bill import compare_bill
 
 if TYPE_CHECKING:

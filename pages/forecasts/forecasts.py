@@ -23,7 +23,7 @@ from app.console.widgets.rows import link_column
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 from pages.forecasts.accuracy import past_forecasts
 
 if TYPE_CHECKING:

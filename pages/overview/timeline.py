@@ -24,8 +24,8 @@ from app.console.widgets.time_range import (
     time_range_control,
 )
 from engine.core.english import counted
-from engine.core.sql_text import quote_literal, tag_condition
 from engine.model.jobs.tags import split_tag
+from engine.model.parameter import quote_literal, tag_condition
 from pages.overview.gantt import frame_of, gantt
 
 if TYPE_CHECKING:

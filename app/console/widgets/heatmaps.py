@@ -20,7 +20,7 @@ from app.console.session import Console
 from app.console.widgets.explore import clicked_point
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
 from engine.core.english import SHORT_WEEKDAYS
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 
 WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
 CELL_SIZE: Final = 0.86

@@ -11,7 +11,7 @@ import streamlit as st
 from analytics.charts.parts import Json
 from app.console.session import Console
 from app.console.widgets.time_range import TimeRange
-from engine.core.sql_text import quote_literal
+from engine.model.parameter import quote_literal
 
 OUTCOMES: Final = ("failed", "missed")
 """The values of `RunFilter.status` that select by outcome, as every figure counts them."""

@@ -7,10 +7,10 @@ import re
 from msgspec.structs import replace
 
 from analytics.reports.parameters import ReportParameters
-from engine.core.sql_text import quote_literal, tag_condition
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
 from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS, STEP_RUNS
+from engine.model.parameter import quote_literal, tag_condition
 
 
 def row_filters(parameters: ReportParameters) -> dict[str, str]:

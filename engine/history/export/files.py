@@ -13,7 +13,6 @@ from typing import Final
 import duckdb
 
 from engine.core.files import atomic_path
-from engine.core.sql_text import quote_literal
 from engine.history.export.manifest import (
     ExportedFile,
     current_files,
@@ -23,6 +22,7 @@ from engine.history.export.manifest import (
 from engine.history.export.segments import day_folders, paths_on_disk, segment_path
 from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.schema import AUDIT, Table
+from engine.model.parameter import quote_literal
 
 REWRITE_MARKER_PREFIX: Final = "renew "
 """Prefix of the marker in the `derived` table for a table or day whose export must be rewritten."""

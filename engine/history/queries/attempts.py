@@ -11,12 +11,12 @@ import orjson
 from engine.core.clock import rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant
-from engine.core.sql_text import quote_literal
 from engine.history.readable import Readable
 from engine.history.retention.cold_archive import marked_days
 from engine.history.storage.derived import transaction
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
+from engine.model.parameter import quote_literal
 
 
 def injection_labels(

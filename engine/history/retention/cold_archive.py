@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, Final
 import duckdb
 
 from engine.core.ids import Instant
-from engine.core.sql_text import quote_literal
 from engine.history.export.files import mark_for_rewrite
 from engine.history.export.manifest import sha256_of
 from engine.history.export.segments import segment_path
@@ -25,6 +24,7 @@ from engine.history.retention.window import LOCAL_SINCE_MARKER
 from engine.history.storage.memory_limits import parquet_options, rows_that_fit
 from engine.history.storage.run_rows import imported_by
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, Table
+from engine.model.parameter import quote_literal
 
 if TYPE_CHECKING:
     from engine.history.store import History

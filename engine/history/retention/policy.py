@@ -31,7 +31,6 @@ import orjson
 from engine.core.clock import DAY_US
 from engine.core.files import atomic_path, fsync_file, write_atomically
 from engine.core.ids import Instant
-from engine.core.sql_text import quote_literal
 from engine.history.retention.expiry import (
     JOB_REFERENCES,
     OWNER_ID,
@@ -47,6 +46,7 @@ from engine.history.storage.memory_limits import parquet_options
 from engine.history.storage.run_rows import imported_by
 from engine.history.storage.schema import EXECUTIONS, FINDINGS, Table
 from engine.model.kinds.retention import RetentionSpec, days_of
+from engine.model.parameter import quote_literal
 from engine.model.resource import Resource
 
 GRACE_US: Final = DAY_US

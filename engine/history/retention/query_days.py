@@ -13,8 +13,8 @@ from typing import Any, Final
 import duckdb
 import orjson
 
-from engine.core.sql_text import quote_literal
 from engine.history.storage.schema import ATTEMPTS, DAY
+from engine.model.parameter import quote_literal
 
 EMPTY: Final = "none.csv"
 _SCAN: Final = "READ_CSV"

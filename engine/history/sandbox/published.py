@@ -20,7 +20,6 @@ import duckdb
 import orjson
 import pyarrow as pa
 
-from engine.core.sql_text import quote_literal
 from engine.history.export.snapshots import table_paths
 from engine.history.sandbox.imported_segments import DAY_OF_RUN, ImportedSegments
 from engine.history.sandbox.protocol import QueryRequest
@@ -29,6 +28,7 @@ from engine.history.sandbox.validation import ValidatedQuery
 from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, JOBS, Table
 from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS_AND_STEPS, VIEWS
+from engine.model.parameter import quote_literal
 
 STREAM_BATCH_ROWS: Final = 8192
 ALL_ROWS: Final = 1 << 62

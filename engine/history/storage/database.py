@@ -16,9 +16,9 @@ import duckdb
 from engine.core.clock import Clock
 from engine.core.errors import CorruptData, Incompatible
 from engine.core.quarantine import quarantine_files
-from engine.core.sql_text import quote_literal
 from engine.history.storage.memory_limits import HISTORY_MB, memory_limit
 from engine.history.storage.sqlfiles import migrations
+from engine.model.parameter import quote_literal
 
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
