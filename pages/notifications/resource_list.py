@@ -15,9 +15,13 @@ from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import confirm_button
-from app.console.widgets.resource_form import FormBody, ResourceForm, is_form_open, ref_of
+from app.console.widgets.resource_form import (
+    FormBody,
+    ResourceForm,
+    is_form_open,
+    ref_of,
+)
 from app.formats.document import write_yaml
-from engine.model.kinds import KINDS
 
 R = TypeVar("R", bound=Mapping[str, Any])
 EDIT_PARAM: Final = "edit"
@@ -134,17 +138,6 @@ def _edit_dialog(console: Console, kind: str, stored: Mapping[str, Any], body: F
         body(EditForm(console, kind, stored))
     except (ApiError, Unreachable) as error:  # the page's handler does not cover a dialog's reruns
         show_failure(error)
-
-
-def _delete(console: Console, kind: str, ref: str) -> None:
-    path = f"/api/v1/{KINDS[kind].plural}/{ref}"
-    deleted = console.carry_out(
-        f"delete_{kind}_{ref}",
-        lambda key: console.client.request("DELETE", path, key=key),
-        f"Deleted {plain(ref)}",
-    )
-    if deleted is not None:
-        st.rerun()
 
 
 def show_and_save(form: ResourceForm, fields: Mapping[str, Mapping[str, Any]]) -> None:

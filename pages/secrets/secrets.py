@@ -16,6 +16,7 @@ from app.console.widgets.format import plain
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
+    delete_button,
     in_chosen_namespace,
     new_resource_button,
     ref_of,
@@ -262,19 +263,6 @@ def _usage(console: Console, secret: types.Secret) -> None:
         st.caption("Used by " + " · ".join(plain(name) for name in secret["used_by"][:50]))
     with st.container(horizontal=True, vertical_alignment="center"):
         if not secret["used_by"] and console.may("secret:delete", secret["namespace"]):
-            _delete_button(console, secret)
+            effect = f"The secret **{plain(ref_of(secret))}** will be deleted. No job uses it."
+            delete_button(console, "secret", secret, effect)
         console.link("Show versions", "resources", id=f"secret/{ref_of(secret)}")
-
-
-def _delete_button(console: Console, secret: types.Secret) -> None:
-    def delete() -> None:
-        done = console.carry_out(
-            f"delete_secret_{ref_of(secret)}",
-            lambda key: console.client.secrets.delete(ref_of(secret), idempotency_key=key),
-            "Deleted",
-        )
-        if done is not None:
-            st.rerun()
-
-    effect = f"The secret **{plain(ref_of(secret))}** will be deleted. No job uses it."
-    confirm_button("Delete", resource_key("delete", secret), effect, delete, ":material/delete:")

@@ -13,12 +13,12 @@ from app.console.page import Page
 from app.console.saving import save_form
 from app.console.session import Console
 from app.console.table import Column, Link, lines, table, text, when
-from app.console.widgets.button_keys import resource_key
 from app.console.widgets.connection_check import show_connection_test
 from app.console.widgets.format import plain
-from app.console.widgets.layout import card, confirm_button, empty_state, header
+from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import (
     ResourceForm,
+    delete_button,
     in_chosen_namespace,
     new_resource_button,
     ref_of,
@@ -168,7 +168,8 @@ def _editor(console: Console, connection: types.Connection) -> None:
             ):
                 st.session_state[_TO_TEST] = ref
             if not users and console.may("connection:delete", namespace):
-                _delete_button(console, ref, resource_key("delete", connection))
+                effect = f"The connection **{plain(ref)}** and its credentials will be deleted."
+                delete_button(console, CONNECTION, connection, effect)
             console.link("Show versions", "resources", id=f"{CONNECTION}/{ref}")
         if st.session_state.pop(_TO_TEST, None) == ref:
             with result:
@@ -199,17 +200,3 @@ def _save(console: Console, ref: str, draft: Draft) -> None:
     draft.discard()
     console.flash_with_warnings(f"Saved {plain(ref)}", warnings)
     st.rerun()
-
-
-def _delete_button(console: Console, ref: str, button_key: str) -> None:
-    def delete() -> None:
-        done = console.carry_out(
-            f"delete_connection_{ref}",
-            lambda key: console.client.connections.delete(ref, idempotency_key=key),
-            "Deleted",
-        )
-        if done is not None:
-            st.rerun()
-
-    effect = f"The connection **{plain(ref)}** and its credentials will be deleted."
-    confirm_button("Delete", button_key, effect, delete, ":material/delete:")

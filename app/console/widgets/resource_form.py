@@ -19,7 +19,9 @@ from app.client.saving import create_or_replace
 from app.console.drafts import yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console, show_failure
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
+from app.console.widgets.layout import confirm_button
 from app.console.widgets.references import reference_choices
 from app.console.widgets.schema_form import Choices, more_options, schema_form
 from engine.model.kinds import KINDS
@@ -287,6 +289,24 @@ def edit_link(console: Console, kind: str, ref: str) -> None:
     namespace, _, name = ref.rpartition("/")
     if console.may(KINDS[kind].route_permission("update"), namespace):
         console.link(f"Edit {plain(name)}", "resources", id=f"{kind}/{namespace}/{name}")
+
+
+def delete_button(console: Console, kind: str, resource: Mapping[str, Any], effect: str) -> None:
+    """Show a button that deletes a resource after confirmation, unless it has changed since."""
+    ref = ref_of(resource)
+
+    def delete() -> None:
+        deleted = console.carry_out(
+            f"delete_{kind}_{ref}",
+            lambda key: console.client.request(
+                "DELETE", f"/api/v1/{KINDS[kind].plural}/{ref}", key=key
+            ),
+            f"Deleted {plain(ref)}",
+        )
+        if deleted is not None:
+            st.rerun()
+
+    confirm_button("Delete", resource_key("delete", resource), effect, delete, ":material/delete:")
 
 
 def in_chosen_namespace(console: Console, ref: str) -> bool:

@@ -259,3 +259,17 @@ def test_the_backfill_that_was_shown_is_cancelled(module_pages: Pages) -> None:
     at.button(key=f"now_cancel_{shown['id']}").click().run()
     states = {row["job_name"]: row["state"] for row in client.backfills.list()["backfills"]}
     assert states == {"default/load": "cancelled", "default/later": "running"}
+
+
+@pytest.mark.parametrize("button", ["Block", "Allow"])
+def test_another_endpoint_is_not_switched(
+    module_pages: Pages, module_node: ServedNode, monkeypatch: pytest.MonkeyPatch, button: str
+) -> None:
+    targets = module_pages.client.targets
+    targets.switch("open", {"target": "127.0.0.1:9", "for": "1h"})
+    usage = targets.usage()
+    monkeypatch.setattr(type(targets), "usage", lambda *_, **__: usage)
+    at = module_pages.open("targets.targets")
+    usage["targets"] = [usage["targets"][0] | {"target": "127.0.0.1:10"}]
+    press(at, button)
+    assert [circuit.target for circuit in module_node.door.store.view.circuits()] == ["127.0.0.1:9"]
