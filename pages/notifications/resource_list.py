@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from functools import partial
 from typing import Any, Final, NoReturn, TypeVar
 
 import streamlit as st
@@ -12,12 +11,11 @@ from app.client.errors import ApiError, Unreachable
 from app.console.drafts import yaml_draft_for
 from app.console.saving import save_form
 from app.console.session import Console, show_failure
-from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
-from app.console.widgets.layout import confirm_button
 from app.console.widgets.resource_form import (
     FormBody,
     ResourceForm,
+    delete_button,
     is_form_open,
     ref_of,
 )
@@ -101,15 +99,7 @@ def resource_list(
                     if st.button("Edit", key=f"edit_{ref}", icon=":material/edit:"):
                         st.query_params[EDIT_PARAM] = ref
                 if _may(console, "delete", kind, resource):
-                    effect = f"**{plain(ref)}** will be deleted."
-                    delete = partial(_delete, console, kind, ref)
-                    confirm_button(
-                        "Delete",
-                        resource_key("delete", resource),
-                        effect,
-                        delete,
-                        ":material/delete:",
-                    )
+                    delete_button(console, kind, resource, f"**{plain(ref)}** will be deleted.")
     for resource in () if is_form_open() else resources:
         if ref_of(resource) == st.query_params.get(EDIT_PARAM):
             discard = EditForm(console, kind, resource).discard
