@@ -43,7 +43,8 @@ _TIME_VISIT: Final = """url => new Promise(done => {
     && !element.querySelector("[data-testid=stSkeleton], [data-testid=stSpinner]")
   const hasRows = element => [...element.querySelectorAll("*")].some(
     host => host.shadowRoot?.querySelector(".table :is(tbody tr, .empty)"))
-  const isShown = /\\/(jobs|upcoming|executions|dead_letters|pauses)?$/.test(url) ? hasRows : isContent
+  const isList = /\\/(jobs|upcoming|executions|dead_letters|pauses)?$/.test(url)
+  const isShown = isList ? hasRows : isContent
   const begun = performance.now()
   let first = 0
   const timer = setInterval(() => {

@@ -31,6 +31,7 @@ from tests.kit.page_node import (
     texts,
     unescaped_texts,
 )
+from tests.kit.tables import table_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.usefixtures("waits_for_analysis")]
 
@@ -123,15 +124,15 @@ def test_statistics_are_loaded_only_when_their_tab_is_open(node: PageNode) -> No
 
 def test_imported_run_is_shown_as_the_last_run_if_there_is_no_other(node: PageNode) -> None:
     assert node.client.jobs.read(JOB)["last_run"] is None
-    table = node.pages.open("jobs.jobs", jobs_q=facts.BEST_HOUR.name).dataframe[0].value
-    assert table["last result"].tolist() in ([["success"]], [["failed"]])
-    assert table["last run"].tolist() != ["–"]
+    table = table_of(node.pages.open("jobs.jobs", jobs_q=facts.BEST_HOUR.name), "jobs")
+    assert "of the last 20 runs succeeded" in table["Recent runs"][0]
+    assert table["Last run"] != [""]
 
 
 def test_linked_anomaly_is_selected_and_its_detector_is_stored_in_the_url(node: PageNode) -> None:
     job = node.client.jobs.read(JOB)["id"]
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
-    assert app.radio[0].value == "fin_1"
+    assert table_of(app, "findings").data["current"] == "fin_1"
     assert EVIDENCE in unescaped_texts(app)
     assert app.selectbox(key=f"detector_{job}").value == "duration_outlier"
     app.selectbox(key=f"detector_{job}").set_value("lasting_change").run()
@@ -148,8 +149,19 @@ def test_muted_anomaly_keeps_its_note_and_is_hidden_by_the_state_filter(node: Pa
     assert "in other states" in texts(app)
     assert EVIDENCE in unescaped_texts(app)  # the link still shows it
     press(app, "Show all")
-    assert "muted" in app.radio[0].options[0]
+    assert "muted" in table_of(app, "findings").texts("Longest-lasting first")[0]
     node.client.findings.judge("fin_1", "reopen")
+
+
+def test_a_selected_anomaly_is_acknowledged_and_not_one_that_came_later(node: PageNode) -> None:
+    drawn = table_of(node.pages.open("anomalies.anomalies"), "findings")
+    later = make_finding(id="fin_later", job_id=node.create_job("later")["id"])
+    node.door.store.apply(RecordFindings(findings=(later,)))
+    press(drawn.act("Acknowledge", "fin_1"), "Acknowledge 1 anomaly")
+    states = [node.client.findings.read(name)["state"] for name in ("fin_1", later.id)]
+    assert states == ["acknowledged", "open"]
+    node.client.findings.judge("fin_1", "reopen")
+    node.client.jobs.delete(later.job_id)
 
 
 def test_anomaly_type_comes_from_the_url(node: PageNode) -> None:
@@ -157,7 +169,7 @@ def test_anomaly_type_comes_from_the_url(node: PageNode) -> None:
     assert "No anomalies match" in texts(app)
     app.button_group(key="anomalies_type").set_value("outlier").run()
     assert app.query_params["type"] == "outlier"
-    assert app.radio[0].value == "fin_1"
+    assert table_of(app, "findings").data["current"] == "fin_1"
 
 
 def test_unknown_anomaly_type_is_reported(node: PageNode) -> None:
@@ -168,7 +180,7 @@ def test_unknown_anomaly_type_is_reported(node: PageNode) -> None:
 def test_feedback_is_given_and_undone(node: PageNode) -> None:
     app = node.pages.open("anomalies.anomalies", anomalies_finding="fin_1")
     for _ in range(2):
-        press(app, "Every week at this time")
+        press(app, "Expected every week at this time")
         assert node.client.findings.read("fin_1")["repeats"] == "weekly"
         assert "expected weekly" in texts(app)
         press(app, "Undo feedback")
