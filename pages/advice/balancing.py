@@ -3,14 +3,26 @@
 from __future__ import annotations
 
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
 from app.console.session import Console
+from app.console.table import (
+    Action,
+    Column,
+    Item,
+    Link,
+    Result,
+    lines,
+    name_items,
+    table,
+    text,
+)
 from app.console.widgets import descriptions
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, confirm_button, empty_state
@@ -56,33 +68,64 @@ def crowded_minutes(console: Console) -> None:
 
 def _moves(console: Console, plan: types.BalancePlan, switched_off: bool) -> None:
     moves = plan["moves"]
-    table = pd.DataFrame(
-        {
-            "job": [move["job_name"] for move in moves],
-            "namespace": [move["namespace"] for move in moves],
-            "later by": [f"{move['minutes']} min" for move in moves],
-            "current schedule": [move["schedule"] for move in moves],
-            "suggested": [move["new_schedule"] for move in moves],
-            "window": [move["window"] for move in moves],
-            "window left": [move["new_window"] for move in moves],
-        }
+    columns: list[Column[types.BalanceMove]] = [
+        Column(
+            "Job",
+            lambda row: lines(
+                text(row["job_name"], Link("job", {"id": row["job_id"]})), row["namespace"]
+            ),
+            order=itemgetter("job_name"),
+        ),
+        Column(
+            "Later by",
+            lambda row: f"{row['minutes']} min",
+            order=itemgetter("minutes"),
+            style="number",
+        ),
+        Column("Current schedule", itemgetter("schedule"), is_minor=True),
+        Column("Suggested", itemgetter("new_schedule")),
+        Column("Window", itemgetter("window"), is_minor=True),
+        Column("Window left", itemgetter("new_window"), is_minor=True),
+    ]
+    move: Action[types.BalanceMove] = Action(
+        "Move",
+        partial(_move_selected, console, switched_off),
+        applies=lambda row: console.may("job:update", row["namespace"]),
     )
     with card(
         "Suggested moves",
         f"{len(moves)} · each job stays within the window that its owner set",
         key="moves",
     ):
-        event = st.dataframe(
-            table,
-            key=f"moves_{hash(str(moves))}",
-            hide_index=True,
-            on_select="rerun",
-            selection_mode="multi-row",
-            row_height=32,
-            alt=f"{counted(len(moves), 'job')} and by how much each would start later",
+        table(
+            console,
+            moves,
+            columns,
+            key="moves",
+            noun="job",
+            identify=lambda row: Item(row["job_id"], row["job_name"], row["version"]),
+            actions=[move],
+            filters=switched_off,
+            page_size=20,
         )
-        picked = [moves[row] for row in event["selection"]["rows"] if row < len(moves)]
-        move_button(console, picked or moves, switched_off)
+        move_button(console, moves, switched_off)
+
+
+def _move_selected(console: Console, switched_off: bool, items: list[Item]) -> Result | None:
+    name_items(items, "job")
+    if not st.button(f"Move {counted(len(items), 'job')}", type="primary", key="move_selected"):
+        return None
+    done = _apply(
+        console, [{"id": item.id, "version": item.version} for item in items], switched_off
+    )
+    return (
+        None
+        if done is None
+        else Result(
+            f"{counted(len(done['changed']), 'job')} moved",
+            [(job["job"], job["reason"]) for job in done["skipped"]],
+        )
+    )
 
 
 def move_button(console: Console, moves: list[types.BalanceMove], switched_off: bool) -> None:
@@ -96,19 +139,27 @@ def move_button(console: Console, moves: list[types.BalanceMove], switched_off: 
         jobs = counted(len(chosen), "job")
         effect = f"{jobs} will get a new version. You can undo all of these changes together."
         confirm_button(
-            f"Move {jobs}", "herd", effect, partial(_move, console, chosen, switched_off)
+            f"Move {jobs}",
+            subject_key("herd", moves),
+            effect,
+            partial(_move, console, chosen, switched_off),
         )
 
 
 def _move(console: Console, chosen: list[dict[str, Any]], switched_off: bool) -> None:
-    done = console.carry_out(
+    if (done := _apply(console, chosen, switched_off)) is not None:
+        _flash_result(console, done, "moved")
+
+
+def _apply(
+    console: Console, chosen: list[dict[str, Any]], switched_off: bool
+) -> types.BalanceDone | None:
+    return console.carry_out(
         f"balance_{hash(str(chosen))}",
         lambda key: console.client.balance.apply(
             {"jobs": chosen, "switched_off": switched_off}, idempotency_key=key
         ),
     )
-    if done is not None:
-        _flash_result(console, done, "moved")
 
 
 def undoable_batches(console: Console, plan: types.BalancePlan) -> None:
@@ -136,9 +187,9 @@ def _undo_batch(console: Console, batch: str) -> None:
 
 
 def _flash_result(console: Console, done: types.BalanceDone, verb: str) -> None:
-    text = f"{len(done['changed'])} jobs {verb}"
+    message = f"{len(done['changed'])} jobs {verb}"
     if done["skipped"]:
         first = done["skipped"][0]
-        text += f"; {len(done['skipped'])} skipped: {first['job']}: {first['reason']}"
-    console.flash(text)
+        message += f"; {len(done['skipped'])} skipped: {first['job']}: {first['reason']}"
+    console.flash(message)
     st.rerun()

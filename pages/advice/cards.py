@@ -10,6 +10,7 @@ import yaml
 
 from analytics.charts.units import describe_gain
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.run_filter import BY_FIRST_COLUMN, RunFilter, run_links
@@ -89,7 +90,7 @@ def _buttons(console: Console, row: types.RankedRecommendation, name: str) -> No
             "Apply",
             icon=":material/check:",
             type="secondary" if schedule and may_try and schedule["needs_trial"] else "primary",
-            key=f"apply_{name}",
+            key=subject_key(f"apply_{job_id}_{part}", row["version"], row["change"]),
             help="Saves a new version of the job. You can undo it.",
         ):
             st.session_state[JUST_APPLIED] = job_id
@@ -166,7 +167,9 @@ def applied_card(console: Console, row: types.AppliedRecommendation) -> None:
         )
         name = f"advice_undo_{job_id}_{row['version']}"
         may_undo = console.may("job:update", row["namespace"])
-        if may_undo and st.button("Undo", icon=":material/undo:", key=name):
+        if may_undo and st.button(
+            "Undo", icon=":material/undo:", key=subject_key(f"advice_undo_{job_id}", row["version"])
+        ):
             _carry_out(
                 console,
                 name,

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from functools import partial
 from operator import itemgetter
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
@@ -36,7 +35,7 @@ from app.console.table import (
 from app.console.widgets import descriptions
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore, explore_runs
-from app.console.widgets.format import clock, plain
+from app.console.widgets.format import plain
 from app.console.widgets.layout import empty_state, header, list_and_details
 from engine.core.english import counted
 from pages.anomalies import feedback, hours
@@ -482,7 +481,7 @@ def _runs_chart(console: Console, data: types.Anomalies) -> None:
     explore_runs(
         console,
         figure,
-        partial(_runs, data, zone),
+        partial(_runs, console, data, zone),
         key=f"judged_{data['job_id']}_{data['detector']}",
         alt=descriptions.anomaly_chart(data, title, zone),
     )
@@ -503,15 +502,33 @@ def _with_durations(data: types.Anomalies) -> types.Anomalies:
     return {**data, "runs": runs}
 
 
-def _runs(data: types.Anomalies, zone: str, ids: list[str]) -> pd.DataFrame:
-    """Return a table of the runs that were selected in the chart."""
-    by_id = {run["execution_id"]: run for run in data["runs"]}
-    return pd.DataFrame(
-        {
-            "scheduled": [clock(by_id[run_id]["scheduled_time"], zone) for run_id in ids],
-            data["unit"]: [by_id[run_id]["value"] for run_id in ids],
-            "unusual": [bool(by_id[run_id]["flagged"]) for run_id in ids],
-        }
+def _runs(console: Console, data: types.Anomalies, zone: str, ids: list[str]) -> None:
+    """Show a table of the runs that were selected in the chart."""
+    columns: list[Column[Mapping[str, Any]]] = [
+        Column(
+            "Scheduled",
+            lambda run: when(
+                run["scheduled_time"], zone, Link("execution", {"id": run["execution_id"]})
+            ),
+            order=itemgetter("scheduled_time"),
+        ),
+        Column(
+            f"Value ({data['unit']})",
+            lambda run: None if run["value"] is None else f"{round(run['value'], 2):,}",
+            order=itemgetter("value"),
+            style="number",
+        ),
+        Column("Verdict", lambda run: badge("unusual", "red") if run["flagged"] else "as usual"),
+    ]
+    table(
+        console,
+        [run for run in data["runs"] if run["execution_id"] in ids],
+        columns,
+        key="selected_runs",
+        noun="run",
+        identify=itemgetter("execution_id", "scheduled_time"),
+        filters=ids,
+        page_size=10,
     )
 
 

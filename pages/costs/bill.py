@@ -5,6 +5,7 @@ from __future__ import annotations
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from app.console.widgets.upload import show_file_problems
@@ -51,7 +52,11 @@ def compare_bill(console: Console) -> None:
         discount = calibration["suggested_discount"]
         if discount is None or not console.may("rate:update"):
             return
-        if st.button(f"Set a discount of {discount} %", type="primary", key="bill_use"):
+        if st.button(
+            f"Set a discount of {discount} %",
+            type="primary",
+            key=subject_key("bill_use", rate, discount),
+        ):
             saved = console.carry_out(
                 f"calibrate_{rate}_{discount}",
                 lambda key: console.client.rates.patch(

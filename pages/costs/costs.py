@@ -3,20 +3,26 @@
 from __future__ import annotations
 
 from functools import cache
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts.units import dollars
 from app.client.saving import create_or_replace
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import (
+    Cell,
+    Column,
+    Link,
+    table,
+    text,
+)
 from app.console.widgets.explore import explore_days
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.resource_form import ResourceForm, new_resource_button
-from app.console.widgets.rows import link_column
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import (
     CALENDAR_PRESETS,
@@ -268,28 +274,40 @@ def _group_table(console: Console, group: str, all_entries: list[types.Chargebac
     if not entries:
         st.caption("No run has a cost in this period.")
         return
-    names = [entry["name"] for entry in entries]
-    table = pd.DataFrame(
-        {
-            label: [f"No {label.lower()}" if name == UNGROUPED else name for name in names],
-            "Cost": [dollars(entry["cost"]) for entry in entries],
-            "Share": [entry["percentage"] for entry in entries],
-            "Runs": [entry["execution_count"] for entry in entries],
-            "Cost of retries": [dollars(entry["breakdown"].get("retries", 0)) for entry in entries],
-        }
-    )
-    columns = {
-        "Share": st.column_config.ProgressColumn(format="%.1f %%", min_value=0, max_value=100)
-    }
-    if group == "Job":
-        jobs = [entry["name"] if entry["execution_count"] else "" for entry in entries]
-        columns[label] = link_column(console, "job", jobs, key="cost_jobs")
-    st.dataframe(
-        table,
-        hide_index=True,
+
+    def name(entry: types.ChargebackEntry) -> Cell:
+        if entry["name"] == UNGROUPED:
+            return f"No {label.lower()}"
+        is_job = group == "Job" and entry["execution_count"]
+        return text(entry["name"], Link("job", {"id": entry["name"]}) if is_job else None)
+
+    columns: list[Column[types.ChargebackEntry]] = [
+        Column(label, name, order=itemgetter("name")),
+        Column("Cost", lambda row: dollars(row["cost"]), order=itemgetter("cost"), style="number"),
+        Column("Share", lambda row: f"{row['percentage']:.1f} %", style="number"),
+        Column(
+            "Runs",
+            itemgetter("execution_count"),
+            order=itemgetter("execution_count"),
+            style="number",
+        ),
+        Column(
+            "Cost of retries",
+            lambda row: dollars(row["breakdown"].get("retries", 0)),
+            order=lambda row: row["breakdown"].get("retries", 0),
+            style="number",
+            is_minor=True,
+        ),
+    ]
+    table(
+        console,
+        entries,
+        columns,
         key="cost_table",
-        alt=f"{counted(len(entries), 'group')} with the cost of each",
-        column_config=columns,
+        noun="group",
+        identify=itemgetter("name", "name"),
+        filters=group,
+        page_size=10,
     )
     if len(all_entries) > SHOWN_MAX:
         st.caption(f"The {SHOWN_MAX} most expensive of {len(all_entries):,} are shown.")

@@ -12,6 +12,7 @@ from app.client.errors import ApiError
 from app.client.run_summary import is_call, takes_change
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.differences import differences_table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
@@ -63,7 +64,7 @@ def render(console: Console) -> None:
     with right, card("Differences", "from the original request", key="again_differences"):
         if change is None:
             return
-        _preview_and_run(console, job["id"], identity, change)
+        _preview_and_run(console, job, identity, change)
 
 
 def _protocol(console: Console, job: types.Job) -> types.ProtocolOfJobs | None:
@@ -163,8 +164,10 @@ def _change(requested: Mapping[str, Any], usual: Mapping[str, Any]) -> dict[str,
     return {name: value for name, value in request.items() if value != usual[name]}
 
 
-def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[str, Any]) -> None:
-    request = replay_request(change or None)
+def _preview_and_run(
+    console: Console, job: types.Job, identity: str, change: dict[str, Any]
+) -> None:
+    job_id, request = job["id"], replay_request(change or None)
     try:
         preview = console.client.jobs.replay_execution(job_id, identity, request, dry_run=True)
     except ApiError as error:
@@ -175,7 +178,8 @@ def _preview_and_run(console: Console, job_id: str, identity: str, change: dict[
     else:
         st.caption("No differences: the same request is sent again.")
     label = "Run with this change" if preview["differences"] else "Run again"
-    if st.button(label, type="primary", icon=":material/play_arrow:", key="again_run"):
+    button_key = subject_key("again_run", identity, job["version"])
+    if st.button(label, type="primary", icon=":material/play_arrow:", key=button_key):
         intention = f"again_{identity}_{json.dumps(change, sort_keys=True)}"
         replay = console.carry_out(
             intention,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import datetime, timedelta
 from functools import partial
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final, Literal
 from zoneinfo import ZoneInfo
 
@@ -14,12 +15,20 @@ from analytics.charts import figures
 from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_error
+from app.console.table import (
+    Column,
+    Link,
+    badge,
+    chosen_id,
+    lines,
+    table,
+    text,
+    when,
+)
 from app.console.widgets import descriptions
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, percent, plain
 from app.console.widgets.layout import card, empty_state, header
-from app.console.widgets.row_selection import url_row_selection
-from app.console.widgets.rows import link_column
 from app.console.widgets.run_filter import RunFilter, run_links
 from app.console.widgets.time_range import TimeRange
 from engine.core.english import counted
@@ -48,8 +57,12 @@ KINDS: Final = {
     "fails": "risk of failure",
     "slow": "risk of a slow or late run",
 }
-VERDICTS: Final = ["shown", "baseline", "not shown", "not enough data", "withdrawn"]
-VERDICT_COLORS: Final = ["green", "blue", "orange", "gray", "red"]
+VERDICT_COLORS: Final = {
+    "shown": "green",
+    "baseline": "blue",
+    "not shown": "orange",
+    "withdrawn": "red",
+}
 OUTCOMES: Final = {"fails": "failure", "slow": "slow or late run"}
 RISK, MODEL = "forecast_risk", "model"
 EVENING: Final = 18
@@ -283,48 +296,64 @@ def _finish(console: Console, forecast: types.BatchForecast) -> None:
 
 def _risks(console: Console) -> None:
     response = console.client.list_risks(namespace=console.namespace or None, limit=200).first()
-    caption = counted(response["total"], "risk") + (
-        " · select one for details" if response["risks"] else ""
-    )
-    with card("Risks of the next runs", caption, key="risks"):
-        if not response["risks"]:
+    risks = {_risk_id(risk): risk for risk in response["risks"]}
+    with card("Risks of the next runs", counted(response["total"], "risk"), key="risks"):
+        if not risks:
             st.caption("No upcoming run is known to be riskier than usual.")
             return
-        job_ids = [risk["job_id"] for risk in response["risks"]]
-        names = [f"{risk['job_id']}:{risk['outcome']}" for risk in response["risks"]]
-        st.dataframe(
-            _risk_table(console, response["risks"]),
-            **url_row_selection(RISK, names, f"risks_{hash(str(names))}"),
-            hide_index=True,
-            row_height=34,
-            height=min(38 + 34 * len(response["risks"]), 380),
-            alt=f"{counted(len(response['risks']), 'risk')} of next runs, the highest first",
-            column_config={
-                "risk": st.column_config.ProgressColumn(
-                    format="percent", min_value=0.0, max_value=1.0, width=130
-                ),
-                "job": link_column(console, "job", job_ids, key="risk_jobs"),
-                "usual": st.column_config.NumberColumn(format="percent", width=70),
-                "reason": st.column_config.TextColumn(width="large"),
-            },
+        highest = _risk_id(response["risks"][0])
+        chosen = risks.get(
+            chosen_id("risk_table", RISK, highest, console.namespace), risks[highest]
         )
-    chosen = st.query_params.get(RISK, "")
-    _risk(console, response["risks"][names.index(chosen) if chosen in names else 0])
+        table(
+            console,
+            response["risks"],
+            _risk_columns(console),
+            key="risk_table",
+            noun="risk",
+            identify=lambda risk: (_risk_id(risk), risk["job_name"]),
+            current=_risk_id(chosen),
+            page_size=10,
+        )
+    _risk(console, chosen)
 
 
-def _risk_table(console: Console, risks: list[types.JobRisk]) -> pd.DataFrame:
-    return pd.DataFrame(
-        {
-            "risk": [risk["probability"] for risk in risks],
-            "usual": [risk["base_rate"] for risk in risks],
-            "risk of": [OUTCOMES[risk["outcome"]] for risk in risks],
-            "job": [
-                risk["job_name"] + ("" if risk["enabled"] else " (disabled)") for risk in risks
-            ],
-            "next run": [console.time_of(risk, risk["next_run"]) for risk in risks],
-            "reason": ["; ".join(reason["text"] for reason in risk["reasons"]) for risk in risks],
-        }
-    )
+def _risk_id(risk: types.JobRisk) -> str:
+    return f"{risk['job_id']}:{risk['outcome']}"
+
+
+def _risk_columns(console: Console) -> list[Column[types.JobRisk]]:
+    return [
+        Column(
+            "Risk of", lambda row: text(OUTCOMES[row["outcome"]], Link("", {RISK: _risk_id(row)}))
+        ),
+        Column(
+            "Job",
+            lambda row: lines(
+                text(row["job_name"], Link("job", {"id": row["job_id"]})),
+                "" if row["enabled"] else "disabled",
+            ),
+            order=itemgetter("job_name"),
+        ),
+        Column(
+            "Risk",
+            lambda row: percent(row["probability"]),
+            order=itemgetter("probability"),
+            style="number",
+        ),
+        Column("Usual", lambda row: percent(row["base_rate"]), style="number", is_minor=True),
+        Column(
+            "Next run",
+            lambda row: when(row["next_run"], console.zone_of(row)),
+            order=itemgetter("next_run"),
+        ),
+        Column(
+            "Reason",
+            lambda row: "; ".join(reason["text"] for reason in row["reasons"]),
+            style="prose",
+            is_minor=True,
+        ),
+    ]
 
 
 def _risk(console: Console, risk: types.JobRisk) -> None:
@@ -402,35 +431,40 @@ def _models(console: Console, models: list[types.ModelCard]) -> None:
         return
     shown_count = sum(model["verdict"] in ("shown", "baseline") for model in models)
     caption = f"{len(models)}, of which {shown_count} are shown · times in {console.zone}"
+    columns: list[Column[types.ModelCard]] = [
+        Column(
+            "Forecasts",
+            lambda row: text(KINDS[row["kind"]], Link("", {MODEL: row["id"]})),
+            order=itemgetter("kind"),
+        ),
+        Column("Job", lambda row: row["job_name"] or "all jobs", order=itemgetter("job_name")),
+        Column(
+            "Verdict",
+            lambda row: badge(label := _verdict_label(row), VERDICT_COLORS.get(label, "gray")),
+            order=_verdict_label,
+        ),
+        Column(
+            "Trained",
+            lambda row: when(row["trained_at"], console.zone),
+            order=itemgetter("trained_at"),
+            is_minor=True,
+        ),
+        Column("Reason", itemgetter("why"), style="prose", is_minor=True),
+    ]
+    chosen = st.query_params.get(MODEL, "")
     with card("Models", caption, key="models"):
-        table = pd.DataFrame(
-            {
-                "verdict": [[_verdict_label(model)] for model in models],
-                "forecasts": [KINDS[model["kind"]] for model in models],
-                "job": [model["job_name"] or "all jobs" for model in models],
-                "version": [model["version"] for model in models],
-                "trained": [clock(model["trained_at"], console.zone) for model in models],
-                "reason": [model["why"] for model in models],
-            }
+        table(
+            console,
+            models,
+            columns,
+            key="model_table",
+            noun="model",
+            identify=itemgetter("id", "kind"),
+            current=chosen,
+            page_size=10,
         )
-        identities = [model["id"] for model in models]
-        st.dataframe(
-            table,
-            **url_row_selection(MODEL, identities, f"models_{hash(''.join(identities))}"),
-            hide_index=True,
-            row_height=34,
-            height=min(38 + 34 * len(models), 380),
-            alt=f"{counted(len(models), 'model')} with the verdict on each",
-            column_config={
-                "verdict": st.column_config.MultiselectColumn(
-                    options=VERDICTS, color=VERDICT_COLORS, width=140
-                ),
-                "version": st.column_config.NumberColumn(width=70),
-                "reason": st.column_config.TextColumn(width="large"),
-            },
-        )
-    if identity := st.query_params.get(MODEL, ""):
-        _model(console, identity)
+    if chosen:
+        _model(console, chosen)
 
 
 def _verdict_label(model: types.ModelCard) -> str:

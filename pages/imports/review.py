@@ -11,6 +11,7 @@ import streamlit as st
 
 from app.client.errors import ApiError, Unreachable
 from app.console.session import Console, show_failure
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import manual_link, plain
 from app.console.widgets.layout import card
 from app.console.widgets.upload import show_file_problems
@@ -32,6 +33,7 @@ LISTED: Final = 12
 """The most job links, and the most errors, that the result shows."""
 _PREVIEW: Final = "_import_preview"
 _RESULT: Final = "_import_result"
+_IMPORT: Final = "import_now"
 CELL_CHARS_MAX: Final = 50
 NOTES_VISIBLE: Final = 6
 NOTES_MAX: Final = 200
@@ -51,7 +53,8 @@ def review(
     pressed = state.pop(PRESSED, "")
     state.pop(SAVED_CONNECTION, None)
     previewed, earlier = state.get(_PREVIEW, (None, None))
-    if pressed or previewed != job_import:
+    # Jobs that the import would update may have been edited since the preview was made.
+    if pressed or state.get(_IMPORT) or previewed != job_import:
         try:
             state[_PREVIEW] = job_import, make_preview(console, job_import)
         except InvalidDocument as error:
@@ -67,6 +70,7 @@ def review(
     summary = " · ".join(f"{label}: {count}" for label, count in counts.items())
     with card("Preview", summary, key="import_preview"):
         starts = _actions(console, job_import.options, preview, bool(is_confirmed))
+        starts = is_click_current(starts, "import", preview.outcomes, preview.changes)
         if starts and (result := preview.run()):
             forget_import()
             state[_RESULT] = job_import, result
@@ -99,7 +103,9 @@ def _actions(console: Console, options: JobOptions, preview: Preview, is_confirm
         if missing:
             add_button(console, missing)
         label = ", ".join(parts).capitalize()
-        clicked = st.button(label, type="primary", icon=":material/check:", disabled=not is_ready)
+        clicked = st.button(
+            label, type="primary", icon=":material/check:", disabled=not is_ready, key=_IMPORT
+        )
     return is_ready and (clicked or is_confirmed)
 
 

@@ -10,6 +10,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 
@@ -108,7 +109,7 @@ def _action_buttons(console: Console, job_id: str, canary: types.Canary, key: st
         clicked = [
             name
             for name, (_, icon, _) in actions.items()
-            if st.button(name, icon=icon, key=f"{key}_{name}")
+            if st.button(name, icon=icon, key=subject_key(f"{key}_{icon}", job_id, version, step))
         ]
     if not clicked:
         return
@@ -154,7 +155,11 @@ def canary_form(console: Console, job: types.Job) -> None:
             "Successful runs per step (0: advance manually)", 0, 1_000, 0, key="canary_runs"
         )
         rolls_back = st.checkbox("Roll back automatically if it is clearly worse", True)
-        is_asked = st.form_submit_button("Start canary", icon=":material/science:")
+        is_asked = st.form_submit_button(
+            "Start canary",
+            icon=":material/science:",
+            key=subject_key("start_canary", job["id"], job["version"]),
+        )
     if not is_asked:
         return
     try:

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import plain
 
 if TYPE_CHECKING:
@@ -24,7 +25,11 @@ def review_notice(console: Console, job: types.Job | types.Workflow) -> None:
         icon=":material/rate_review:",
     )
     may_approve = console.may("job:enable", job["namespace"])
-    if may_approve and st.button(f"Approve version {version}", icon=":material/check:"):
+    if may_approve and st.button(
+        f"Approve version {version}",
+        icon=":material/check:",
+        key=subject_key("approve_job", job["id"], version),
+    ):
         approve = console.client.jobs.approve
         approved = console.carry_out(
             f"approve_{job['id']}",

@@ -9,6 +9,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
@@ -60,7 +61,10 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
             if (
                 suggestion["change"]
                 and may
-                and st.button("Preview fix", key=f"repair_plan_{index}")
+                and st.button(
+                    "Preview fix",
+                    key=subject_key(f"repair_plan_{index}", job["id"], suggestion["change"]),
+                )
             ):
                 _plan(console, job, suggestion["change"])
 

@@ -3,14 +3,21 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import (
+    Column,
+    Link,
+    badge,
+    table,
+    text,
+)
 from app.console.widgets.changes import redraw_on_changes
 from app.console.widgets.format import clock, without_ids
 from app.console.widgets.layout import empty_state, header, unreachable
@@ -43,8 +50,6 @@ KINDS: Final = {
     "cluster": "leader,node",
 }
 """The event filter options, each with the event kinds that it selects."""
-STATUSES: Final = ["success", "failed", "running", "pending", "skipped", "cancelled", "unknown"]
-COLORS: Final = ["green", "red", "blue", "gray", "violet", "gray", "orange"]
 FEED, TABLE = "live_feed", "live_table"
 
 
@@ -103,7 +108,6 @@ def _filters(console: Console) -> dict[str, Any]:
 
 
 def _feed(console: Console, feed: Feed, paused: bool) -> None:
-    _open(console, feed)
     if not paused:
         redraw_on_changes("live_changes", pace_s=PACE_S, filters=feed.filters)
     if feed.newest is None or not paused:
@@ -125,59 +129,35 @@ def _feed(console: Console, feed: Feed, paused: bool) -> None:
         return
     _table(console, feed)
     state = " Updates are paused." if paused else ""
-    st.caption(
-        f"Showing the latest {counted(len(feed.events), 'event')}. Select a row to open it.{state}"
-    )
+    st.caption(f"Showing the latest {counted(len(feed.events), 'event')}.{state}")
 
 
-def _open(console: Console, feed: Feed) -> None:
-    """Open the run, job or node of the selected event, as the rows were when it was selected."""
-    chosen = st.session_state.get(TABLE)
-    rows = chosen["selection"]["rows"] if chosen else []
-    if not rows or rows[0] >= len(feed.events):
-        return
-    event = feed.events[rows[0]]
+def _link(event: types.EventDocument) -> Link | None:
+    """Return the link to an event's run, job or node."""
     if event["execution_id"]:
-        console.go("execution", id=event["execution_id"])
-    elif event["job_id"] and event["kind"] != "job_deleted":
-        console.go("job", id=event["job_id"])
-    elif event["node_id"]:
-        console.go("cluster")
+        return Link("execution", {"id": event["execution_id"]})
+    if event["job_id"] and event["kind"] != "job_deleted":
+        return Link("job", {"id": event["job_id"]})
+    return Link("cluster", {}) if event["node_id"] else None
 
 
 def _table(console: Console, feed: Feed) -> None:
-    events = feed.events
-    table = pd.DataFrame(
-        {
-            "time": [clock(event["at"], console.zone)[11:] for event in events],
-            "event": [event["kind"].replace("_", " ") for event in events],
-            "job": [event["job_name"] or event["job_id"] or "–" for event in events],
-            "namespace": [event["namespace"] or "–" for event in events],
-            "status": [[event["status"]] if event["status"] else [] for event in events],
-            "attempt": [str(event["attempt"] or "") for event in events],
-            "details": [without_ids(event["text"]) for event in events],
-            "by": [event["actor"] or event["node_id"] for event in events],
-        }
+    columns: list[Column[types.EventDocument]] = [
+        Column("Time", lambda row: clock(row["at"], console.zone)[11:]),
+        Column("Event", lambda row: text(row["kind"].replace("_", " "), _link(row))),
+        Column("Job", lambda row: row["job_name"] or row["job_id"]),
+        Column("Namespace", itemgetter("namespace"), is_minor=True),
+        Column("Status", lambda row: badge(row["status"]) if row["status"] else None),
+        Column("Attempt", lambda row: row["attempt"] or None, style="number", is_minor=True),
+        Column("Details", lambda row: without_ids(row["text"]), style="prose"),
+        Column("By", lambda row: row["actor"] or row["node_id"], is_minor=True),
+    ]
+    table(
+        console,
+        feed.events,
+        columns,
+        key=TABLE,
+        noun="event",
+        identify=itemgetter("id", "kind"),
+        filters=feed.filters,
     )
-    with st.container(height=480, border=False):
-        st.dataframe(
-            table,
-            key=TABLE,
-            hide_index=True,
-            on_select="rerun",
-            selection_mode="single-row",
-            row_height=34,
-            height="stretch",
-            alt=f"{counted(len(events), 'event')}, the newest first",
-            column_config={
-                "time": st.column_config.TextColumn(width=80),
-                "event": st.column_config.TextColumn(width=100),
-                "job": st.column_config.TextColumn(width=150),
-                "namespace": st.column_config.TextColumn(width=100),
-                "status": st.column_config.MultiselectColumn(
-                    options=STATUSES, color=COLORS, width=100
-                ),
-                "attempt": st.column_config.TextColumn(width=70),
-                "details": st.column_config.TextColumn(width=370),
-            },
-        )

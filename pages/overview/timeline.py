@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 from datetime import datetime, timedelta
+from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts.units import milliseconds
 from app.client.errors import Unreachable
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import (
+    Cell,
+    Column,
+    Link,
+    badge,
+    table,
+    text,
+)
 from app.console.widgets import descriptions
 from app.console.widgets.format import clock, format_time_range
 from app.console.widgets.layout import card, empty_state, header, unreachable
@@ -23,7 +31,6 @@ from app.console.widgets.time_range import (
     show_range,
     time_range_control,
 )
-from engine.core.english import counted
 from engine.model.jobs.tags import split_tag
 from engine.model.parameter import quote_literal, tag_condition
 from pages.overview.gantt import frame_of, gantt
@@ -44,7 +51,6 @@ MOVES: Final = (
     ("Zoom out", "zoom_out", "Down", -0.5, 0.5),
 )
 """Each button's label, icon and key, and how far it moves each end, as a share of the length."""
-COLORS: Final = ["red", "orange", "blue", "gray", "violet", "green", "gray"]
 
 _HINT: Final = "click a bar to open it, drag to zoom in · an orange line shows a late start"
 
@@ -201,7 +207,7 @@ def _handle_selection(console: Console, board: types.Timeline, selection: Any) -
 def _table(console: Console, board: types.Timeline) -> None:
     """Show the timeline's bars as a table, for users who cannot use a pointer."""
     rows = [
-        (lane["label"], mark)
+        {**mark, "lane": lane["label"]}
         for lane in board["lanes"]
         for mark in lane["marks"]
         if mark["kind"] != "planned"
@@ -213,30 +219,32 @@ def _table(console: Console, board: types.Timeline) -> None:
         _rows(console, rows)
 
 
-def _rows(console: Console, rows: list[tuple[str, types.Mark]]) -> None:
-    table = pd.DataFrame(
-        {
-            "lane": [label for label, _ in rows],
-            "job": [mark["job_name"] for _, mark in rows],
-            "status": [[mark["status"]] for _, mark in rows],
-            "runs": [mark["runs"] for _, mark in rows],
-            "from": [clock(mark["from"], console.zone) for _, mark in rows],
-            "to": [clock(mark["to"], console.zone) for _, mark in rows],
-            "late by": [milliseconds(mark["lateness_ms"]) for _, mark in rows],
-        }
+def _rows(console: Console, rows: list[dict[str, Any]]) -> None:
+    def start(row: dict[str, Any]) -> Cell:
+        link = Link("execution", {"id": row["execution_id"]}) if row["execution_id"] else None
+        return text(clock(row["from"], console.zone), link)
+
+    columns: list[Column[dict[str, Any]]] = [
+        Column("From", start, order=itemgetter("from")),
+        Column("To", lambda row: clock(row["to"], console.zone), is_minor=True),
+        Column("Lane", itemgetter("lane"), order=itemgetter("lane"), is_minor=True),
+        Column("Job", itemgetter("job_name"), order=itemgetter("job_name")),
+        Column("Status", lambda row: badge(row["status"]), order=itemgetter("status")),
+        Column("Runs", itemgetter("runs"), order=itemgetter("runs"), style="number"),
+        Column(
+            "Late by",
+            lambda row: milliseconds(row["lateness_ms"]),
+            order=itemgetter("lateness_ms"),
+            style="number",
+            is_minor=True,
+        ),
+    ]
+    table(
+        console,
+        rows,
+        columns,
+        key="timeline_table",
+        noun="bar",
+        identify=lambda row: (f"{row['lane']} {row['from']} {row['execution_id']}", row["lane"]),
+        page_size=20,
     )
-    event = st.dataframe(
-        table,
-        key=f"timeline_table_{hash(tuple(mark['execution_id'] for _, mark in rows))}",
-        hide_index=True,
-        on_select="rerun",
-        selection_mode="single-row",
-        row_height=36,
-        alt=f"{counted(len(rows), 'bar')} of the timeline as rows",
-        column_config={
-            "status": st.column_config.MultiselectColumn(options=STATUSES, color=COLORS)
-        },
-    )
-    picked = event["selection"]["rows"]
-    if picked and (execution_id := rows[picked[0]][1]["execution_id"]):
-        console.go("execution", id=execution_id)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import resource_key
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
 from pages.sql.editor import TEXT
@@ -110,8 +111,8 @@ def _rows(console: Console, queries: list[types.Query], search: str) -> None:
                 st.caption(plain(ref), width="content")
                 if st.button("Schedule", key=f"schedule_{ref}", type="tertiary"):
                     console.go("editor", writes=ref, report_namespace=query["namespace"])
-                if st.button("Delete", key=f"delete_{ref}", type="tertiary"):
-                    _delete_dialog(console, ref)
+                if st.button("Delete", key=resource_key("delete", query), type="tertiary"):
+                    _delete_dialog(console, ref, query["version"])
 
 
 def _open_button(query: types.Query) -> None:
@@ -178,14 +179,14 @@ def save_dialog(
 
 
 @st.dialog("Delete the query?")
-def _delete_dialog(console: Console, name: str) -> None:
+def _delete_dialog(console: Console, name: str, version: int) -> None:
     st.markdown(
         f"The query **{plain(name)}** will be deleted for all users. The history is not affected."
     )
     if st.button("Delete", type="primary", key="delete_it"):
         deleted = console.carry_out(
             "delete_query",
-            lambda key: console.client.queries.delete(name, idempotency_key=key),
+            lambda key: console.client.queries.delete(name, if_match=version, idempotency_key=key),
             f"{plain(name)} deleted",
         )
         if deleted is not None:

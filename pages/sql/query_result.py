@@ -27,7 +27,6 @@ from app.console.widgets.downloads import DOWNLOAD_MB_MAX, collect_download
 from app.console.widgets.explore import explore
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
-from app.console.widgets.rows import link_column
 from app.features.sql.calls import MEDIA, download_report
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from engine.core.english import counted
@@ -68,21 +67,21 @@ def query_result_card(console: Console, query: dict[str, Any]) -> None:
 
 
 def _rows(console: Console, table: pd.DataFrame) -> None:
-    """Show a result's rows. The IDs of runs and jobs open their pages."""
+    """Show a result's rows. The IDs of runs and jobs open their pages in a new tab."""
     if table.empty:
         st.caption("No rows match.")
         return
-    links = {
-        name: link_column(console, page, [*table[name]], key=f"sql_{page}_{index}")
-        for index, name in enumerate(table.columns)
+    pages = {
+        name: page
+        for name in table.columns
         for pattern, page in LINKED_IDS.items()
         if all(isinstance(cell, str) and re.fullmatch(pattern, cell) for cell in table[name])
     }
     st.dataframe(
-        table,
+        table.assign(**{name: f"{page}?id=" + table[name] for name, page in pages.items()}),
         key="sql_table",
         hide_index=True,
-        column_config=links,
+        column_config=dict.fromkeys(pages, st.column_config.LinkColumn(display_text="=(.*)")),
         alt=f"The query result, {counted(len(table), 'row')}: {', '.join(table.columns)}",
     )
 

@@ -13,6 +13,7 @@ from app.client.errors import ApiError, Unreachable
 from app.console.drafts import Draft, draft_of
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, fire_times, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.features.templates.calls import export_yaml, split_ref
@@ -57,6 +58,7 @@ def render(console: Console) -> None:
             shortcut="Ctrl+Enter",
             key=draft.button_key,
         )
+    install = is_click_current(install, "install", ref, template["versions"])
     st.caption(plain(template["description"]))
     for tag, notice in TAG_NOTICES.items():
         if tag in template["tags"]:

@@ -10,6 +10,7 @@ import streamlit as st
 from app.console.drafts import draft_of
 from app.console.page import Page
 from app.console.session import Console
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card, empty_state, header
 from pages.templates.variables import Form
@@ -72,7 +73,7 @@ def render(console: Console) -> None:
         key=draft.button_key,
     )
     console.link(f"Job {plain(job['name'])}", "job", id=identity)
-    if pressed:
+    if is_click_current(pressed, "upgrade", identity, job["version"], plan["to_version"]):
         done = console.carry_out(
             f"upgrade_{identity}_{job['version']}_{hash(str((form.values, decided)))}",
             lambda key: console.client.jobs.upgrade(

@@ -11,6 +11,7 @@ import streamlit as st
 
 from app.client.errors import ApiError
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
 from app.console.widgets.run_inputs import changed_inputs
@@ -207,7 +208,7 @@ def _approval_form(
     note = st.text_input("Note", key=f"note_{run['id']}_{name}")
     step = workflow["id"], run["id"], name
     buttons = st.container(horizontal=True)
-    if buttons.button("Approve", type="primary"):
+    if buttons.button("Approve", type="primary", key=subject_key("approve_step", step)):
         _submit(
             console,
             f"Approve_{run['id']}_{name}",
@@ -215,7 +216,7 @@ def _approval_form(
                 *step, {"note": note}, idempotency_key=key
             ),
         )
-    if buttons.button("Reject"):
+    if buttons.button("Reject", key=subject_key("reject_step", step)):
         _submit(
             console,
             f"Reject_{run['id']}_{name}",
@@ -266,7 +267,11 @@ def _resume_button(console: Console, workflow: types.Workflow, run: types.Workfl
         force = st.checkbox(
             "Force, even if this repeats work", key=f"force_{identity}", help=_FORCE
         )
-        if not st.button("Resume now", type="primary"):
+        if not st.button(
+            "Resume now",
+            type="primary",
+            key=subject_key("resume_run", identity, workflow["version"]),
+        ):
             return
     request: types.Restart = {"inputs": inputs}
     if force:  # older nodes reject the field

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from engine.model.workflows.step_output import parse_output, text_output
 from pages.workflows.editor import PAGE
 from pages.workflows.states import FAILED, OPEN
@@ -35,8 +36,13 @@ def mark_step_form(
         output = st.text_input("Output, if done", placeholder="Optional JSON or text")
         force = not is_open and st.checkbox("Force, even if this repeats other steps")
         buttons = st.container(horizontal=True)
-        is_done = buttons.form_submit_button("Mark step as done")
-        if not (buttons.form_submit_button("Skip step") or is_done):
+        is_done = buttons.form_submit_button(
+            "Mark step as done", key=subject_key("mark_step", step, is_open)
+        )
+        is_skipped = buttons.form_submit_button(
+            "Skip step", key=subject_key("skip_step", step, is_open)
+        )
+        if not (is_skipped or is_done):
             return
         if not note:
             st.error("Enter a note that gives the reason.")

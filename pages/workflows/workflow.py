@@ -2,18 +2,27 @@
 
 from __future__ import annotations
 
+from operator import itemgetter
 from typing import TYPE_CHECKING
 
-import pandas as pd
 import streamlit as st
 
 from app.console.page import Page
 from app.console.session import Console
+from app.console.table import (
+    Cell,
+    Column,
+    Link,
+    badge,
+    lines,
+    table,
+    text,
+    when,
+)
+from app.console.widgets.button_keys import is_click_current, subject_key
 from app.console.widgets.layout import confirm_button, empty_state, header
-from app.console.widgets.rows import linked_table
 from app.console.widgets.run_inputs import run_button_with_inputs
 from app.console.widgets.started_by import started_by
-from engine.core.english import counted
 from pages.jobs.review import review_notice
 from pages.triggers.job_trigger import new_trigger_button
 from pages.workflows.definition import workflow_graph, workflow_versions
@@ -33,14 +42,6 @@ PAGE = Page(
     keywords="graph dag steps canvas builder yaml critical path approval",
 )
 SHOWN = 1_000
-RESULTS = {
-    "success": "green",
-    "failed": "red",
-    "running": "blue",
-    "skipped": "violet",
-    "cancelled": "gray",
-    "unknown": "orange",
-}
 
 
 def render(console: Console) -> None:
@@ -65,37 +66,48 @@ def _list(console: Console) -> None:
     page = console.client.workflows.list(namespace=console.namespace or None, limit=SHOWN)
     workflows, total = page["workflows"], page["total"]
     if not workflows:
-        text = (
+        hint = (
             "A workflow is a job with several steps that depend on each other. Draw one here, or "
             "write it in a file and run `chronosctl apply -f FILE`."
         )
-        empty_state("No workflows yet", text, key="workflows")
+        empty_state("No workflows yet", hint, key="workflows")
         return
-    table = pd.DataFrame(
-        {
-            "name": [f"{workflow['namespace']}/{workflow['name']}" for workflow in workflows],
-            "last result": [[*filter(None, [workflow["last_status"]])] for workflow in workflows],
-            "last run": [console.time_of(workflow, workflow["last_run"]) for workflow in workflows],
-            "schedule": [_schedule(workflow) for workflow in workflows],
-            "next run": [_next_run(console, workflow) for workflow in workflows],
-            "steps": [len(workflow["nodes"]) for workflow in workflows],
-        }
-    )
-    ids = [workflow["id"] for workflow in workflows]
     if total > len(workflows):
         st.caption(
             f"Showing the first {len(workflows):,} of {total:,} workflows. Use search to find the "
             "others."
         )
-    badges = st.column_config.MultiselectColumn(options=[*RESULTS], color=[*RESULTS.values()])
-    linked_table(
+    columns: list[Column[types.Workflow]] = [
+        Column(
+            "Workflow",
+            lambda row: lines(
+                text(row["name"], Link("workflow", {"id": row["id"]})), row["namespace"]
+            ),
+            order=itemgetter("name", "namespace"),
+        ),
+        Column(
+            "Last result",
+            lambda row: badge(row["last_status"]) if row["last_status"] else None,
+            order=itemgetter("last_status"),
+        ),
+        Column(
+            "Last run",
+            lambda row: when(row["last_run"], console.zone_of(row)),
+            order=itemgetter("last_run"),
+        ),
+        Column("Schedule", _schedule, is_minor=True),
+        Column("Next run", lambda row: _next_run(console, row), order=itemgetter("next_run")),
+        Column("Steps", lambda row: len(row["nodes"]), style="number", is_minor=True),
+    ]
+    identify = itemgetter("id", "name")
+    table(
         console,
-        table,
-        "workflow",
-        ids,
-        key=f"workflows_{console.namespace}",
-        alt=f"{counted(len(workflows), 'workflow')}, by name",
-        column_config={"last result": badges},
+        workflows,
+        columns,
+        key="workflows",
+        noun="workflow",
+        identify=identify,
+        is_main=True,
     )
 
 
@@ -105,10 +117,10 @@ def _schedule(workflow: types.Workflow) -> str:
     return f"{workflow['schedule']} ({workflow['timezone']})"
 
 
-def _next_run(console: Console, workflow: types.Workflow) -> str:
+def _next_run(console: Console, workflow: types.Workflow) -> Cell:
     if not workflow["enabled"] and workflow["schedule"] != MANUALLY:
         return "Disabled"
-    return console.time_of(workflow, workflow["next_run"])
+    return when(workflow["next_run"], console.zone_of(workflow))
 
 
 def _workflow(console: Console, workflow: types.Workflow) -> None:
@@ -156,12 +168,12 @@ def _run_button(console: Console, stored: types.Workflow, *, is_changed: bool) -
     """Show the button that runs the saved workflow, after asking for its inputs."""
     icon = ":material/play_arrow:"
     inputs = run_button_with_inputs(stored, "Run", icon, disabled=is_changed)
-    if inputs is None:
+    if not is_click_current(inputs is not None, "run_workflow", stored["id"]):
         return
     run = console.carry_out(
         f"run_{stored['id']}_{hash(str(inputs))}",
         lambda key: console.client.workflows.trigger(
-            stored["id"], {"inputs": inputs}, idempotency_key=key
+            stored["id"], {"inputs": inputs or {}}, idempotency_key=key
         ),
         "Running",
     )
@@ -180,4 +192,10 @@ def _delete_button(console: Console, stored: types.Workflow) -> None:
             console.go("workflow")
 
     effect = "The workflow's active runs will be cancelled. Their history is kept."
-    confirm_button("Delete", "workflow", effect, delete, ":material/delete:")
+    confirm_button(
+        "Delete",
+        subject_key("delete_workflow", stored["id"], stored["version"]),
+        effect,
+        delete,
+        ":material/delete:",
+    )

@@ -179,7 +179,7 @@ def test_live_page_shows_new_events(
         page.goto(f"{console}/live?live_kind=ended")
     assert stream_request.value.resource_type == "eventsource"
     idle(page)
-    rows = page.locator("[data-testid=stDataFrame] td", has_text="browser-failing")
+    rows = page.locator(".st-key-live_table tr", has_text="browser-failing")
     expect(rows.first).to_be_attached()
     before = rows.count()
     node.request("POST", f"/api/v1/jobs/{ended['job']}/trigger", params={"wait": "30s"})

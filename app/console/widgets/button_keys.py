@@ -32,3 +32,11 @@ def resource_key(action: str, resource: Mapping[str, Any]) -> str:
     """
     name = f"{action}_{resource.get('namespace', '')}/{name_of(resource)}"
     return subject_key(name, resource.get("version"), resource.get("created_at"))
+
+
+def is_click_current(is_clicked: bool, name: str, *subject: object) -> bool:
+    """Return whether a button whose key must stay the same was clicked for this very subject."""
+    drawn, st.session_state[f"_{name}_drawn"] = st.session_state.get(f"_{name}_drawn"), subject
+    if is_clicked and drawn != subject:
+        st.toast(DROPPED, icon=":material/warning:")
+    return is_clicked and drawn == subject

@@ -6,16 +6,13 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any, Final
 
-import pandas as pd
 import streamlit as st
 
 from analytics.charts import figures
 from analytics.charts.parts import CONFIG, Figure, Json
 from app.console.session import Console
 from app.console.widgets import descriptions
-from app.console.widgets.rows import linked_table
 from app.console.widgets.run_filter import RunFilter
-from engine.core.english import counted
 
 USAGE_HINT: Final = (
     "Click a run to open it, or drag over a range to list its runs. Zoom and save with the "
@@ -50,7 +47,7 @@ def explore_days(console: Console, chart: Json, runs: RunFilter, *, key: str) ->
 def explore_runs(
     console: Console,
     figure: Figure,
-    runs: Callable[[list[str]], pd.DataFrame],
+    show_runs: Callable[[list[str]], None],
     *,
     key: str,
     alt: str,
@@ -60,7 +57,7 @@ def explore_runs(
     Args:
         console: the context of the current page run.
         figure: a figure whose points carry run IDs.
-        runs: returns the table rows for a list of run IDs, in the same order.
+        show_runs: shows the table of the runs with the selected IDs.
         key: the Streamlit key of the chart.
         alt: a description of the chart for screen readers.
     """
@@ -72,8 +69,6 @@ def explore_runs(
     if not ids:
         st.caption(USAGE_HINT)
     elif chosen.get("box"):
-        linked_table(
-            console, runs(ids), "execution", ids, key=f"{key}_span", alt=counted(len(ids), "run")
-        )
+        show_runs(ids)
     else:
         console.go("execution", id=ids[0])

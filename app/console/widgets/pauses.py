@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 
 if TYPE_CHECKING:
@@ -31,7 +32,9 @@ def pause_banner(console: Console, job: Mapping[str, Any]) -> None:
     with st.container(horizontal=True, vertical_alignment="center", key="card_paused"):
         summary = f"Paused by {plain(pause['by'])}{scope}, {until}{note}"
         st.markdown(f":orange-badge[:material/pause_circle: paused] {summary}", width="stretch")
-        if st.button("Resume", icon=":material/play_arrow:", key="job_resume"):
+        if st.button(
+            "Resume", icon=":material/play_arrow:", key=subject_key("job_resume", pause["id"])
+        ):
             end_pause(console, pause)
 
 
@@ -84,5 +87,5 @@ def pause_button(console: Console, job: Mapping[str, Any]) -> None:
     """Show the button that pauses a job for a chosen duration."""
     with st.popover("Pause", icon=":material/pause:", key="job_pause"):
         document = length_and_note("job_pause")
-        if st.button("Pause now", type="primary", key="job_pause_now"):
+        if st.button("Pause now", type="primary", key=subject_key("job_pause_now", job["id"])):
             pause_jobs(console, {"scope": f"job:{job['id']}", **document})

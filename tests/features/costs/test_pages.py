@@ -7,6 +7,7 @@ import pytest
 from tests.kit.door import Door
 from tests.kit.fixtures.pages import Pages
 from tests.kit.page_node import press, unescaped_texts
+from tests.kit.tables import table_of
 
 BILL = """\
 ChargeCategory,ChargePeriodStart,ChargePeriodEnd,BillingCurrency,BilledCost,EffectiveCost
@@ -37,6 +38,11 @@ def test_first_price_is_requested_once_a_job_has_run(pages: Pages, served_door: 
     finish_a_run(pages, served_door)
     assert "No prices are set yet" in unescaped_texts(at.run())
     at.selectbox[0].set_value("Lambda, x86, us-east-1")
+    pages.client.rates.create({"name": "all", "service": "aws/lambda", "cpus": 4})
+    press(at, "Use these prices")
+    assert pages.client.rates.read("all")["cpus"] == 4
+    pages.client.rates.delete("all")
+    at.run().selectbox[0].set_value("Lambda, x86, us-east-1")
     press(at, "Use these prices")
     (rate,) = pages.client.rates.list()
     assert (rate["name"], rate["service"], rate["jobs"]) == ("all", "aws/lambda", [])
@@ -53,7 +59,11 @@ def test_price_is_calibrated_against_an_uploaded_bill(pages: Pages, served_door:
     assert "does not have the columns of a cloud" in at.error[0].value
     at.file_uploader[0].set_value(("bill.csv", bill.encode(), "text/csv")).run()
     assert "2020-01-01 to 2100-01-01: $0.07875 was billed" in unescaped_texts(at)
+    pages.client.rates.patch("cloud", {"egress": 2000})
     press(at, "Set a discount of 12.5 %")
+    assert not pages.client.rates.read("cloud")["discount"]
+    pages.client.rates.patch("cloud", {"egress": 1000})
+    press(at.run(), "Set a discount of 12.5 %")
     assert pages.client.rates.read("cloud")["discount"] == 12.5
 
 
@@ -64,15 +74,15 @@ def test_costs_are_listed_by_job_until_there_are_teams_and_follow_the_namespace(
     for namespace in ("default", "shop"):
         finish_a_run(pages, served_door, namespace)
     pages.client.rates.create({"name": "cloud", "service": "aws/lambda", "egress": 1000})
-    table = pages.open("costs.costs").dataframe[0].value
+    table = table_of(pages.open("costs.costs"), "cost_table")
     assert sorted(table["Job"]) == ["default/orders", "shop/orders"]
 
     at = pages.open("costs.costs", ns="shop")
-    assert at.dataframe[0].value["Job"].tolist() == ["shop/orders"]
+    assert table_of(at, "cost_table").links("Job") == [("job", {"id": "shop/orders"})]
     summary = pages.client.cost.summary(namespace="shop")
     assert summary["execution_count"] == 1
     assert sum(day["cost"] for day in summary["trend"]["days"]) == summary["total_cost"] > 0
 
     team = {"name": "sales", "namespaces": ["shop"]}
     pages.client.request("POST", "/api/v1/teams", document=team)
-    assert sorted(pages.open("costs.costs").dataframe[0].value["Team"]) == ["No team", "sales"]
+    assert sorted(table_of(pages.open("costs.costs"), "cost_table")["Team"]) == ["No team", "sales"]

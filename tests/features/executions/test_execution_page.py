@@ -72,6 +72,7 @@ def test_only_an_open_run_can_be_cancelled_and_it_needs_confirmation(node: PageN
     node.door.begin(run)
     app = show(node, run)
     assert "is not undone" in texts(app)
+    node.start_run(node.create_job("newer"))
     press(app, "Cancel now")
     assert node.client.executions.read(run)["status"] == "cancelled"
 
@@ -165,6 +166,8 @@ def test_run_again_sends_only_what_was_changed_and_shows_the_differences(node: P
     assert not [label for label in buttons(app) if label.startswith("Run")]
     app.text_area(key=f"again_headers_{run}").set_value("")
     field(app, "URL").set_value(f"{URL}/other").run()
+    node.client.jobs.patch("default/changed", {"description": "edited meanwhile"})
+    assert press(app, "Run with this change").toast
     press(app, "Run with this change")
     replay = only_replay(node, run)
     assert replay["change"] == {"url": f"{URL}/other"}

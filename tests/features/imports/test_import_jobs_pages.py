@@ -71,7 +71,11 @@ def test_a_conflict_shows_both_values(module_pages: Pages) -> None:
         "0 4 * * *",
     ]
     assert "1 conflict: the values changed in Chronos are kept" in page_text(at)
-    press(at.toggle(key="import_overwrite").set_value(True).run(), "Update 1 job")
+    at.toggle(key="import_overwrite").set_value(True).run()
+    client.jobs.patch("edited/backup", {"schedule": "0 5 * * *"})
+    press(at, "Update 1 job")
+    assert client.jobs.read("edited/backup")["schedule"] == "0 5 * * *"
+    press(at, "Update 1 job")
     assert client.jobs.read("edited/backup")["schedule"] == "0 4 * * *"
 
 

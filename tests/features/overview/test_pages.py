@@ -14,6 +14,7 @@ from engine.core.clock import SystemClock, to_datetime
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import press, texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of, tables_of
 
 YEAR = to_datetime(SystemClock().now_us()).year - 1
 DAY = f"{YEAR}-11-25"
@@ -63,8 +64,8 @@ def create(pages: Pages, ref: str, **fields: Any) -> str:
 
 
 def column(at: AppTest, name: str) -> list[Any]:
-    (table,) = at.dataframe
-    return list(table.value[name])
+    (table,) = tables_of(at).values()
+    return table[name.capitalize()]
 
 
 # ---- timeline -----------------------------------------------------------------------------------
@@ -209,14 +210,12 @@ def test_pausing_stops_polling_and_keeps_the_table(module_pages: Pages) -> None:
     assert column(at.run(timeout=30), "job") == ["first"]
 
 
-def test_the_selected_row_is_opened_even_if_new_events_arrived(module_pages: Pages) -> None:
+def test_an_event_links_to_its_run_or_job(module_pages: Pages) -> None:
     job_id = create(module_pages, "selected/job")
     run = module_pages.client.jobs.trigger(job_id)
     at = module_pages.open("overview.live", ns="selected")
-    create(module_pages, "selected/newer")
-    at.session_state["live_table"] = {"selection": {"rows": [0], "columns": [], "cells": []}}
-    at.run(timeout=30)
-    assert module_pages.went == [("execution", {"id": run["id"]})]
+    links = table_of(at, "live_table").links("Event")
+    assert (links[0], links[-1]) == (("execution", {"id": run["id"]}), ("job", {"id": job_id}))
 
 
 def test_missed_events_are_reported_until_the_feed_is_cleared(

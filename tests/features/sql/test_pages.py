@@ -58,6 +58,12 @@ def test_a_result_with_repeated_column_names_shows_all_columns(module_pages: Pag
     assert "Chart type" not in [box.label for box in at.toggle[0].set_value(False).run().selectbox]
 
 
+def test_run_ids_in_a_result_are_links(module_pages: Pages) -> None:
+    run = "exe_" + "a" * 20
+    at = result_of(module_pages, f"SELECT '{run}' AS id")
+    assert at.dataframe[0].value["id"].tolist() == [f"execution?id={run}"]
+
+
 def test_a_chart_has_a_panel_per_value_and_shows_text_as_text(module_pages: Pages) -> None:
     sql = "SELECT '<b>Log in</b>' AS error, 1 AS runs, 'x' AS job, range AS node FROM range(2)"
     at = result_of(module_pages, sql)

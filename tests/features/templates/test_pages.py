@@ -143,8 +143,21 @@ def test_upgrade_prompts_for_a_missing_value(module_pages: Pages) -> None:
     assert "cannot be recovered" in texts(at)
     assert labelled(at.button, "Upgrade").disabled
     at.text_input[0].set_value("another-token").run()
+    publish_yaml(client, custom_template("1.2.0"), "needs")
     press(at, "Upgrade")
-    assert client.jobs.read(identity)["tags"]["chronos-template-version"] == "1.1.0"
+    assert client.jobs.read(identity)["tags"]["chronos-template-version"] == "1.0.0"
+    press(at, "Upgrade")
+    assert client.jobs.read(identity)["tags"]["chronos-template-version"] == "1.2.0"
+
+
+def test_a_version_that_was_published_meanwhile_is_not_installed(module_pages: Pages) -> None:
+    publish_yaml(module_pages.client, custom_template(), "newer")
+    at = module_pages.open("templates.template", ref=DIGEST, namespace="newer")
+    for required in (box for box in at.text_input if "∗" in box.label and not box.value):
+        required.set_value("emea-token")
+    publish_yaml(module_pages.client, custom_template("1.1.0"), "newer")
+    assert press(at, "Install").toast
+    assert not [*module_pages.client.jobs.list(namespace="newer")]
 
 
 def test_an_uploaded_template_is_edited_checked_and_published(module_pages: Pages) -> None:

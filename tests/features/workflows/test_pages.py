@@ -16,6 +16,7 @@ from tests.features.workflows.test_api import FakeLeader
 from tests.kit.fixtures.pages import Pages, write, written
 from tests.kit.page_node import buttons, field, press, unescaped_texts
 from tests.kit.served import ServedNode
+from tests.kit.tables import table_of, tables_of
 
 PAGE = "workflows.workflow"
 SOURCE = """\
@@ -53,7 +54,7 @@ def test_the_list_links_to_a_new_workflow(pages: Pages) -> None:
     assert "No workflows yet" in unescaped_texts(at)
     create(pages, "nightly")
     assert not at.run().exception
-    assert list(at.dataframe[0].value["name"]) == ["default/nightly"]
+    assert table_of(at, "workflows").texts("Workflow") == [["nightly", "default"]]
     assert "No workflows yet" in unescaped_texts(pages.open(PAGE, ns="ops"))
     press(at, "New workflow")
     assert pages.went == [("workflow", {"new": "1"})]
@@ -108,6 +109,9 @@ def test_the_graph_shows_a_step_and_an_earlier_version_is_restored(module_pages:
     removed, added = (line for line in at.code[0].value.splitlines()[2:] if line[0] in "+-")
     assert "http://h/load" in removed
     assert "http://h/new" in added
+    client.workflows.patch(workflow, {"description": "edited meanwhile"})
+    press(at, "Roll back to version 1")
+    assert client.workflows.read(workflow)["version"] == 3
     press(at, "Roll back to version 1")
     assert client.workflows.read(workflow)["nodes"]["load"]["config"]["url"] == "http://h/load"
 
@@ -193,6 +197,53 @@ def test_a_waiting_step_is_shown_first_and_approved(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("label", ["Approve", "Reject"])
+def test_a_decision_does_not_reach_the_next_approval_step(
+    module_pages: Pages, leader: FakeLeader, label: str
+) -> None:
+    calls, step = module_pages.client.workflows, {"type": "approval", "config": {"message": "OK?"}}
+    document = {"name": label.lower(), "nodes": {"a": step, "b": step}, "edges": ["a -> b"]}
+    workflow = calls.create(document)["id"]
+    run = start(module_pages, leader, workflow)
+    at = module_pages.open(PAGE, id=workflow, run=run)
+    calls.approve_step(workflow, run, "a", {"note": "by a colleague"})
+    leader.finish()
+    assert press(at, label).toast
+    assert calls.read_run(workflow, run)["node_states"]["b"]["status"] == "waiting"
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("label", ["Skip step", "Mark step as done"])
+def test_marking_a_step_does_not_restart_a_run_that_was_cancelled_meanwhile(
+    module_pages: Pages, leader: FakeLeader, label: str
+) -> None:
+    calls = module_pages.client.workflows
+    workflow = create(module_pages, f"ended-{len(label)}")["id"]
+    run = calls.trigger(workflow)["id"]
+    leader.advance()
+    at = module_pages.open(PAGE, id=workflow, run=run, step="load")
+    field(at, "Note for the audit log").set_value("no data")
+    calls.cancel_run(workflow, run)
+    press(at, label)
+    assert not calls.read_run(workflow, run).get("resumed_as")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("label", ["Run", "Delete now"])
+def test_a_click_does_not_reach_a_workflow_that_was_created_again(
+    module_pages: Pages, label: str
+) -> None:
+    calls, name = module_pages.client.workflows, f"again-{len(label)}"
+    first = create(module_pages, name)["id"]
+    at = module_pages.open(PAGE, id=f"default/{name}")
+    calls.delete(first)
+    second = create(module_pages, name)["id"]
+    assert press(at, label).toast
+    assert not calls.read(second)["last_run"]
+    assert not module_pages.went
+
+
+@pytest.mark.slow
 def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     module_pages: Pages, leader: FakeLeader
 ) -> None:
@@ -211,6 +262,9 @@ def test_a_failed_run_is_resumed_once_and_both_runs_are_in_the_grid(
     assert at.run().code[0].value == "http://h/load", "the run shows the version that it used"
     leader.broken.remove("resumed.load")
     field(at, "day").set_value("monday")
+    client.workflows.patch(workflow, {"description": "edited meanwhile"})
+    press(at, "Resume now")
+    assert not client.workflows.read_run(workflow, run).get("resumed_as")
     press(at, "Resume now")
     leader.finish()
     at = module_pages.open(PAGE, id=workflow, run=run)
@@ -260,7 +314,7 @@ def test_a_broadcast_shows_a_row_for_each_worker(module_pages: Pages, leader: Fa
     step = {"type": "script", "every_worker": True, "config": {"run": "true", "labels": labels}}
     workflow = client.workflows.create({"name": "broadcast", "nodes": {"rotate": step}})["id"]
     at = module_pages.open(PAGE, id=workflow, run=start(module_pages, leader, workflow))
-    assert list(at.dataframe[0].value["worker"]) == ["a", "b"]
+    assert [table["Worker"] for table in tables_of(at).values()] == [["a", "b"]]
 
 
 @pytest.mark.slow
