@@ -240,6 +240,9 @@ def test_advice_lists_the_changed_fire_times_and_is_undone_in_a_later_session(
 def test_ranked_recommendation_is_applied_and_undone_in_its_row(node: PageNode) -> None:
     app = node.pages.open("advice.schedules")
     assert f"Run at {facts.BAD_HOUR + 9}:30 instead of" in unescaped_texts(app)
+    node.client.jobs.patch(JOB, {"description": "edited meanwhile"})
+    press(app, "Apply")
+    assert node.client.jobs.read(JOB)["schedule"] == facts.BEST_HOUR.schedule
     press(app, "Apply")
     assert node.client.jobs.read(JOB)["schedule"] != facts.BEST_HOUR.schedule
     assert "Predicted: saves" in texts(app)

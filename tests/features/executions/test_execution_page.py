@@ -154,7 +154,9 @@ def test_run_again_needs_confirmation_and_opens_the_replay(node: PageNode) -> No
     node.wait_for_history()
     execution = node.client.executions.read(run)
     assert execution["replays"] == []
-    press(node.pages.open_part("executions.execution", "_confirm_again", execution), "Run")
+    dialog = node.pages.open_part("executions.execution", "_confirm_again", execution)
+    node.finished_run({"id": execution["job_id"]})
+    press(dialog, "Run")
     assert only_replay(node, run)["change"] is None
 
 
