@@ -1,6 +1,13 @@
 """Valid requests for this feature's routes and pages. See `tests/kit/routes/cases.py`."""
 
-WITHOUT_INPUT = ("follow_events", "list_notices", "overview", "read_year", "recent_events", "timeline")
+WITHOUT_INPUT = (
+    "follow_events",
+    "list_notices",
+    "overview",
+    "read_year",
+    "recent_events",
+    "timeline",
+)
 
 PAGES = [
     ("overview.overview", {}),
