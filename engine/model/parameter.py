@@ -5,14 +5,13 @@ The values of parameters are always bound, never interpolated.
 
 from __future__ import annotations
 
+import json
 import math
 import re
 from dataclasses import dataclass
 from datetime import UTC, date, datetime
 from enum import StrEnum
 from typing import Any, Final, TypeAlias
-
-import orjson
 
 from engine.core.errors import InvalidDocument, Problem
 
@@ -180,4 +179,5 @@ def tag_condition(key: str, value: str | None) -> str:
     """Return the condition that the column `tags` has a tag, with any value if it is None."""
     if value is None:
         return f"list_contains(json_keys(tags), {quote_literal(key)})"
-    return f"json_contains(tags, {quote_literal(orjson.dumps({key: value}).decode())})"
+    tag = json.dumps({key: value}, ensure_ascii=False, separators=(",", ":"))
+    return f"json_contains(tags, {quote_literal(tag)})"

@@ -92,7 +92,7 @@ def _failures(
     causes = data.get("causes", [])
     for cause in causes:
         latest, jobs = cause["latest"], cause["jobs"]
-        kind = latest.get("health", "failing")
+        kind: str = latest.get("health", "failing")
         title = ": ".join(filter(None, (latest["reason"], latest["error_line"]))) or "Failed"
         yield Problem(
             min(jobs),

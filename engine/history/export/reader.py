@@ -58,11 +58,11 @@ class SegmentReader:
         newest = max((int(row[1]) for row in rows), default=raft_index)
         return [str(row[0]) for row in rows], newest
 
-    def runs(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
+    def runs(self, job_ids: Sequence[JobId], most: int, **options: Any) -> pa.Table:
         """Return the latest `most` runs of each job, with the options of `read_job_runs`."""
         return self._query(lambda db: read_job_runs(db, job_ids, most, **options))
 
-    def job_hours(self, job_ids: Sequence[JobId], most: int, **options: bool) -> pa.Table:
+    def job_hours(self, job_ids: Sequence[JobId], most: int, **options: Any) -> pa.Table:
         """Return the latest `most` hours in which each of the jobs ran, oldest first."""
         return self._query(lambda db: read_job_runs(db, job_ids, most, by_hour=True, **options))
 
