@@ -20,7 +20,6 @@ from app.console.table import (
     confirm_each,
     lines,
     name_items,
-    report_result,
     table,
     text,
     when,
@@ -30,6 +29,7 @@ from app.console.widgets.layout import header
 from app.console.widgets.live import live, showing_errors
 from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
+from pages.executions.rerun import DEAD_LETTER, redrive_options, rerun_dialog
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -110,9 +110,10 @@ def _targets(console: Console, targets: list[types.DeadTarget]) -> None:
 def _runs(console: Console, letters: list[types.DeadLetter], filters: object) -> None:
     zone = console.zone
 
-    def identify(row: types.DeadLetter) -> tuple[str, str]:
+    def identify(row: types.DeadLetter) -> Item:
         scheduled = clock(row["scheduled_time"], zone)
-        return row["execution_id"], f"{row['namespace']}/{row['job_name']} at {scheduled}"
+        label = f"{row['namespace']}/{row['job_name']} at {scheduled}"
+        return Item(row["execution_id"], label, seen=DEAD_LETTER)
 
     columns: list[Column[types.DeadLetter]] = [
         Column(
@@ -134,7 +135,7 @@ def _runs(console: Console, letters: list[types.DeadLetter], filters: object) ->
             is_minor=True,
         ),
     ]
-    rerun: Action[types.DeadLetter] = Action("Rerun", partial(_rerun_selected, console))
+    rerun: Action[types.DeadLetter] = Action("Rerun", partial(rerun_dialog, console))
     table(
         console,
         letters,
@@ -149,37 +150,22 @@ def _runs(console: Console, letters: list[types.DeadLetter], filters: object) ->
     )
 
 
-def _rerun_selected(console: Console, items: list[Item]) -> Result | None:
-    name_items(items, "run")
-    return _redrive(console, {"executions": [item.id for item in items]})
-
-
 @st.dialog("Rerun all")
 def _rerun_all(console: Console, chosen: types.RedriveRequest) -> None:
+    request = chosen | redrive_options()
     with showing_errors():
-        if result := _redrive(console, chosen):
-            report_result(TABLE, result)
+        preview = console.client.redrives.start(request, dry_run=True)
+        st.caption(
+            "The runs are rerun oldest first, using each job's current definition. This "
+            f"takes {preview['lasts']} in total."
+        )
+        label = f"Rerun {counted(preview['total'], 'run')}"
+        if st.button(label, type="primary", key="dead_start") and console.carry_out(
+            f"redrive_{sorted(request.items())}",
+            lambda key: console.client.redrives.start(request, idempotency_key=key),
+            "Redrive started",
+        ):
             st.rerun()
-
-
-def _redrive(console: Console, chosen: types.RedriveRequest) -> Result | None:
-    """Ask for the rate of a redrive, and start it. Runs that were rerun meanwhile are left out."""
-    with st.container(horizontal=True, vertical_alignment="bottom"):
-        pace = st.number_input("Rate per minute", 1, 60_000, 60, key="dead_pace", width=140)
-        note = st.text_input("Note", key="dead_note", max_chars=200)
-    request: types.RedriveRequest = {**chosen, "per_minute": pace, "note": note}
-    preview = console.client.redrives.start(request, dry_run=True)
-    st.caption(
-        "The runs are rerun oldest first, using each job's current definition. This "
-        f"takes {preview['lasts']} in total."
-    )
-    if not st.button(f"Rerun {counted(preview['total'], 'run')}", type="primary", key="dead_start"):
-        return None
-    started = console.carry_out(
-        f"redrive_{sorted(request.items())}",
-        lambda key: console.client.redrives.start(request, idempotency_key=key),
-    )
-    return None if started is None else Result(f"Rerunning {counted(started['total'], 'run')}")
 
 
 def _redrives(console: Console, redrives: list[types.Redrive]) -> None:

@@ -8,8 +8,9 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import header
-from app.console.widgets.run_filter import RunFilter, open_in_sql
+from app.console.widgets.run_filter import IDS, RunFilter, open_in_sql
 from app.console.widgets.time_range import ALL_TIME, time_range_control
+from engine.core.english import counted
 from pages.executions.run_table import OPEN, STATUSES, run_table
 
 PAGE = Page("Runs", ":material/history:", 0, "Runs", keywords="executions history")
@@ -25,7 +26,7 @@ def render(console: Console) -> None:
             "Search",
             key="executions_q",
             bind="query-params",
-            placeholder="Job, reason or error",
+            placeholder="Job, error or a failed run's output",
             width=280,
         )
         status = st.selectbox(
@@ -40,7 +41,11 @@ def render(console: Console) -> None:
         job = job_choice(
             console, key="executions_job", bind="query-params", placeholder="Any", width=240
         )
-        runs = RunFilter(period, job=job, status=status or "", search=search)
+        ids = st.query_params.get(IDS, "")
+        runs = RunFilter(period, job=job, status=status or "", search=search, ids=ids)
+        if ids:
+            label, clear = f"Only {counted(ids.count(',') + 1, 'run')}", st.query_params.pop
+            st.button(label, icon=":material/close:", on_click=clear, args=(IDS,))
         st.space("stretch")
         if status not in OPEN:  # the history has only finished runs
             open_in_sql(console, runs.sql(console))

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from analytics.charts.units import duration, milliseconds
+from app.client.run_summary import is_workflow_run
 from app.console.session import Console
 from app.console.table import (
     Action,
@@ -30,6 +31,7 @@ from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import RunFilter
 from app.features.executions.output import error_line
+from pages.executions.rerun import DEAD_LETTER, rerun_dialog
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -46,6 +48,7 @@ STATUSES: Final = [
 ]
 OPEN: Final = ("running", "pending")
 FAILED: Final = ("failed", "unknown")
+TRIGGERS: Final = {"schedule": "", "replay": "rerun"}
 SLOW_PACE_S: Final = 30.0
 """The interval between refreshes of a search, which reads the whole history."""
 
@@ -91,9 +94,13 @@ def _fetch(console: Console, runs: RunFilter, page: PageRequest) -> Rows[types.E
     return Rows(listed["executions"], listed["total"], listed["next_cursor"])
 
 
-def _identify(console: Console, run: types.Execution) -> tuple[str, str]:
-    scheduled = clock(run["scheduled_time"], console.zone_of(run))
-    return run["id"], f"{run['namespace']}/{run['job_name']} at {scheduled}"
+def _identify(console: Console, run: types.Execution) -> Item:
+    scheduled, reruns = clock(run["scheduled_time"], console.zone_of(run)), run["replay_count"]
+    label = (
+        f"{run['namespace']}/{run['job_name']} at {scheduled}{' (already rerun)' * bool(reruns)}"
+    )
+    can_redrive = run.get("outcome") == "failed" and not is_workflow_run(run)
+    return Item(run["id"], label, seen=DEAD_LETTER if can_redrive else {"reruns": reruns})
 
 
 def _columns(console: Console) -> list[Column[types.Execution]]:
@@ -108,7 +115,8 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
 
     def status(run: types.Execution) -> Cell:
         label = "missed" if run.get("outcome") == "missed" else run["status"]
-        return lines(badge(label), "" if run["trigger"] == "schedule" else run["trigger"])
+        rerun = [badge("repeated", "gray")] if run["replay_count"] else []
+        return lines([badge(label), *rerun], TRIGGERS.get(run["trigger"], run["trigger"]))
 
     def reason(run: types.Execution) -> Cell:
         return lines(cause(run, console.zone_of(run)), failure_line(run))
@@ -131,20 +139,13 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
 def _actions(console: Console) -> list[Action[types.Execution]]:
     actions: dict[str, Action[types.Execution]] = {
         "execution:replay": Action(
-            "Rerun", partial(_rerun, console), applies=lambda run: run["status"] not in OPEN
+            "Rerun", partial(rerun_dialog, console), applies=lambda run: run["status"] not in OPEN
         ),
         "execution:cancel": Action(
             "Cancel", partial(_cancel, console), applies=lambda run: run["status"] in OPEN
         ),
     }
     return [action for permission, action in actions.items() if console.may(permission)]
-
-
-def _rerun(console: Console, items: list[Item]) -> Result | None:
-    name_items(items, "run")
-    st.caption("Each job's current definition runs now, with the run's fire time and inputs.")
-    replay = console.client.executions.replay
-    return confirm_each(console, items, replay, noun="run", verb="Rerun", past="started")
 
 
 def _cancel(console: Console, items: list[Item]) -> Result | None:

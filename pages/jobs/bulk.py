@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Callable
+from collections import Counter
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 from http import HTTPStatus
@@ -15,6 +16,7 @@ from app.client.api import ApiClient
 from app.client.errors import ApiError
 from app.console.session import Console
 from app.console.table import Action, Item, Result, name_items, report_result
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, plain
 from app.console.widgets.pauses import length_and_note
 from app.console.widgets.run_inputs import changed_inputs
@@ -135,12 +137,24 @@ def _request(do: str, items: list[Item]) -> types.BulkRequest:
     request = cast("types.BulkRequest", {"do": do, "jobs": [item.id for item in items]})
     if do == "enable":  # it also approves a version, which must be the one that the user saw
         request["versions"] = {item.id: item.version for item in items}
+    if do == "resume":
+        request["pauses"] = [item.seen["id"] for item in items if item.seen]
     return request
+
+
+def _describe_pauses(items: list[Item]) -> None:
+    pauses = Counter((item.seen["by"], item.seen["note"]) for item in items if item.seen)
+    for (by, note), count in pauses.items():
+        text = f"{counted(count, 'job')} paused by {by}"
+        st.markdown(f":material/pause_circle: {plain(f'{text}: {note}' if note else text)}")
 
 
 def _export(console: Console, items: list[Item]) -> None:
     name_items(items, "job")
-    st.caption("`chronosctl apply -f jobs.yaml` accepts the file. It does not contain secrets.")
+    st.caption(
+        "`chronosctl apply -f jobs.yaml` accepts the file. Credentials in URLs, headers and "
+        "authentication are left out, but bodies and commands are exported as they are."
+    )
     text = jobs_yaml(console, [item.id for item in items])
     st.download_button("Download YAML", text, "jobs.yaml", type="primary", on_click="ignore")
 
@@ -150,6 +164,8 @@ def _confirm(console: Console, action: BulkAction, items: list[Item]) -> Result 
     name_items(items, "job")
     if action.do == "run" and len(items) == 1:
         return _run_one(console, items[0])
+    if action.do == "resume":
+        _describe_pauses(items)
     options = action.options()
     st.caption(action.effect)
     if options is None:
@@ -160,7 +176,7 @@ def _confirm(console: Console, action: BulkAction, items: list[Item]) -> Result 
     is_clicked = st.button(
         f"{action.label} · {counted(len(items), 'job')}", type="primary", key="table_confirm"
     )
-    return _send(console, request, action.past) if is_clicked else None
+    return _send(console, request, action.past, items) if is_clicked else None
 
 
 def _confirm_edit(
@@ -172,6 +188,8 @@ def _confirm_edit(
         exact: types.BulkRequest = {**request, "jobs": list(versions), "versions": versions}
         if result := _send(console, exact, action.past):
             return result
+    elif drawn:
+        st.markdown(":orange[Nothing was changed yet. Check the new preview, and confirm it.]")
     if versions := preview(console, request):
         remember = partial(st.session_state.update, bulk_clicked=(request, versions))
         label = f"{action.label} · {counted(len(versions), 'job')}"
@@ -181,9 +199,11 @@ def _confirm_edit(
 
 def _run_one(console: Console, item: Item) -> Result | None:
     """Ask for the inputs that a job declares, and run it."""
-    inputs = changed_inputs(console.client.jobs.read(item.id), key=item.id)
+    job = console.client.jobs.read(item.id)
+    inputs = changed_inputs(job, key=item.id)
     body: types.RunInputs | None = {"inputs": inputs} if inputs else None
-    if not st.button("Run now · 1 job", type="primary", key="table_confirm"):
+    is_clicked = st.button("Run now · 1 job", type="primary", key="table_confirm")
+    if not is_click_current(is_clicked, "run_one", item.id, job["version"]):
         return None
     started = console.carry_out(
         f"run_{item.id}_{inputs}",
@@ -192,7 +212,9 @@ def _run_one(console: Console, item: Item) -> Result | None:
     return None if started is None else Result(f"Started {item.label}")
 
 
-def _send(console: Console, request: types.BulkRequest, past: str) -> Result | None:
+def _send(
+    console: Console, request: types.BulkRequest, past: str, items: Sequence[Item] = ()
+) -> Result | None:
     done = console.carry_out(
         f"bulk_{hash(json.dumps(request, sort_keys=True))}",
         lambda key: _apply_bulk_action(console.client, request, key),
@@ -200,9 +222,10 @@ def _send(console: Console, request: types.BulkRequest, past: str) -> Result | N
     if done is None:
         return None
     undo = cast("types.BulkRequest | None", None if past == "reverted" else done["undo"])
+    names = {item.id: item.label for item in items}  # the node cannot name a deleted job
     return Result(
         f"{counted(len(done['changed']), 'job')} {past}",
-        [(row["job"], row["reason"]) for row in done["skipped"]],
+        [(names.get(row["job"], row["job"]), row["reason"]) for row in done["skipped"]],
         partial(_send, console, undo, "reverted") if undo else None,
     )
 

@@ -183,6 +183,8 @@ def _editor(console: Console, origin: Origin, draft: Draft) -> None:
                 f"**Enter the secrets again.** They are not copied: {plain(', '.join(redacted))}.",
                 icon=":material/key:",
             )
+        if view == YAML and stored is None and not document.get("enabled"):
+            toolbar.markdown(":gray-badge[Disabled until it has enabled: true]", width="content")
         with right:
             can_run = _previews(console, stored, document, values)
         if protocol_of(values) != HEARTBEAT:

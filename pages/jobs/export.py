@@ -22,7 +22,7 @@ def _job_yaml(job: Mapping[str, Any]) -> str:
     if not (redacted := redacted_fields(document)):
         return text
     return (
-        f"# Secrets are not exported: *** replaces them in {', '.join(redacted)}.\n"
+        f"# *** replaces the secrets in {', '.join(redacted)}.\n"
         "# The existing job keeps its secrets. To create the job elsewhere, fill them in.\n"
         f"{text}"
     )

@@ -82,8 +82,8 @@ class JobList:
 
 
 def identify_job(job: types.ListedJob) -> Item:
-    """Return a job's ID, its full name and its version."""
-    return Item(job["id"], f"{job['namespace']}/{job['name']}", job["version"])
+    """Return a job's ID, its full name, its version and its pause."""
+    return Item(job["id"], f"{job['namespace']}/{job['name']}", job["version"], job.get("paused"))
 
 
 def enabled_switch(job: types.ListedJob) -> Cell:

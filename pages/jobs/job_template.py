@@ -30,7 +30,8 @@ def template_dialog(console: Console, job: Mapping[str, Any]) -> None:
     """Publish the job, as it was when the dialog opened, in its namespace."""
     st.caption(
         f"Publishes version {job['version']} of {plain(job['name'])} in the marketplace of the "
-        f"namespace {plain(job['namespace'])}. The template asks for the schedule and any secrets."
+        f"namespace {plain(job['namespace'])}. The template asks for the schedule and for the "
+        "credentials of HTTP requests. Check the YAML for any others, such as in a command."
     )
     title = st.text_input("Title", job["name"])
     left, right = st.columns(2)
@@ -77,11 +78,14 @@ def template_body(job: Mapping[str, Any]) -> dict[str, Any]:
     if job["dialect"] == "debian" and "schedule_inputs" not in job:
         schedule = {"type": "cron", "title": "Schedule", "default": job["schedule"]}
         document["schedule"] = declare("schedule", schedule)
-    if webhook := document.get("webhook"):
-        webhook["url"] = map_url_secrets(webhook["url"], secret)
-        if (body := redacted_body(webhook.get("body", ""))) != webhook.get("body", ""):
-            webhook["body"] = _body_with_variables(body, secret)
-        document["webhook"] = map_texts(webhook, secret, "webhook")
+    steps = document.get("dispatch", {}).get("workflow", {}).get("nodes", {}).values()
+    requests = [step.get("config") for step in steps if step.get("type") == "http"]
+    for request in filter(None, (document.get("webhook"), *requests)):
+        request["url"] = map_url_secrets(request["url"], secret)
+        text = request.get("body", "")
+        if isinstance(text, str) and (body := redacted_body(text)) != text:
+            request["body"] = _body_with_variables(body, secret)
+        request.update(map_texts(request, secret, "webhook"))
     return {"variables": variables, "job": document}
 
 

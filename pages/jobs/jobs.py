@@ -13,6 +13,7 @@ from app.console.table import Column, table
 from app.console.widgets.format import plain
 from app.console.widgets.layout import first_job, header
 from app.console.widgets.live import live
+from engine.model.jobs.tags import split_tag
 from pages.jobs.bulk import job_actions, undoable_changes
 from pages.jobs.job_columns import JobList, enabled_switch, identify_job
 
@@ -74,7 +75,7 @@ def _filters() -> dict[str, Any]:
         )
     tags = [part.strip() for part in tag.split(",") if part.strip()]
     for part in tags:
-        if ":" not in part:
+        if split_tag(part)[1] is None:
             st.caption(
                 f":material/info: **Tag:** {plain(part)} has no colon, so any value of it matches. "
                 f"Write {plain(part)}:value for one value."

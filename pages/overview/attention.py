@@ -5,14 +5,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from datetime import datetime, timedelta
 from typing import TYPE_CHECKING, Final
 
 from app.console.session import Console
 from app.console.table import Column, Link, badge, lines, table, text, when
 from app.console.widgets.format import localize_timestamps, status_color
 from app.console.widgets.run_filter import RunFilter
-from app.console.widgets.time_range import TimeRange
+from app.console.widgets.time_range import ALL_TIME, TimeRange
 from engine.core.english import counted
 from pages.jobs.notices import KINDS, notice_link, read_notices
 
@@ -21,7 +20,6 @@ if TYPE_CHECKING:
 
 ROWS_MAX: Final = 8
 NAMES_MAX: Final = 3
-SEARCHED_WORDS_MAX: Final = 8
 GROUPS: Final = {
     "anomaly": ("jobs have anomalies", Link("anomalies", {})),
     "recommendation": ("jobs have recommendations", Link("schedules", {})),
@@ -121,14 +119,9 @@ def _failures(
 def _failure_link(cause: types.FailureCause) -> Link:
     """Return the link to a job's failed run, or to the runs that several jobs lost to one cause."""
     latest = cause["latest"]
-    if len(cause["jobs"]) == 1:
+    if len(cause["runs"]) < 2:
         return _run_link(latest["execution_id"], latest["job_id"])
-    start = datetime.fromisoformat(cause["since"]) - timedelta(milliseconds=1)
-    runs = RunFilter(
-        TimeRange.parse(start.isoformat(), "", "UTC"),
-        status="missed" if latest.get("health") == "missed" else "failed",
-        search=" ".join(cause["words"][:SEARCHED_WORDS_MAX]),
-    )
+    runs = RunFilter(TimeRange.parse(ALL_TIME), ids=",".join(cause["runs"]))
     return Link("executions", runs.params)
 
 

@@ -93,3 +93,5 @@ def test_an_incident_stays_in_place_until_another_is_chosen(
     assert [incident["jobs"] for incident in incidents] == [["default/shown"]]
     later.click()
     expect(card).to_contain_text("default/later")
+    page.get_by_role("checkbox", name="shown failed").check()
+    expect(card.get_by_role("button", name="Resolve")).to_be_hidden()

@@ -53,7 +53,7 @@ class Table:
     def act(self, action: str, *ids: str) -> AppTest:
         """Select rows, by default all, and press a button of the toolbar."""
         rows = [row for row in self.data["rows"] if row["id"] in (ids or self.ids)]
-        items = [[row["id"], row["label"], row["version"]] for row in rows if action in row["can"]]
+        items = [row["item"] for row in rows if action in row["can"]]
         assert items, f"{action} applies to none of the selected rows"
         self.app.session_state[f"_{self.key}_event"] = {"action": action, "items": items}
         return self.app.run(timeout=90)

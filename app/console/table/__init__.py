@@ -3,7 +3,15 @@
 Its script is built from the `source` directory next to this file.
 """
 
-from app.console.table.actions import Action, Item, Result, confirm_each, name_items
+from app.console.table.actions import (
+    Action,
+    Item,
+    Result,
+    Skipped,
+    confirm_each,
+    name_items,
+    send_each,
+)
 from app.console.table.cells import Cell, Link, badge, bars, lines, muted, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
 from app.console.table.view import chosen_id, report_result, table
@@ -17,6 +25,7 @@ __all__ = [
     "PageRequest",
     "Result",
     "Rows",
+    "Skipped",
     "badge",
     "bars",
     "chosen_id",
@@ -25,6 +34,7 @@ __all__ = [
     "muted",
     "name_items",
     "report_result",
+    "send_each",
     "switch",
     "table",
     "text",

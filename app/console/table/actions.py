@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import KW_ONLY, dataclass
-from typing import Final, Generic, NamedTuple
+from typing import Any, Final, Generic, NamedTuple
 
 import streamlit as st
 
@@ -21,12 +21,18 @@ NAMED_MAX: Final = 12
 class Item(NamedTuple):
     """A row as the user saw it: the ID on which an action is performed, and its name.
 
-    `version` is the version of the resource when the row was selected, if it has versions.
+    `version` and `seen` are the resource's version, and whatever else an action depends on, when
+    the row was selected.
     """
 
     id: str
     label: str
     version: int = 0
+    seen: Any = None
+
+
+class Skipped(Exception):
+    """Raised by a request for one row, with the reason why the row was left out."""
 
 
 @dataclass(frozen=True)
@@ -62,6 +68,23 @@ def name_items(items: Sequence[Item], noun: str) -> None:
         st.markdown(" · ".join(plain(item.label) for item in items))
 
 
+def send_each(
+    items: Sequence[Item], request: Callable[..., object], key: str
+) -> list[tuple[str, str]]:
+    """Send one request per row, and return the names of the rejected rows with the reasons."""
+    skipped = []
+    for item in items:
+        try:
+            request(item.id, idempotency_key=sub_request_id(key, item.id))
+        except Skipped as reason:
+            skipped.append((item.label, str(reason)))
+        except ApiError as error:
+            if error.status >= SERVER_FAULT:  # the outcome is unknown, so the click is repeated
+                raise
+            skipped.append((item.label, error.message))
+    return skipped
+
+
 def confirm_each(
     console: Console,
     items: Sequence[Item],
@@ -83,16 +106,9 @@ def confirm_each(
     """
 
     def send_all(key: str) -> Result:
-        skipped = []
-        for item in items:
-            try:
-                request(item.id, idempotency_key=sub_request_id(key, item.id))
-            except ApiError as error:
-                if error.status >= SERVER_FAULT:  # the outcome is unknown, so the click is repeated
-                    raise
-                skipped.append((item.label, error.message))
+        skipped = send_each(items, request, key)
         return Result(f"{counted(len(items) - len(skipped), noun)} {past}", skipped)
 
     if not st.button(f"{verb} {counted(len(items), noun)}", type="primary", key="table_confirm"):
         return None
-    return console.carry_out(f"{verb}_{hash(tuple(items))}", send_all)
+    return console.carry_out(f"{verb}_{hash(tuple(item.id for item in items))}", send_all)

@@ -93,7 +93,8 @@ def table(
 
     def describe(row: R) -> dict[str, Any]:
         can = [action.label for action in actions if action.applies(row)]
-        return Item(*identify(row))._asdict() | {"can": can}
+        item = Item(*identify(row))
+        return {"id": item.id, "label": item.label, "item": list(item), "can": can}
 
     _navigate(state, event, columns, is_main=is_main)
     if "select_all" in event:
@@ -212,7 +213,7 @@ def _show_result(state: _State, key: str) -> None:
     with st.container(horizontal=True, vertical_alignment="center"):
         st.markdown(f":material/check: {plain(result.summary)}", width="content")
         if result.skipped:
-            with st.popover(f":orange[{len(result.skipped):,} skipped]", key=f"{key}_skipped"):
+            with st.popover(":orange[Show what was skipped]", key=f"{key}_skipped"):
                 st.markdown("  \n".join(f"**{plain(n)}** {plain(r)}" for n, r in result.skipped))
         is_undone = result.undo and st.button("Undo", icon=":material/undo:", key=f"{key}_undo")
         if is_undone and result.undo and (undone := result.undo()):

@@ -12,9 +12,11 @@ from analytics.charts.parts import Json
 from app.console.session import Console
 from app.console.widgets.time_range import TimeRange
 from engine.model.parameter import quote_literal
+from engine.model.runs.outcome import FAILED_OUTPUT_SQL
 
 OUTCOMES: Final = ("failed", "missed")
 """The values of `RunFilter.status` that select by outcome, as every figure counts them."""
+IDS: Final = "executions_ids"
 RUN_COLUMNS: Final = "id, job, status, scheduled_time, completed_at, duration_ms, error"
 STARTED: Final = "coalesce(started_at, scheduled_time)"
 BY_FIRST_COLUMN: Final = "GROUP BY 1\nORDER BY 1"
@@ -30,6 +32,7 @@ class RunFilter:
         status: a run status, or one of `OUTCOMES`.
         search: words in the job's name, the error or the output of a failed run.
         sort: the order of the Runs page, such as "-duration".
+        ids: the IDs of certain runs, separated by commas.
         where: further conditions. Like the next two attributes, it applies only to the SQL.
         times: the expressions that are compared with the start and the end of the period.
         with_steps: whether the inline steps of workflows are included in any case.
@@ -40,6 +43,7 @@ class RunFilter:
     status: str = ""
     search: str = ""
     sort: str = ""
+    ids: str = ""
     where: tuple[str, ...] = ()
     times: tuple[str, str] = ("completed_at", "completed_at")
     with_steps: bool = False
@@ -47,7 +51,7 @@ class RunFilter:
     @property
     def has_steps(self) -> bool:
         """Whether the inline steps of workflows are included. Figures do not count them."""
-        return bool(self.job or self.search)
+        return bool(self.job or self.search or self.ids)
 
     def query(self, console: Console) -> dict[str, Any]:
         """Return the parameters of `GET /api/v1/executions`."""
@@ -56,6 +60,7 @@ class RunFilter:
             "outcome" if self.status in OUTCOMES else "status": self.status or None,
             "job_id": self.job or None,
             "namespace": self._namespace(console) or None,
+            "ids": self.ids or None,
             "steps": self.has_steps,
             "since": self.period.since,
             "until": self.period.until,
@@ -68,6 +73,7 @@ class RunFilter:
             "executions_job": self.job,
             "executions_status": self.status,
             "executions_q": self.search,
+            IDS: self.ids,
             "sort": self.sort,
         }
         return {name: value for name, value in named.items() if value} | self.period.params
@@ -90,7 +96,9 @@ class RunFilter:
             *(f"{left} {quote_literal(value)}" for left, value in comparisons.items() if value),
             *self.where,
         ]
-        conditions += map(_search_condition, self.search.casefold().split())
+        conditions += map(_search_condition, self.search.lower().split())
+        if self.ids:
+            conditions.append(f"id IN ({', '.join(map(quote_literal, self.ids.split(',')))})")
         reads_steps = self.with_steps or self.search or "." in self.job  # a step's ID has a dot
         source = "(FROM runs UNION ALL FROM step_runs)" if reads_steps else "runs"
         clauses = [
@@ -106,8 +114,7 @@ class RunFilter:
 
 
 def _search_condition(word: str) -> str:
-    output = "if(status IN ('failed', 'unknown'), response, '')"
-    text = f"lower(concat_ws(' ', id, job_name, reason, error, {output}))"
+    text = f"lower(concat_ws(' ', id, job_name, reason, error, {FAILED_OUTPUT_SQL}))"
     return f"id IN (SELECT id FROM executions WHERE contains({text}, {quote_literal(word)}))"  # noqa: S608  # quoted
 
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from datetime import date
 from typing import Any
 
 import streamlit as st
@@ -58,13 +57,9 @@ def _field(declared: Json, usual: Any, key: str) -> Any:
         hint = "unchanged" if HIDDEN in text else text
         typed = st.text_input(label, type="password", placeholder=hint, **options)
         return _parsed(typed, kind, usual or "") if typed else None
-    if kind == "date":
-        start = _date(text)
-        label += f" (default: {plain(text)})" if text and not start else ""
-        day = st.date_input(label, start, date.min, date.max, format="YYYY-MM-DD", **options)
-        return day and day.isoformat()
-    # A number is entered as text, because the browser's number field rounds large ones.
-    typed = st.text_input(label, text, placeholder=None if kind == "any" else kind, **options)
+    # The browser's number field rounds large numbers, and its date field drops an incomplete date.
+    example = {"any": None, "date": "YYYY-MM-DD"}.get(kind, kind)
+    typed = st.text_input(label, text, placeholder=example, **options)
     return None if typed == text else _parsed(typed, kind, usual)
 
 
@@ -78,10 +73,3 @@ def _parsed(text: str, kind: str, usual: Any) -> Any:
 
 def _as_text(value: Any) -> str:
     return value if isinstance(value, str) else json.dumps(value, ensure_ascii=False)
-
-
-def _date(text: str) -> date | None:
-    try:
-        return date.fromisoformat(text)
-    except ValueError:
-        return None

@@ -134,6 +134,9 @@ async def list_executions(
         Literal["succeeded", "failed", "missed", "skipped"] | None,
         Query(description="Only finished runs with this outcome."),
     ] = None,
+    ids: Annotated[
+        str | None, Query(max_length=32_000, description="Only these runs, separated by commas.")
+    ] = None,
     steps: Annotated[bool, Query(description="Include the inline steps of workflows.")] = True,
     sort: Annotated[
         RunSort | None,
@@ -150,7 +153,8 @@ async def list_executions(
         namespace=namespace,
         since_us=instant(since, "since") if since else None,
         until_us=instant(until, "until") if until else None,
-        words=(q or "").casefold().split(),
+        words=(q or "").lower().split(),
+        ids=None if ids is None else ids.split(","),
         outcome=outcome,
         with_steps=steps,
         sort=sort,

@@ -85,6 +85,7 @@ async def page_of_runs(
     cursor: str | None,
     offset: int = 0,
     words: Sequence[str] = (),
+    ids: Sequence[str] | None = None,
     outcome: str | None = None,
     with_steps: bool = True,
     sort: str | None = None,
@@ -109,6 +110,8 @@ async def page_of_runs(
     # There may be 100,000 open runs, so each filter is applied only if it is given.
     if statuses is not None:
         runs = [run for run in runs if run.status in statuses]
+    if ids is not None:
+        runs = [run for run in runs if run.id in ids]
     if not with_steps:
         runs = [run for run in runs if not is_step(run.job_id)]
     if since_us is not None:
@@ -126,6 +129,7 @@ async def page_of_runs(
         since_us=since_us,
         until_us=until_us,
         words=words,
+        ids=ids,
         outcome=outcome,
         with_steps=with_steps,
         sort=sort,
@@ -167,7 +171,7 @@ def _matches(run: Execution, job: Job | None, namespace: str | None, words: Sequ
     """Return whether an open run is in a namespace, and its job's name or its ID has all words."""
     if namespace is not None and (job is None or job.namespace != namespace):
         return False
-    text = f"{job.name if job else ''} {run.id}".casefold()
+    text = f"{job.name if job else ''} {run.id}".lower()
     return all(word in text for word in words)
 
 

@@ -227,7 +227,7 @@ def _bulk_action(
     async def resume(job: Job, request_id: str) -> ActionResult | None:
         if write_service.proposer.earlier_result(request_id):
             return ActionResult()
-        pauses = _own_pauses(services, job)
+        pauses = _own_pauses(services, job, body.get("pauses"))
         for number, ended in enumerate(pauses):
             part = sub_request_id(request_id, ended.id) if number else request_id
             await write_service.writer(PauseWrites).resume(
@@ -252,6 +252,8 @@ def _bulk_action(
     }
     if not isinstance(do, str) or do not in acts:
         raise invalid("do", f"{str(do)[:60]!r} is not a bulk action", "one of " + ", ".join(acts))
+    if not isinstance(body.get("pauses"), list | None):
+        raise invalid("pauses", "is not a list", '["pau_..."]')
     if acts[do] is change:
         parse_edit(body)
     if do == "pause":
@@ -259,16 +261,18 @@ def _bulk_action(
     return acts[do]
 
 
-def _own_pauses(services: Services, job: Job) -> list[Pause]:
+def _own_pauses(services: Services, job: Job, expected: list[str] | None) -> list[Pause]:
     """Return the active pauses of a job.
 
     Raises:
-        Refused: one of them also applies to other jobs.
+        Refused: one of them also applies to other jobs, or is not among the `expected` IDs.
     """
     now = services.clock.now_us()
     pauses = [pause for pause in services.view.pauses_for(job) if pause.holds(now)]
     if shared := next((pause for pause in pauses if pause.scope.kind is not ScopeKind.JOB), None):
         raise Refused("CONFLICT", f"is paused together with other jobs; end the pause {shared.id}")
+    if expected is not None and any(pause.id not in expected for pause in pauses):
+        raise Refused("CONFLICT", "has another pause; see the list of pauses")
     return pauses
 
 

@@ -14,6 +14,8 @@ from engine.model.jobs.job import Document
 SEARCHED_FIELDS: Final = ("description", "webhook", "dispatch")
 _KEYWORD_FIELDS: Final = ("type", "method")
 """Fields whose values are Chronos's own words, and not the user's text."""
+_USER_MAPS: Final = ("headers", "env", "labels", "parameters")
+"""Objects whose keys the user chooses."""
 
 
 class BulkEdit(NamedTuple):
@@ -44,14 +46,15 @@ def parse_edit(body: Document) -> BulkEdit:
 
 
 def _replace_in_job(find: str, replacement: str, job: Document) -> Document:
-    def replaced(value: Any) -> Any:
+    def replaced(value: Any, parent: str = "") -> Any:
         if isinstance(value, str):
             return HIDDEN.join(part.replace(find, replacement) for part in value.split(HIDDEN))
         if isinstance(value, list):
             return [*map(replaced, value)]
         if isinstance(value, dict):
+            keywords = () if parent in _USER_MAPS else _KEYWORD_FIELDS
             return {
-                name: item if name in _KEYWORD_FIELDS else replaced(item)
+                name: item if name in keywords else replaced(item, name)
                 for name, item in value.items()
             }
         return value

@@ -39,6 +39,9 @@ class BulkRequest(ApiModel):
     pause: dict[str, str] | None = Field(
         None, description="Settings for the `pause` action: `for` or `until`, and `note`."
     )
+    pauses: list[str] | None = Field(
+        None, description="The pauses that `resume` may end. A job that has another is skipped."
+    )
     batch: str | None = Field(None, description="The batch that the `undo` action reverts.")
     note: str = Field("", description="Comment stored with each new job version.")
 

@@ -98,16 +98,10 @@ def group_by_cause(rows: list[Row]) -> list[Row]:
             "latest": group[0],
             "jobs": [f"{row['namespace']}/{row['job_name']}" for row in group],
             "since": min((row["last_at"] for row in group), key=datetime.fromisoformat),
-            "words": _common_words(group),
+            "runs": [row["execution_id"] for row in group if row["execution_id"]],
         }
         for group in sorted(groups.values(), key=len, reverse=True)
     ]
-
-
-def _common_words(rows: list[Row]) -> list[str]:
-    first, *others = (f"{row['reason']} {row['error_line']}".split() for row in rows)
-    common = set(first).intersection(*others)
-    return [word for word in dict.fromkeys(first) if word in common and not word.endswith("…")]
 
 
 def _latest_failures(

@@ -40,8 +40,8 @@ class FailureCause(ResponseModel):
     """The jobs as namespace/name, latest first."""
     since: str
     """When the earliest of their latest failed runs ended."""
-    words: list[str]
-    """The words that all of their errors contain, for searching runs."""
+    runs: list[str]
+    """The ID of each job's latest failed run."""
 
 
 class Notice(ResponseModel):

@@ -1325,6 +1325,7 @@ class AsyncExecutions(AsyncAsking):
         q: str | None = None,
         limit: int | None = None,
         outcome: Literal["succeeded", "failed", "missed", "skipped"] | None = None,
+        ids: str | None = None,
         steps: bool | None = None,
         sort: Literal[
             "duration",
@@ -1352,6 +1353,7 @@ class AsyncExecutions(AsyncAsking):
                 a failed run.
             limit: Maximum number of rows to return.
             outcome: Only finished runs with this outcome.
+            ids: Only these runs, separated by commas.
             steps: Include the inline steps of workflows.
             sort: The order of finished runs. A minus sign means descending.
         """
@@ -1367,6 +1369,7 @@ class AsyncExecutions(AsyncAsking):
                 "q": q,
                 "limit": limit,
                 "outcome": outcome,
+                "ids": ids,
                 "steps": steps,
                 "sort": sort,
             },

@@ -1305,6 +1305,7 @@ class Executions(Asking):
         q: str | None = None,
         limit: int | None = None,
         outcome: Literal["succeeded", "failed", "missed", "skipped"] | None = None,
+        ids: str | None = None,
         steps: bool | None = None,
         sort: Literal[
             "duration",
@@ -1332,6 +1333,7 @@ class Executions(Asking):
                 a failed run.
             limit: Maximum number of rows to return.
             outcome: Only finished runs with this outcome.
+            ids: Only these runs, separated by commas.
             steps: Include the inline steps of workflows.
             sort: The order of finished runs. A minus sign means descending.
         """
@@ -1347,6 +1349,7 @@ class Executions(Asking):
                 "q": q,
                 "limit": limit,
                 "outcome": outcome,
+                "ids": ids,
                 "steps": steps,
                 "sort": sort,
             },

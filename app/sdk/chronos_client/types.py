@@ -1106,6 +1106,8 @@ class BulkRequest(TypedDict):
     """Versions by job ID. A job that now has another version is skipped."""
     pause: NotRequired[dict[str, str] | None]
     """Settings for the `pause` action: `for` or `until`, and `note`."""
+    pauses: NotRequired[list[str] | None]
+    """The pauses that `resume` may end. A job that has another is skipped."""
     batch: NotRequired[str | None]
     """The batch that the `undo` action reverts."""
     note: NotRequired[str]
@@ -3563,8 +3565,8 @@ class FailureCause(TypedDict):
     """The jobs as namespace/name, latest first."""
     since: str
     """When the earliest of their latest failed runs ended."""
-    words: list[str]
-    """The words that all of their errors contain, for searching runs."""
+    runs: list[str]
+    """The ID of each job's latest failed run."""
 
 
 class FailureGroup(TypedDict):

@@ -29,7 +29,7 @@ from engine.history.storage.run_rows import imported_by
 from engine.history.storage.sqlfiles import expand, sql
 from engine.model.jobs.job import Document
 from engine.model.jobs.target_document import recorded_document, request_document
-from engine.model.runs.outcome import outcome_of, reason_of
+from engine.model.runs.outcome import FAILED_OUTPUT_SQL, outcome_of, reason_of
 from engine.model.runs.public_request import HTTP_LIKE_OPTIONS, public_request_from_options
 
 if TYPE_CHECKING:
@@ -61,10 +61,7 @@ _SORT_COLUMNS: Final = {
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
-_SEARCHED: Final = (
-    *(f"contains(lower({column}), ?)" for column in ("job_name", "reason", "error")),
-    "(status IN ('failed', 'unknown') AND contains(lower(response), ?))",
-)
+_SEARCHED: Final = ("job_name", "reason", "error", FAILED_OUTPUT_SQL)
 """What a word search covers, besides the id. DuckDB scans each distinct text once."""
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (
@@ -84,6 +81,7 @@ class Queries:
         *,
         job_id: JobId | None = None,
         job_ids: Sequence[JobId] | None = None,
+        ids: Sequence[ExecutionId] | None = None,
         status: str | Sequence[str] | None = None,
         namespace: str | None = None,
         since_us: Instant | None = None,
@@ -130,9 +128,10 @@ class Queries:
             conditions.append("status <> 'success'")  # implied, but lets the scan skip most rows
         if not with_steps:
             conditions.append("NOT contains(job_id, '.')")
-        if job_ids is not None:
-            conditions.append(f"job_id IN ({', '.join('?' * len(job_ids)) or 'NULL'})")
-            values.extend(job_ids)
+        for column, wanted in (("job_id", job_ids), ("id", ids)):
+            if wanted is not None:
+                conditions.append(f"{column} IN ({', '.join('?' * len(wanted)) or 'NULL'})")
+                values.extend(wanted)
         if status:
             names = status.split(",") if isinstance(status, str) else list(status)
             conditions.append(f"status IN ({', '.join('?' * len(names))})")
@@ -144,9 +143,9 @@ class Queries:
             conditions.append("completed_at < make_timestamp(?)")
             values.append(until_us)
         for word in words:
-            tests = [*_SEARCHED, "contains(id, ?)"] if _IN_IDS.fullmatch(word) else _SEARCHED
-            conditions.append(f"({' OR '.join(tests)})")
-            values += [word] * len(tests)
+            texts = [*_SEARCHED, "id"] if _IN_IDS.fullmatch(word) else _SEARCHED
+            conditions.append(f"({' OR '.join(f'contains(lower({text}), ?)' for text in texts)})")
+            values += [word] * len(texts)
         condition = " AND ".join(conditions)
         page, page_values = condition, list(values)
         if cursor:

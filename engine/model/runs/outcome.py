@@ -70,6 +70,11 @@ OUTCOME_SQL: Final = f"""CASE
     ELSE 'skipped' END"""
 """`outcome_of` as an SQL expression over a row of `executions`."""
 
+FAILED_OUTPUT_SQL: Final = (
+    r"if(status IN ('failed', 'unknown'), regexp_replace(response, '\x1b\[[0-9;]*m', '', 'g'), '')"
+)
+"""The output that a search covers in a row of `executions`, without terminal colour codes."""
+
 REASON_SQL: Final = "CASE {} ELSE 'user' END".format(
     " ".join(
         f"WHEN regexp_matches(reason, '^({start})') THEN '{reason}'"

@@ -60,9 +60,7 @@ def render_template(template: Template, values: Mapping[str, Any]) -> Document:
                 for protocol, options in value.items()
             }
         elif key == "nodes" and is_object:
-            document[key] = {
-                name: _render_step(template, step, values) for name, step in value.items()
-            }
+            document[key] = _render_options(template, "workflow", {key: value}, values)[key]
         else:
             document[key] = _substitute(value, values)
     document.setdefault("name", template.name)
@@ -92,6 +90,10 @@ def _render_options(
     if protocol == "http" and isinstance(options, Mapping):
         return _render_webhook(template, options, values)
     rendered = _substitute(options, values)
+    if protocol == "workflow" and isinstance(options, Mapping):
+        steps = options.get("nodes")
+        for name, step in steps.items() if isinstance(steps, Mapping) else ():
+            rendered["nodes"][name] = _render_step(template, step, values)
     if protocol not in PROTOCOLS or not isinstance(options, Mapping):
         return rendered
     kinds = {key: field.annotation for key, field in PROTOCOLS[protocol].model_fields.items()}

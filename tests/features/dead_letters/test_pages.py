@@ -42,7 +42,7 @@ def test_listed_runs_are_redriven_at_the_chosen_rate(
     at = module_pages.open(PAGE, ns="ops")
     table_of(at, "dead_letters").act("Rerun")
     at.number_input(key="dead_pace").set_value(30)
-    at.button(key="dead_start").click().run()
+    press(at, "Rerun 1 run")
     assert redriven_runs(module_node) == [run]
     redrive = module_pages.client.redrives.list()["redrives"][0]
     assert redrive["per_minute"] == 30
@@ -62,7 +62,7 @@ def test_only_the_selected_run_is_rerun_while_the_list_changes(
 
     at = drawn.act("Rerun", taken)
     module_pages.client.redrives.start({"executions": [taken]})  # by a colleague
-    assert "no dead letters match" in texts(press(at, "Rerun 1 run"))
+    assert "already rerun" in texts(press(at, "Rerun 1 run"))
     assert redriven_runs(module_node) == [taken]
 
 

@@ -27,6 +27,8 @@ def runs(node: PageNode, **params: str) -> Table:
 def test_search_finds_the_error_line_that_is_shown(node: PageNode) -> None:
     job = node.create_job("dump", namespace="search")
     failed = node.finished_run(job, response='{"message": "No space left on device"}')
+    colored = node.finished_run(job, response="\x1b[31mERROR\x1b[0m: Größe")
+    assert runs(node, executions_q="ERROR: Größe").ids == [colored]
     node.finished_run(job, AttemptOutcome.SUCCESS, response="no space left, but never mind")
     found = runs(node, executions_q="No space left")
     assert found.ids == [failed]
@@ -55,8 +57,35 @@ def test_the_selected_runs_are_rerun_while_others_fail(node: PageNode) -> None:
     app = drawn.act("Rerun", first)
     node.finished_run(jobs[2])
     press(app, "Rerun 1 run")
-    started = node.client.executions.list(namespace="rerun", status=["pending"])
-    assert [run["replay_of"] for run in started] == [first]
+    assert redriven(node) == [first]
+
+
+def redriven(node: PageNode) -> list[str]:
+    return [run for run, _ in node.door.store.view.redrives()[-1].runs]
+
+
+def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None:
+    job, other = (node.create_job(name, namespace="twice") for name in "ab")
+    repaired, *failed = (node.finished_run(job) for _ in range(3))
+    succeeded = node.finished_run(other, AttemptOutcome.SUCCESS)
+    app = runs(node, ns="twice").act("Rerun")
+    for run in (repaired, succeeded):
+        rerun = node.client.executions.replay(run)["replay_execution_id"]
+        node.door.begin(rerun)
+        node.door.finish(rerun)
+    shown = texts(press(app, "Rerun 4 runs"))
+    assert "Rerunning 2 runs" in shown
+    assert "already rerun" in shown
+    assert "was rerun meanwhile" in shown
+    assert sorted(redriven(node)) == sorted(failed)
+    assert not node.door.store.view.open_executions(other["id"])
+
+    press(
+        runs(node, ns="twice").act("Rerun", succeeded), "Rerun 1 run"
+    )  # now it is marked as rerun
+    assert [run.replay_of for run in node.door.store.view.open_executions(other["id"])] == [
+        succeeded
+    ]
 
 
 def test_a_run_that_ends_before_it_is_cancelled_is_reported(node: PageNode) -> None:

@@ -243,6 +243,17 @@ def test_enable_and_rollback_refuse_a_version_that_was_not_shown(node: PageNode)
     assert jobs.read(job)["version"] == 5
 
 
+def test_template_of_a_workflow_asks_for_the_secrets_of_its_steps(node: PageNode) -> None:
+    config = {"url": "http://127.0.0.1:9/", "body": '{"client_secret": "in-body"}'}
+    flow = {"name": "steps", "nodes": {"call": {"type": "http", "config": config}}}
+    job = node.client.jobs.read(node.client.workflows.create(flow)["id"])
+    app = node.pages.open_part("jobs.job_template", "template_dialog", job)
+    assert [error.value for error in press(app, "Publish template").error] == []
+    template = str(node.client.templates.read("maintenance", "steps", namespace="default"))
+    assert "in-body" not in template
+    assert "{{secret_client_secret}}" in template
+
+
 def test_template_asks_for_the_secrets_of_the_job_that_was_shown(node: PageNode) -> None:
     webhook = SECRET_WEBHOOK | {"method": "POST", "body": '{"password": "in-body", "n": 1}'}
     job = node.create_job("Nightly.Sync", webhook=webhook, timeout="7m")
@@ -287,7 +298,7 @@ def test_export_is_applied_unchanged_and_names_its_redacted_secrets(node: PageNo
     ids = [node.create_job(f"export-{n}", **fields)["id"] for n, fields in enumerate(targets)]
     ids.append(node.client.workflows.create(WORKFLOW | {"name": "export-flow"})["id"])
     text = jobs_yaml(Console(node.client, {}), [*ids, "job_deleted"])
-    assert text.count("# Secrets are not exported") == 1
+    assert text.count("# *** replaces the secrets") == 1
     applied = node.client.apply_documents({"documents": parse(text, "jobs.yaml")})
     assert [entry["result"] for entry in applied["documents"]] == ["unchanged"] * len(ids)
 

@@ -93,9 +93,13 @@ def test_paused_jobs_are_marked_and_resumed_together(node: PageNode) -> None:
     )
     drawn = jobs_table(node, ns="resume")
     assert [cell[-1][:12] for cell in drawn.texts("Health")] == [*["Paused until"] * 2, "healthy"]
-    node.client.pauses.create({"scope": f"job:{jobs[2]['id']}"})
-    app = press(drawn.act("Resume"), "Resume · 2 jobs")
-    assert table_of(app, "jobs")["Health"] == ["healthy", "healthy", "paused"]
+    app = drawn.act("Resume")
+    for job in jobs[1:]:
+        node.client.pauses.create({"scope": f"job:{job['id']}", "note": "do not run"})
+    assert "resume/b** has another pause" in texts(press(app, "Resume · 2 jobs"))
+    pauses = node.client.pauses.list(past=True)["pauses"]
+    assert [pause["until"] for pause in pauses if pause["note"]] == [None, None]
+    assert table_of(app, "jobs")["Health"] == ["healthy", "paused", "paused"]
 
 
 def test_one_selected_job_runs_with_its_inputs_and_a_selection_is_exported(node: PageNode) -> None:

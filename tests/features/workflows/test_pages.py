@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import UTC, date, datetime
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -381,7 +381,7 @@ def test_declared_inputs_get_fields_of_their_type(module_pages: Pages) -> None:
     at = module_pages.open(PAGE, id=workflow)
     _labelled(at.text_input, "n").set_value("5")
     _labelled(at.text_input, "v").set_value("3.10")
-    _labelled(at.date_input, "day").set_value(date(2027, 1, 31))
+    _labelled(at.text_input, "day").set_value("2027-01-31")
     _labelled(at.selectbox, "dry").set_value(False)
     press(at, "Run now")
     ((_, params),) = module_pages.went

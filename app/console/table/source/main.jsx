@@ -11,7 +11,7 @@ export function show({ data, parentElement, setTriggerValue }) {
     root = Object.assign(document.createElement("div"), { className: "root" })
     parentElement.append(Object.assign(document.createElement("style"), { textContent: STYLE }), root)
   }
-  render(<Table data={data} send={send} />, root)
+  render(<Table data={data} send={send} host={parentElement.host} />, root)
 }
 
 export function hide(parentElement) {

@@ -11,22 +11,25 @@ const features = tableFeatures({ rowSelectionFeature, rowSortingFeature })
 const CLOCK_MS = 5000
 const DIRECTIONS = { asc: "ascending", desc: "descending" }
 
-export function Table({ data, send }) {
+export function Table({ data, send, host }) {
   const [rowSelection, setRowSelection] = useState({})
   const [isPointedAt, setPointedAt] = useState(false)
   const [focused, setFocused] = useState("")
   const ids = Object.keys(rowSelection)
   const { rows, isBehind, release } = useSteadyRows(data, isPointedAt || ids.length > 0)
 
-  // A selected row keeps the version that it had, and is remembered after it has left the page.
+  // A selected row keeps the `item` that the user saw, and is remembered after it has left the page.
   const items = useRef(new Map())
   const known = [...(data.everything?.items ?? []), ...items.current.values()].filter(({ id }) => rowSelection[id])
   items.current = new Map(known.map((item) => [item.id, item]))
-  for (const row of rows) items.current.set(row.id, { ...row, version: (items.current.get(row.id) ?? row).version })
+  for (const row of rows) items.current.set(row.id, { ...row, item: (items.current.get(row.id) ?? row).item })
   useEffect(() => setRowSelection({}), [data.selection])
   useEffect(() => {
     if (data.everything) setRowSelection(Object.fromEntries(data.everything.items.map(({ id }) => [id, true])))
   }, [data.everything?.name])
+
+  // The page's stylesheet hides other buttons that could be mistaken for those of the toolbar.
+  useEffect(() => void host.toggleAttribute("data-selecting", ids.length > 0), [ids.length > 0])
 
   const [, tick] = useReducer((count) => count + 1, 0)
   useEffect(() => {
@@ -127,8 +130,8 @@ function Head({ table, isSelectable }) {
 }
 
 function Row({ row, send, isSelectable, isCurrent, ...props }) {
-  const { id, label, version, gone } = row.original
-  const start = (action) => send({ action, items: [[id, label, version]] })
+  const { item, label, gone } = row.original
+  const start = (action) => send({ action, items: [item] })
   const classes = [row.getIsSelected() && "selected", gone && "gone"].filter(Boolean).join(" ")
   return (
     <tr class={classes} aria-current={isCurrent || undefined} {...props}>

@@ -49,7 +49,7 @@ export function Toolbar({ data, selected, send, clear, isBehind, release }) {
 }
 
 function ActionButton({ action, selected, send }) {
-  const items = selected.filter(({ can }) => can.includes(action)).map(({ id, label, version }) => [id, label, version])
+  const items = selected.filter(({ can }) => can.includes(action)).map(({ item }) => item)
   return (
     <button disabled={!items.length} onClick={() => send({ action, items })}>
       {action}
