@@ -8,9 +8,9 @@ from typing import Any, Protocol, TypeVar
 import httpx
 import streamlit as st
 
+from app.client.documents import name_of
 from app.client.errors import ApiError, Unreachable
 from app.client.policy_warnings import collect_warnings
-from app.client.saving import create_or_replace
 from app.console.session import SERVER_FAULT, Console
 
 T = TypeVar("T")
@@ -52,15 +52,29 @@ def save_form(
 
 
 def save_resource(
-    console: Console, plural: str, document: Mapping[str, Any], success: str = "Saved"
+    console: Console,
+    plural: str,
+    document: Mapping[str, Any],
+    success: str = "Saved",
+    *,
+    version: int | None = None,
+    on_saved: Callable[[Any], object] = lambda _: None,
 ) -> None:
-    """Create or replace a resource and rerun the page, or show the error if that fails."""
+    """Save a resource and rerun the page, or show the error if that fails.
+
+    Only the given version is replaced. Without one, the node refuses a name that is taken.
+    """
+    ref = "/".join(filter(None, (document.get("namespace"), name_of(document)))) if version else ""
+    method, path = ("PUT", f"/api/v1/{plural}/{ref}") if version else ("POST", f"/api/v1/{plural}")
     saved = console.carry_out(
-        f"{plural}_{sorted(document.items())}",
-        lambda key: create_or_replace(console.client, plural, document, idempotency_key=key),
+        f"{plural}_{version}_{sorted(document.items())}",
+        lambda key: console.client.request(
+            method, path, document=document, key=key, if_match=version
+        ),
         success,
     )
     if saved is not None:
+        on_saved(saved)
         st.rerun()
 
 

@@ -11,6 +11,7 @@ import streamlit as st
 
 from app.client.api import ApiClient
 from app.console.saving import save_form
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import plain
 from app.console.widgets.references import reference_choices
 from app.console.widgets.resource_form import ResourceForm
@@ -64,7 +65,8 @@ def access_form(form: ResourceForm) -> None:
         if (former := team["members"].get(name, role)) != role:
             st.caption(plain(f"This replaces their role {former} in {team['namespaces'][0]}."))
     form.problems += _namespace_problems(user, namespaces)
-    if not form.submit_button("Save access"):
+    members = [team["members"] for team in teams]
+    if not is_click_current(bool(form.submit_button("Save access")), "access", [*users], members):
         return
 
     def write(key: str) -> None:

@@ -10,6 +10,7 @@ import streamlit as st
 
 from app.console.session import Console
 from app.console.table import Column, Link, badge, table, text
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.layout import card, empty_state
 from engine.core.english import counted
 
@@ -80,7 +81,12 @@ def _transfer_form(console: Console, entries: list[types.OwnedResource]) -> None
         owner = st.text_input(
             "New owner", key="owners_to", placeholder="a user, key:NAME or client:NAME"
         ).strip()
-        if st.button("Transfer resources", type="primary", disabled=not (names and owner)):
+        if st.button(
+            "Transfer resources",
+            type="primary",
+            disabled=not (names and owner),
+            key=subject_key("transfer", [(entry["resource"], entry["owner"]) for entry in entries]),
+        ):
             transfer = partial(
                 console.client.owners.transfer_ownership, {"to": owner, "resources": names}
             )

@@ -33,6 +33,7 @@ from app.console.table import (
     when,
 )
 from app.console.widgets import descriptions
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.comments import comments
 from app.console.widgets.explore import explore, explore_runs
 from app.console.widgets.format import plain
@@ -374,16 +375,21 @@ def _actions(console: Console, finding: types.Finding) -> None:
 
 
 def _action_buttons(console: Console, finding: types.Finding, note: str) -> None:
-    identity = finding["id"]
+    identity, shown = finding["id"], feedback.state_label(finding)
     if finding.get("feedback"):
         effect = "Reopen this anomaly, and report similar ones again."
-        if st.button("Undo feedback", icon=":material/undo:", help=effect, key=f"undo_{identity}"):
+        if st.button(
+            "Undo feedback",
+            icon=":material/undo:",
+            help=effect,
+            key=subject_key(f"undo_{identity}", shown),
+        ):
             _change_state(console, identity, "reopen", note)
         return
 
     def button(action: Change, kind: Literal["secondary", "tertiary"] = "secondary") -> None:
         icon, state, effect = ACTIONS[action]
-        key = f"{action}_{identity}"
+        key = subject_key(f"{action}_{identity}", shown)
         if state != finding["state"] and st.button(
             action.capitalize(), icon=icon, help=effect, key=key, type=kind
         ):

@@ -8,6 +8,7 @@ import pandas as pd
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import percent
 from app.console.widgets.layout import card
 
@@ -40,7 +41,7 @@ def buttons(console: Console, finding: types.Finding, note: str) -> None:
         "Not an anomaly",
         icon=":material/thumb_down:",
         help="Stop reporting anomalies of this job and type that are no more extreme.",
-        key=f"false_positive_{identity}",
+        key=subject_key(f"false_positive_{identity}", finding["state"]),
         type="tertiary",
     ):
         _send(console, identity, {"feedback": "false_positive", "note": note})
@@ -49,12 +50,16 @@ def buttons(console: Console, finding: types.Finding, note: str) -> None:
     if is_ongoing or finding["detector"] == "failing_hour":
         effect = "Accept this as the job's normal behavior."
         if st.button(
-            "Expected", icon=icon, help=effect, type="tertiary", key=f"expected_{identity}"
+            "Expected",
+            icon=icon,
+            help=effect,
+            type="tertiary",
+            key=subject_key(f"expected_{identity}", finding["state"]),
         ):
             _send(console, identity, {"feedback": "expected", "note": note})
         return
     for repeats, label in REPEATS.items():
-        key = f"expected_{repeats}_{identity}"
+        key = subject_key(f"expected_{repeats}_{identity}", finding["state"])
         if st.button(f"Expected {label}", icon=icon, type="tertiary", key=key):
             _send(console, identity, {"feedback": "expected", "repeats": repeats, "note": note})
 

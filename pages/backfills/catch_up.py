@@ -13,6 +13,7 @@ from app.client.errors import ApiError
 from app.console.page import Page
 from app.console.session import Console, show_failure
 from app.console.table import Column, Link, badge, lines, table, text, when
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, plain
 from app.console.widgets.groups import job_choice
 from app.console.widgets.layout import card, confirm_button, empty_state, header
@@ -29,6 +30,8 @@ PAGE = Page(
     "Jobs",
     keywords="backfill missed rerun past catch-up",
 )
+PREVIEWED_RANGE: Final = "_backfill_previewed_range"
+"""Session state key for the times that the preview covered, because "now" moves until the click."""
 WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "undone": "skipped or failed",
     "skipped": "skipped",
@@ -224,19 +227,26 @@ def _form(console: Console) -> None:
         if until:
             request["until"] = until
         try:
-            preview = console.client.jobs.start_backfill(ref, request, dry_run=True)
+            preview = cast(
+                "types.BackfillPreview",
+                console.client.jobs.start_backfill(ref, request, dry_run=True),
+            )
         except ApiError as error:
             show_failure(error)
             return
-        _preview(console, cast("types.BackfillPreview", preview))
-        if st.button("Start backfill", type="primary", icon=":material/play_arrow:"):
-            started = console.carry_out(
-                f"backfill_{sorted(request.items())}_{ref}",
-                lambda key: console.client.jobs.start_backfill(ref, request, idempotency_key=key),
-                "Started",
-            )
-            if started is not None:
-                st.rerun()
+        _preview(console, preview)
+        is_clicked = st.button("Start backfill", type="primary", icon=":material/play_arrow:")
+        typed = st.session_state["backfill_from"], st.session_state["backfill_until"]
+        if not is_click_current(is_clicked, "start_backfill", preview["job_id"], which, typed):
+            st.session_state[PREVIEWED_RANGE] = since, until or preview["until"]
+            return
+        request["from"], request["until"] = st.session_state[PREVIEWED_RANGE]
+        if console.carry_out(
+            f"backfill_{sorted(request.items())}_{ref}",
+            lambda key: console.client.jobs.start_backfill(ref, request, idempotency_key=key),
+            "Started",
+        ):
+            st.rerun()
 
 
 def _preview(console: Console, preview: types.BackfillPreview) -> None:

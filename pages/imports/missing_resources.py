@@ -10,6 +10,7 @@ from typing import Final
 import streamlit as st
 
 from app.console.session import Console
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.resource_form import Fields, ResourceForm, new_resource_button, ref_of
 from engine.model.resource import CONNECTION
 
@@ -67,7 +68,8 @@ def _form(resource: MissingResource, form: ResourceForm, *, is_last: bool) -> No
         st.caption("The value was taken from the crontab. It will be stored encrypted.")
     form.show({"name": {"default": name}, **resource.fields})
     form.show_remaining(namespace=namespace)
-    if pressed := form.submit_button(*([SAVE_AND_IMPORT] if is_last else []), SAVE):
+    pressed = form.submit_button(*([SAVE_AND_IMPORT] if is_last else []), SAVE)
+    if is_click_current(bool(pressed), "add_missing", resource.ref):
         saved = form.save(form.values())
         if resource.kind == CONNECTION:
             st.session_state[SAVED_CONNECTION] = ref_of(saved)

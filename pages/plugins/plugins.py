@@ -10,12 +10,12 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.table import Column
+from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card, empty_state, header
 from app.console.widgets.states import select_status
 from app.features.plugins.protocol import HOOKS
 from app.features.plugins.upload import upload_module
-from app.sdk.chronos_client.errors import NotFound
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -50,7 +50,7 @@ def render(console: Console) -> None:
             st.rerun()
         if console.may("plugin:create"):
             with st.popover("Add a plugin", icon=":material/upload:"):
-                _upload(console, "")
+                _upload(console)
     if data["lacking"]:
         st.warning(f"Plugins cannot run on this node: {plain(data['lacking'])}")
     if data["plugins"]:
@@ -115,7 +115,7 @@ def _plugin_details(console: Console, plugin: types.PluginState) -> None:
         if console.may("plugin:update"):
             _switch(console, plugin)
             with st.popover("New version", icon=":material/upload:"):
-                _upload(console, plugin["name"])
+                _upload(console, plugin["name"], plugin["version"])
         console.link("Settings and versions", "resources", id=f"plugin//{plugin['name']}")
     if plugin["rests_until"]:
         until = clock(plugin["rests_until"], console.zone)
@@ -155,24 +155,26 @@ def _switch(console: Console, plugin: types.PluginState) -> None:
     st.toggle("Enabled", value=is_on, key=key, on_change=switch)
 
 
-def _upload(console: Console, existing_name: str) -> None:
+def _upload(console: Console, existing_name: str = "", version: int = 0) -> None:
     """Upload a WebAssembly module, as a new plugin or as a new version of an existing one."""
     name = existing_name or st.text_input("Name", key="plugin_name")
     file = st.file_uploader(
         "WebAssembly module", type="wasm", key=f"module_{existing_name}", max_upload_size=8
     )
     if not st.button(
-        "Add", type="primary", key=f"add_{existing_name}", disabled=not (name and file)
+        "Add",
+        type="primary",
+        key=subject_key(f"add_{existing_name}", version),
+        disabled=not (name and file),
     ):
         return
     assert file is not None
 
     def add(key: str) -> types.Plugin:
         module = upload_module(console.client, file.getvalue())["module"]
-        try:
+        if existing_name:
             return console.client.plugins.patch(name, {"module": module})
-        except NotFound:
-            return console.client.plugins.create({"name": name, "module": module})
+        return console.client.plugins.create({"name": name, "module": module})
 
     with st.spinner("Compiling the module and sending it to the nodes"):
         saved = console.carry_out(f"add_{name}_{file.file_id}", add, "Added")

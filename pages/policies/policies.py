@@ -36,6 +36,8 @@ PAGE = Page(
 )
 TEXT: Final = "policy_text"
 CHOSEN: Final = "policy"
+EDITED_VERSION: Final = "_policy_edited_version"
+"""Session state key for the version that the editor's text is based on, by the policy's ID."""
 PREVIEW_RESULT: Final = "policy_seen"
 """Session key of the latest preview result, stored with the text that was previewed."""
 NEW: Final = """id: my-policy
@@ -121,8 +123,12 @@ def _editor(
         f"library {name}": _text(policy) for name, policy in library.items() if name not in policies
     }
 
+    def remember(policy: types.Policy | None) -> None:
+        st.session_state[EDITED_VERSION] = {policy["id"]: policy["version"]} if policy else {}
+
     def load() -> None:
         st.session_state[TEXT] = choices[st.session_state[CHOSEN]]
+        remember(policies.get(st.session_state[CHOSEN].removeprefix("cluster ")))
 
     linked_choice = f"cluster {st.query_params.get(CHOSEN, '')}"
     # the page was opened from a link to this policy
@@ -145,8 +151,14 @@ def _editor(
                 _delete_button(console, stored)
         document = _document(text) if is_tried or is_saved else None
         if document is not None and is_saved:
+            name, edited = str(document.get("id")), st.session_state.get(EDITED_VERSION, {})
             save_resource(
-                console, "policies", document, "Policy saved. It now applies on every node."
+                console,
+                "policies",
+                document,
+                "Policy saved. It now applies on every node.",
+                version=edited.get(name) if name in policies else None,
+                on_saved=remember,
             )
         if document is not None and is_tried:
             policy = cast("types.PolicyRequest", document)  # the node validates it

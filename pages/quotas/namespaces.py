@@ -168,7 +168,12 @@ def _namespace_form(console: Console, namespaces: dict[str, types.NamespaceUse])
             )
         if submitted:
             fields = {"name": name, "title": title, "owner": owner, "weight": weight}
-            save_resource(console, "namespaces", stored | fields | {"quotas": quotas})
+            save_resource(
+                console,
+                "namespaces",
+                stored | fields | {"quotas": quotas},
+                version=stored.get("version"),
+            )
         if stored and not namespaces[name]["jobs"]:
             _delete_button(console, "namespaces", name, resource_key("delete", stored))
 
@@ -253,6 +258,10 @@ def _runs(console: Console, name: str, semaphore: types.SemaphoreUse) -> None:
 
 
 def _semaphore_form(console: Console) -> None:
+    versions = {
+        (semaphore["namespace"], semaphore["name"]): semaphore["version"]
+        for semaphore in console.client.semaphores.list()
+    }
     with card("Create or edit a semaphore", key="semaphore_form"):
         with st.form("semaphore", border=False):
             row = st.columns(3)
@@ -268,11 +277,17 @@ def _semaphore_form(console: Console) -> None:
                 help="How many runs may hold the semaphore at once. With 1, it is a mutex.",
             )
             about = st.text_input("Description", key="semaphore_about")
-            submitted = st.form_submit_button("Save semaphore", icon=":material/check:")
+            submitted = st.form_submit_button(
+                "Save semaphore",
+                icon=":material/check:",
+                key=subject_key("save_semaphore", versions),
+            )
         if submitted:
-            identity = {"name": name, "namespace": namespace}
             save_resource(
-                console, "semaphores", identity | {"permits": permits, "description": about}
+                console,
+                "semaphores",
+                {"name": name, "namespace": namespace, "permits": permits, "description": about},
+                version=versions.get((namespace or "default", name)),
             )
 
 

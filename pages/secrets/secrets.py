@@ -252,7 +252,7 @@ def _edit_form(console: Console, secret: types.Secret) -> None:
             "description": description,
             "hosts": hosts.replace(",", " ").split(),
         }
-        save_resource(console, "secrets", document)
+        save_resource(console, "secrets", document, version=secret["version"])
 
 
 def _usage(console: Console, secret: types.Secret) -> None:

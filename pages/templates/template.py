@@ -230,17 +230,17 @@ def _confirm_withdraw(console: Console, template: types.TemplateDetail) -> None:
         "All versions of the template will be deleted. Jobs created from it remain, but can "
         "no longer be upgraded."
     )
-    if st.button("Withdraw", type="primary", key="really_withdraw"):
-        ref = f"{template['category']}/{template['name']}"
-        done = console.carry_out(
-            f"withdraw_{template['namespace']}_{ref}",
-            lambda key: console.client.templates.withdraw(
-                template["category"],
-                template["name"],
-                namespace=template["namespace"],
-                idempotency_key=key,
-            ),
-            "Template withdrawn",
-        )
-        if done is not None:
-            console.go("marketplace")
+    templates, namespace = console.client.templates, template["namespace"]
+    ref = template["category"], template["name"]
+
+    def withdraw(key: str) -> bool:
+        if templates.read(*ref, namespace=namespace)["versions"] != template["versions"]:
+            message = "The template was changed meanwhile. Close this dialog and check it first."
+            raise ApiError("CONFLICT", message, [], 409)
+        return bool(templates.withdraw(*ref, namespace=namespace, idempotency_key=key))
+
+    is_clicked = st.button("Withdraw", type="primary", key="really_withdraw")
+    if is_clicked and console.carry_out(
+        f"withdraw_{namespace}_{ref}", withdraw, "Template withdrawn"
+    ):
+        console.go("marketplace")

@@ -57,13 +57,13 @@ def show_capture(console: Console, request_bin: types.Bin, identity: str) -> Non
         if view == "Request":
             _request(console, capture, namespace)
         elif view == "Signature":
-            _signature(console, request_bin, name, identity)
+            _signature(console, request_bin, name, capture["id"])
         elif view == "Resend":
-            _send(console, request_bin, name, identity)
+            _send(console, request_bin, name, capture["id"])
         elif view == "Compare":
-            _compare(console, name, identity)
+            _compare(console, name, capture["id"])
         else:
-            _convert(console, request_bin, name, identity)
+            _convert(console, request_bin, name, capture["id"])
 
 
 def _request(console: Console, found: types.CaptureDocument, namespace: str) -> None:
@@ -180,7 +180,12 @@ def _send(console: Console, request_bin: types.Bin, name: str, identity: str) ->
             autocomplete="new-password",
             placeholder="the request bin's secret" if request_bin["secret"] else "",
         )
-        if not st.form_submit_button("Send", type="primary", icon=":material/send:"):
+        if not st.form_submit_button(
+            "Send",
+            type="primary",
+            icon=":material/send:",
+            key=subject_key("resend_capture", identity),
+        ):
             return
     pairs = (line.partition(":") for line in headers.splitlines() if line.strip())
     changed = {header.strip(): text.strip() or None for header, _, text in pairs}
@@ -265,10 +270,12 @@ def _convert(console: Console, request_bin: types.Bin, name: str, identity: str)
         st.caption(
             f"Omitted because they contain credentials: {plain(', '.join(converted['left_out']))}"
         )
-    if form == "job" and st.button("Create job", icon=":material/add:"):
+    if form == "job" and st.button(
+        "Create job", icon=":material/add:", key=subject_key("create_job", identity)
+    ):
         _create_job(console, cast("types.JobDocument", converted["document"]))
     if form == "trigger" and st.button(
-        "Create trigger", disabled=not secret, key=subject_key("create_trigger", job)
+        "Create trigger", disabled=not secret, key=subject_key("create_trigger", identity, job)
     ):
         trigger = cast("types.TriggerRequest", converted["document"])
         _create_trigger(console, trigger | {"secret": secret})

@@ -1,0 +1,231 @@
+"""Tests that a form does not replace what another user saved while it was being filled in."""
+
+from __future__ import annotations
+
+import re
+from datetime import date
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+from streamlit.testing.v1 import AppTest
+
+from app.console.widgets.button_keys import DROPPED
+from app.features.plugins.compiler import compile_into
+from app.features.plugins.upload import upload_module
+from pages.imports.missing_resources import MissingResource
+from tests.app.pages.test_changed_resources import DOCUMENTS, RULE
+from tests.kit.fixtures.pages import Pages, pages_of
+from tests.kit.modules import constant_plugin
+from tests.kit.page_node import URL, field, press, unescaped_texts
+from tests.kit.served import ServedNode
+
+pytestmark = pytest.mark.slow
+EDIT = {"description": "edited meanwhile"}
+THEIRS = DOCUMENTS | {"backups": {"place": "/mnt/theirs"}}
+
+
+class Form(NamedTuple):
+    """A form for a new resource named `x`: its text by label, and the button that saves it."""
+
+    plural: str
+    page: str
+    params: dict[str, str]
+    typed: dict[str, str]
+    button: str = "Create"
+
+
+NAME = {"Name ∗": "x"}
+FORMS = [
+    Form("backups", "backups.backups", {"new": "backup"}, NAME),
+    Form("calendars", "calendars.calendars", {}, {"Name": "x"}, "Save"),
+    Form("connections", "targets.connections", {"new": "connection"}, NAME | {"URL ∗": URL}),
+    Form(
+        "holds", "audit.audit", {}, {"Name": "x", "Reason": "mine", "Jobs": "default/load"}, "Save"
+    ),
+    Form("keys", "access.people", {"people_view": "Keys"}, {"Name": "x"}, "Create key"),
+    Form(
+        "repositories",
+        "gitops.repositories",
+        {"new": "repository"},
+        NAME | {"Repository URL ∗": "http://127.0.0.1:9/x.git"},
+        "Save and sync",
+    ),
+    Form("rules", "notifications.rules", {"new": "rule"}, NAME, "Save"),
+    Form("secrets", "secrets.secrets", {"new": "secret"}, NAME | {"Value ∗": "mine"}),
+    Form(
+        "triggers",
+        "triggers.triggers",
+        {"new": "trigger", "namespace": "default", "job": "load"},
+        NAME,
+    ),
+]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def referenced_resources(module_node: ServedNode) -> None:
+    with pages_of(module_node.url) as pages:
+        pages.client.jobs.create({"name": "load", "schedule": "@daily", "webhook": {"url": URL}})
+        create(pages, "policies", "names")
+        create(pages, "connections", "forge")
+
+
+@pytest.fixture(autouse=True)
+def backup_folder(module_node: ServedNode, monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
+    monkeypatch.setitem(
+        vars(module_node.door.context.config.cluster), "backup_folders", (tmp_path,)
+    )
+
+
+def create(pages: Pages, plural: str, name: str = "x") -> Any:
+    document = THEIRS[plural] | {"id" if plural == "policies" else "name": name}
+    pages.client.request("POST", f"/api/v1/{plural}", document=document)
+    return read(pages, plural, name)
+
+
+def read(pages: Pages, plural: str, name: str = "x") -> Any:
+    return pages.client.request("GET", f"/api/v1/{plural}/{name}")
+
+
+def fill(at: AppTest, typed: dict[str, str]) -> AppTest:
+    for label, text in typed.items():
+        field(at, label).set_value(text)
+    return at
+
+
+def assert_refused(at: AppTest) -> None:
+    assert not at.exception
+    assert re.search(r"there is an? \w+ \S+ already", unescaped_texts(at))
+
+
+def assert_dropped(at: AppTest) -> None:
+    assert [toast.value for toast in at.toast] == [DROPPED]
+
+
+@pytest.mark.parametrize("form", FORMS, ids=lambda form: form.plural)
+def test_a_name_that_was_taken_meanwhile_is_refused(module_pages: Pages, form: Form) -> None:
+    at = fill(module_pages.open(form.page, **form.params), form.typed)
+    theirs = create(module_pages, form.plural)
+    assert_refused(press(at, form.button))
+    assert read(module_pages, form.plural) == theirs
+
+
+def test_a_channel_is_not_replaced(module_pages: Pages) -> None:
+    at = module_pages.open("notifications.channels", new="channel")
+    fill(at.button_group[0].set_value("Other").run(), NAME | {"Address ∗": URL})
+    theirs = create(module_pages, "channels")
+    assert_refused(press(at, "Save"))
+    assert read(module_pages, "channels") == theirs
+
+
+def test_a_policy_exception_is_not_replaced(module_pages: Pages) -> None:
+    labels = ("Exception name", "Jobs or resources to exempt", "Owner", "Reason")
+    at = fill(module_pages.open("policies.policies"), dict.fromkeys(labels, "x"))
+    at.date_input[0].set_value(date(date.today().year + 2, 1, 1))  # noqa: DTZ011
+    theirs = create(module_pages, "exceptions")
+    assert_refused(press(at, "Request exception"))
+    assert read(module_pages, "exceptions") == theirs
+
+
+def test_a_new_policy_does_not_replace_one_but_can_be_saved_twice(module_pages: Pages) -> None:
+    at = module_pages.open("policies.policies")
+    theirs = create(module_pages, "policies")
+    at.text_area[0].set_value(str({"id": "x", "action": "audit", "rules": [RULE]}))
+    assert_refused(press(at, "Save"))
+    assert read(module_pages, "policies") == theirs
+    for action in ("audit", "warn"):
+        at.text_area[0].set_value(str({"id": "mine", "action": action, "rules": [RULE]}))
+        press(at, "Save")
+        assert read(module_pages, "policies", "mine")["action"] == action
+
+
+def test_a_policy_that_was_edited_after_it_was_loaded_is_not_replaced(module_pages: Pages) -> None:
+    at = module_pages.open("policies.policies", policy="names")
+    theirs = module_pages.client.policies.patch("names", EDIT)
+    assert press(at.run(), "Save").error
+    assert read(module_pages, "policies", "names")["version"] == theirs["version"]
+
+
+def test_a_semaphore_is_replaced_only_after_it_was_listed(module_pages: Pages) -> None:
+    typed = {"Name": "x", "Description": "mine"}
+    at = fill(module_pages.open("quotas.namespaces"), typed)
+    theirs = create(module_pages, "semaphores")
+    assert_dropped(press(at, "Save semaphore"))
+    assert read(module_pages, "semaphores") == theirs
+    press(fill(at, typed), "Save semaphore")
+    assert read(module_pages, "semaphores")["description"] == "mine"
+
+
+def test_evidence_is_not_replaced(module_pages: Pages) -> None:
+    mine, theirs = (module_pages.open("compliance.compliance") for _ in range(2))
+    for at, evidence in ((theirs, "theirs"), (mine, "mine")):
+        at.text_area[0].set_value(evidence)
+        press(at, "Record evidence")
+    assert_refused(mine)
+    assert [row["evidence"] for row in module_pages.client.attestations.list()] == ["theirs"]
+
+
+def test_a_user_who_was_created_meanwhile_gets_no_role(module_pages: Pages) -> None:
+    at = fill(module_pages.open("access.people", new="user"), {"User name ∗": "x"})
+    at.multiselect[0].set_value(["default"]).run()
+    theirs = create(module_pages, "users")
+    assert_dropped(press(at, "Save access"))
+    assert (read(module_pages, "users"), module_pages.client.teams.list()) == (theirs, [])
+
+
+def test_a_plugin_is_not_replaced_or_switched_back(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    plugins, files = module_pages.client.plugins, module_node.door.plugins.files
+    mine, other = (constant_plugin(output, "request") for output in ("{}", "{ }"))
+    for module in (mine, other):
+        files.store(module)
+        compile_into(files, module)
+    at = fill(module_pages.open("plugins.plugins"), {"Name": "x"})
+    at.file_uploader[0].set_value(("x.wasm", mine, "application/wasm")).run()
+    theirs = upload_module(module_pages.client, other)["module"]
+    plugins.create({"name": "x", "module": theirs})
+    assert_refused(at.button[1].click().run())
+
+    at.file_uploader(key="module_x").set_value(("x.wasm", mine, "application/wasm")).run()
+    plugins.patch("x", EDIT)
+    assert_dropped([button for button in at.button if button.label == "Add"][-1].click().run())
+    assert plugins.read("x")["module"] == theirs
+
+    plugins.patch("x", {"enabled": False})
+    at.toggle[0].set_value(False).run()
+    assert not plugins.read("x")["enabled"]
+
+
+def test_a_value_is_not_saved_as_the_next_missing_secret(module_pages: Pages) -> None:
+    missing = [MissingResource("secret", f"default/{name}", "", {"value": {}}) for name in "abc"]
+    at = module_pages.open_part("imports.missing_resources", "add_button", missing)
+    fill(press(at, "Add secret"), {"Value ∗": "the value of a"}).run()
+    del missing[0]
+    assert_dropped(press(at, "Save"))
+    assert "b" not in [secret["name"] for secret in module_pages.client.secrets.list()]
+
+
+def test_a_pause_does_not_end_another(module_pages: Pages) -> None:
+    pauses = module_pages.client.pauses
+    at = module_pages.open("pauses.pauses").selectbox(key="pause_kind").set_value("all").run()
+    theirs = pauses.create({"scope": "all", "note": "theirs"})
+    assert not press(at, "Pause").exception
+    assert theirs in pauses.list()["pauses"]
+
+
+def test_a_backfill_ends_where_its_preview_ended(
+    module_pages: Pages, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    jobs, ends = module_pages.client.jobs, []
+    start_backfill = type(jobs).start_backfill
+
+    def record_end(*args: Any, **options: Any) -> Any:
+        ends.append((backfill := start_backfill(*args, **options))["until"])
+        return backfill
+
+    at = module_pages.open("backfills.catch_up", job="default/load", **{"from": "3d ago"})
+    monkeypatch.setattr(type(jobs), "start_backfill", record_end)
+    press(at.selectbox(key="backfill_which").set_value("all").run(), "Start backfill")
+    (started,) = module_pages.client.backfills.list()["backfills"]
+    assert started["until"] == ends[0] != ends[1]
