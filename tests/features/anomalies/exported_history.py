@@ -30,6 +30,7 @@ def run_row(job: JobId, at_us: Instant, duration_ms: float = 10.0, **columns: ob
         "status": "success",
         "trigger": "schedule",
         "scheduled_time": at_us,
+        "completed_at": at_us,
         "duration_ms": duration_ms,
         "lateness_ms": 1.0,
         "attempts": 1,
@@ -52,7 +53,7 @@ class ExportedHistory:
         numbered = [row | {"raft_index": self.index, "raft_pos": n} for n, row in enumerate(rows)]
         if numbered:
             data = pa.Table.from_pylist(numbered)
-            times = {"scheduled_time", "started_at", "first_at", "last_at"}
+            times = {"scheduled_time", "started_at", "completed_at", "first_at", "last_at"}
             schema = pa.schema(
                 field.with_type(pa.timestamp("us")) if field.name in times else field
                 for field in data.schema
