@@ -260,7 +260,7 @@ def find_differences(path: str, left: Any, right: Any, depth: int) -> Iterator[D
                 continue
             inner = f"{path}.{key}" if path else str(key)
             yield from find_differences(inner, left.get(key), right.get(key), depth + 1)
-    elif left != right:
+    elif left != right or isinstance(left, bool) != isinstance(right, bool):  # True == 1
         yield Difference(path, left, right)
 
 

@@ -29,7 +29,7 @@ from app.console.widgets.layout import header
 from app.console.widgets.live import live, showing_errors
 from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
-from pages.executions.rerun import DEAD_LETTER, redrive_options, rerun_dialog
+from pages.executions.rerun import redrive_options, rerun_dialog
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -113,7 +113,7 @@ def _runs(console: Console, letters: list[types.DeadLetter], filters: object) ->
     def identify(row: types.DeadLetter) -> Item:
         scheduled = clock(row["scheduled_time"], zone)
         label = f"{row['namespace']}/{row['job_name']} at {scheduled}"
-        return Item(row["execution_id"], label, seen=DEAD_LETTER)
+        return Item(row["execution_id"], label)
 
     columns: list[Column[types.DeadLetter]] = [
         Column(

@@ -1,24 +1,34 @@
-"""Reruns selected runs without repeating work that someone else has repeated meanwhile."""
+"""Reruns selected runs as a redrive, which leaves out work that has been repeated already."""
 
 from __future__ import annotations
 
-from functools import partial
+from collections import Counter
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Final
 
 import streamlit as st
 
 from app.client.errors import ApiError
+from app.client.run_summary import is_heartbeat_run, is_workflow_run
 from app.console.session import Console
-from app.console.table import Item, Result, Skipped, name_items, send_each
+from app.console.table import Item, Result, name_items
 from engine.core.english import counted
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-DEAD_LETTER: Final = {"is_dead_letter": True}
-"""The `seen` of a row whose run failed, and can therefore be redriven."""
 ALREADY_RERUN: Final = "already rerun, being rerun, or of a job that was deleted"
+
+
+def rerun_obstacle(run: types.Execution) -> str | None:
+    """Return why a finished run cannot be rerun with others, and what to do instead."""
+    if is_heartbeat_run(run):
+        return "Chronos does not start the work of a heartbeat monitor."
+    if is_workflow_run(run) or "." in run["job_id"]:  # the ID of a step has a dot
+        return "Resume a workflow from its run's page, so that finished steps are not repeated."
+    if run["status"] not in ("failed", "unknown"):
+        return "Repeat runs that did not fail with a backfill, or with Run again on their pages."
+    return None
 
 
 def redrive_options() -> types.RedriveRequest:
@@ -30,44 +40,32 @@ def redrive_options() -> types.RedriveRequest:
 
 
 def rerun_dialog(console: Console, items: list[Item]) -> Result | None:
-    """Redrive the failed runs, which leaves out repaired work, and replay the others."""
-    name_items(items, "run")
-    failed = [item.id for item in items if item.seen == DEAD_LETTER]
-    others = [item for item in items if item.seen != DEAD_LETTER]
-    options = redrive_options() if failed else {}
+    """Confirm and start a redrive. The `seen` of a row is its `rerun_obstacle`."""
+    for obstacle, count in Counter(item.seen for item in items if item.seen).items():
+        st.warning(f"**{counted(count, 'run is', 'runs are')} left out.** {obstacle}")
+    failed = [item for item in items if not item.seen]
+    if not failed:
+        return None
+    name_items(failed, "run")
+    request = redrive_options()
+    request["executions"] = [item.id for item in failed]
     st.caption(
-        "Each job's current definition runs with the run's fire time and inputs. Failed runs are "
-        "rerun oldest first, unless they have been rerun already."
+        "The runs are rerun oldest first, using each job's current definition and the run's fire "
+        "time and inputs. Those that have been rerun already are skipped."
     )
-    if not st.button(f"Rerun {counted(len(items), 'run')}", type="primary", key="table_confirm"):
+    if not st.button(f"Rerun {counted(len(failed), 'run')}", type="primary", key="table_confirm"):
         return None
 
-    def send(key: str) -> Result:
-        queued = _redrive(console, {**options, "executions": failed}, key) if failed else 0
-        reruns = {item.id: item.seen["reruns"] for item in others}
-        skipped = send_each(others, partial(_replay, console, reruns), key)
-        total = queued + len(others) - len(skipped)
-        if queued < len(failed):
-            skipped.append((counted(len(failed) - queued, "run"), ALREADY_RERUN))
-        return Result(f"Rerunning {counted(total, 'run')}", skipped)
+    def start(key: str) -> int:
+        try:
+            return console.client.redrives.start(request, idempotency_key=key)["total"]
+        except ApiError as error:
+            if error.status != HTTPStatus.NOT_FOUND:
+                raise
+            return 0
 
-    return console.carry_out(f"rerun_{hash(tuple(item.id for item in items))}", send)
-
-
-def _redrive(console: Console, request: types.RedriveRequest, key: str) -> int:
-    """Start a redrive, and return the number of runs that it has."""
-    try:
-        return console.client.redrives.start(request, idempotency_key=key)["total"]
-    except ApiError as error:
-        if error.status != HTTPStatus.NOT_FOUND:
-            raise
-        return 0
-
-
-def _replay(console: Console, reruns: dict[str, int], run: str, *, idempotency_key: str) -> None:
-    executions = console.client.executions
-    if len(executions.read(run)["replays"]) > reruns[run]:
-        raise Skipped("was rerun meanwhile")
-    started = executions.replay(run, idempotency_key=idempotency_key)["replay_execution_id"]
-    if (replay := executions.read(started))["status"] == "skipped":
-        raise Skipped(replay["reason"])
+    if (queued := console.carry_out(f"rerun_{hash(str(request))}", start)) is None:
+        return None
+    skipped = len(failed) - queued
+    reasons = [(counted(skipped, "run"), ALREADY_RERUN)] if skipped else []
+    return Result(f"Rerunning {counted(queued, 'run')}", reasons)

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Final
 import streamlit as st
 
 from analytics.charts.units import duration, milliseconds
-from app.client.run_summary import is_workflow_run
 from app.console.session import Console
 from app.console.table import (
     Action,
@@ -31,7 +30,7 @@ from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import RunFilter
 from app.features.executions.output import error_line
-from pages.executions.rerun import DEAD_LETTER, rerun_dialog
+from pages.executions.rerun import rerun_dialog, rerun_obstacle
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -95,12 +94,9 @@ def _fetch(console: Console, runs: RunFilter, page: PageRequest) -> Rows[types.E
 
 
 def _identify(console: Console, run: types.Execution) -> Item:
-    scheduled, reruns = clock(run["scheduled_time"], console.zone_of(run)), run["replay_count"]
-    label = (
-        f"{run['namespace']}/{run['job_name']} at {scheduled}{' (already rerun)' * bool(reruns)}"
-    )
-    can_redrive = run.get("outcome") == "failed" and not is_workflow_run(run)
-    return Item(run["id"], label, seen=DEAD_LETTER if can_redrive else {"reruns": reruns})
+    scheduled = clock(run["scheduled_time"], console.zone_of(run))
+    label = f"{run['namespace']}/{run['job_name']} at {scheduled}"
+    return Item(run["id"], label, seen=rerun_obstacle(run))
 
 
 def _columns(console: Console) -> list[Column[types.Execution]]:

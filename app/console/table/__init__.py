@@ -7,10 +7,8 @@ from app.console.table.actions import (
     Action,
     Item,
     Result,
-    Skipped,
     confirm_each,
     name_items,
-    send_each,
 )
 from app.console.table.cells import Cell, Link, badge, bars, lines, muted, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
@@ -25,7 +23,6 @@ __all__ = [
     "PageRequest",
     "Result",
     "Rows",
-    "Skipped",
     "badge",
     "bars",
     "chosen_id",
@@ -34,7 +31,6 @@ __all__ = [
     "muted",
     "name_items",
     "report_result",
-    "send_each",
     "switch",
     "table",
     "text",

@@ -31,10 +31,6 @@ class Item(NamedTuple):
     seen: Any = None
 
 
-class Skipped(Exception):
-    """Raised by a request for one row, with the reason why the row was left out."""
-
-
 @dataclass(frozen=True)
 class Result:
     """What an action did, the names that it skipped with the reasons, and how to undo it."""
@@ -68,23 +64,6 @@ def name_items(items: Sequence[Item], noun: str) -> None:
         st.markdown(" · ".join(plain(item.label) for item in items))
 
 
-def send_each(
-    items: Sequence[Item], request: Callable[..., object], key: str
-) -> list[tuple[str, str]]:
-    """Send one request per row, and return the names of the rejected rows with the reasons."""
-    skipped = []
-    for item in items:
-        try:
-            request(item.id, idempotency_key=sub_request_id(key, item.id))
-        except Skipped as reason:
-            skipped.append((item.label, str(reason)))
-        except ApiError as error:
-            if error.status >= SERVER_FAULT:  # the outcome is unknown, so the click is repeated
-                raise
-            skipped.append((item.label, error.message))
-    return skipped
-
-
 def confirm_each(
     console: Console,
     items: Sequence[Item],
@@ -106,7 +85,14 @@ def confirm_each(
     """
 
     def send_all(key: str) -> Result:
-        skipped = send_each(items, request, key)
+        skipped = []
+        for item in items:
+            try:
+                request(item.id, idempotency_key=sub_request_id(key, item.id))
+            except ApiError as error:
+                if error.status >= SERVER_FAULT:  # the outcome is unknown, so the click is repeated
+                    raise
+                skipped.append((item.label, error.message))
         return Result(f"{counted(len(items) - len(skipped), noun)} {past}", skipped)
 
     if not st.button(f"{verb} {counted(len(items), noun)}", type="primary", key="table_confirm"):

@@ -112,11 +112,13 @@ class Analyst:
     def finished_analysis(self, services: Services) -> Analysis | None:
         """Return the latest finished analysis without waiting, for pages that only mention it.
 
-        A new one starts in the background at most once an hour, if background analysis is on.
+        A new one starts in the background at most once an hour, if background analysis is on and
+        the history is small. Reading a large one would slow down the pages that did not ask for it.
         """
         latest = self._rounds.get(visibility_of(services.access))
         is_due = latest is None or abs(services.clock.now_us() - latest.at_us) > HOUR_US
-        if is_due and services.config.analytics.enabled:
+        is_automatic = is_due and services.config.analytics.enabled
+        if is_automatic and count_runs(services.history) <= BACKGROUND_RUNS:
             latest = self._round(services)
         if latest is None:
             return None

@@ -10,7 +10,7 @@ from app.api.deps import job_response
 from app.api.fire_times import FIRES_PREVIEWED, effect_document, timing_document
 from app.features.jobs.schemas import EditedJob, EditEffect, Job, ListedJob, RecentRun
 from app.node.services import Services
-from engine.core.clock import rfc3339
+from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Job as StoredJob
@@ -44,10 +44,24 @@ def add_recent_runs(
     services: Services, jobs: Sequence[StoredJob], listed: Sequence[ListedJob], most: int
 ) -> None:
     """Add each job's schedule description and latest `most` runs to its list entry."""
-    runs: dict[str, list[RecentRun]] = defaultdict(list)
+    runs: dict[str, list[RecentRun]] = {job.id: [] for job in jobs}
+    now = services.clock.now_us()
+    # Most jobs have enough recent runs, and the rest of a large history is slow to read.
+    for since_us in (now - DAY_US, now - 32 * DAY_US, 0):
+        if short := [job_id for job_id, found in runs.items() if len(found) < most]:
+            runs |= _latest_runs(services, short, most, since_us)
+    for job, entry in zip(jobs, listed, strict=True):
+        entry["words"] = explain(job.spec.timing, job.id, with_offset=not job.spec.runs_elsewhere)
+        entry["recent_runs"] = runs[job.id]
+
+
+def _latest_runs(
+    services: Services, job_ids: list[str], most: int, since_us: Instant
+) -> dict[str, list[RecentRun]]:
     with services.history.cursor() as db:
-        values = {"jobs": [job.id for job in jobs], "most": most}
+        values = {"jobs": job_ids, "most": most, "since": since_us}
         rows = db.execute(sql("latest_runs"), values).fetchall()
+    runs: dict[str, list[RecentRun]] = defaultdict(list)
     for job_id, identity, scheduled_us, duration_ms, failed in rows:
         runs[job_id].append(
             {
@@ -57,6 +71,4 @@ def add_recent_runs(
                 "failed": failed,
             }
         )
-    for job, entry in zip(jobs, listed, strict=True):
-        entry["words"] = explain(job.spec.timing, job.id, with_offset=not job.spec.runs_elsewhere)
-        entry["recent_runs"] = runs[job.id]
+    return runs

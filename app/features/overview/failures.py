@@ -28,10 +28,13 @@ SELECT job_id, [raft_index, raft_pos], id, if(error = '', reason, error), epoch_
 FROM executions
 WHERE raft_index IN ({indexes}) AND status <> 'success' AND list_contains($jobs, job_id)
 """
-_VARYING: Final = re.compile(r"\S*\d\S*")
-"""A word with a digit, such as a time, an ID or a size."""
-_STATUS: Final = re.compile(r"(?:HTTP|exit code|status) \d+|[\w.-]+:\d{2,5}\b(?!:)")
-"""The numbers that do tell causes apart: status codes, and a host with its port."""
+_VARYING: Final = re.compile(
+    r"""\d{4}-\d\d-\d\d\S* | \b\d\d:\d\d:\d\d\S*
+      | \b[\d.,]+\ ?(?:[mµu]?s|sec\w*|milli\w*|min\w*|bytes|[kKMGT]i?B)\b
+      | (?:\b|_)(?=[a-f-]*\d)[0-9a-f-]{12,}\b""",
+    re.VERBOSE,
+)
+"""What differs between failures of one cause: times, durations, sizes and IDs, but not codes."""
 
 Row = dict[str, Any]
 
@@ -90,9 +93,8 @@ def group_by_cause(rows: list[Row]) -> list[Row]:
     groups: defaultdict[tuple[str, ...], list[Row]] = defaultdict(list)
     for row in rows:
         own_name = re.compile(rf"(?<![\w.-]){re.escape(row['job_name'])}(?![\w.-]*:\d|\w)")
-        reason, line = (own_name.sub("0", row[name]) for name in ("reason", "error_line"))
-        pattern = _VARYING.sub("", f"{reason} {line}")
-        groups[row["health"], pattern, *_STATUS.findall(reason)].append(row)
+        error = own_name.sub("", f"{row['reason']} {row['error_line']}")
+        groups[row["health"], _VARYING.sub("", error)].append(row)
     return [
         {
             "latest": group[0],

@@ -45,8 +45,8 @@ async def list_notices(
 ) -> Reply[Notices]:
     """List the open incidents, approvals, anomalies and recommendations of jobs.
 
-    `limit` applies to each kind. Recommendations come from an analysis that is up to an hour old,
-    and are missing until the first one has finished.
+    `limit` applies to each kind. Recommendations come from the latest finished analysis. With up
+    to 250,000 runs in the history, this request starts one in the background once an hour.
     """
     services = services_of(request)
     notices = await run_in_threadpool(_notices, services, namespace, set(job_id or ()), limit)

@@ -32,7 +32,7 @@ class FailingJob(ResponseModel):
 
 
 class FailureCause(ResponseModel):
-    """Jobs that are failing with the same error, apart from numbers and their own names."""
+    """Jobs that are failing with the same error, apart from times, sizes, IDs and their names."""
 
     latest: FailingJob
     """The job that failed last."""

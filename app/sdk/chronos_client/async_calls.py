@@ -4018,8 +4018,8 @@ class AsyncCalls(AsyncAsking):
     ) -> types.Notices:
         """List the open incidents, approvals, anomalies and recommendations of jobs.
 
-        `limit` applies to each kind. Recommendations come from an analysis that is up to an hour
-        old, and are missing until the first one has finished.
+        `limit` applies to each kind. Recommendations come from the latest finished analysis. With
+        up to 250,000 runs in the history, this request starts one in the background once an hour.
 
         Args:
             namespace: Only jobs in this namespace.

@@ -3557,7 +3557,7 @@ class FailingJob(TypedDict):
 
 
 class FailureCause(TypedDict):
-    """Jobs that are failing with the same error, apart from numbers and their own names."""
+    """Jobs that are failing with the same error, apart from times, sizes, IDs and their names."""
 
     latest: FailingJob
     """The job that failed last."""

@@ -62,7 +62,8 @@ job:
 
           # A snapshot gets the job's tag, and so counts for retention, only once it is complete.
           attempt=$CHRONOS_EXECUTION_ID-$CHRONOS_ATTEMPT
-          restic backup --tag=incomplete --tag="$attempt" -- "$SOURCE"
+          # restic would store a symbolic link itself, and not the directory that it points to.
+          restic backup --tag=incomplete --tag="$attempt" -- "$(pwd -P)"
           restic tag --tag="$attempt" --set="${CHRONOS_JOB%.*}"
     check:
       type: script

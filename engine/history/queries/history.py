@@ -63,6 +63,7 @@ _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
 _SEARCHED: Final = ("job_name", "reason", "error", FAILED_OUTPUT_SQL)
 """What a word search covers, besides the id. DuckDB scans each distinct text once."""
+_IS_STEP: Final = "trigger = 'workflow' AND contains(job_id, '.')"
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (
     "completed_at <= make_timestamp(?) "
@@ -126,8 +127,6 @@ class Queries:
                 values.append(value)
         if outcome not in (None, "succeeded"):
             conditions.append("status <> 'success'")  # implied, but lets the scan skip most rows
-        if not with_steps:
-            conditions.append("NOT contains(job_id, '.')")
         for column, wanted in (("job_id", job_ids), ("id", ids)):
             if wanted is not None:
                 conditions.append(f"{column} IN ({', '.join('?' * len(wanted)) or 'NULL'})")
@@ -147,15 +146,20 @@ class Queries:
             conditions.append(f"({' OR '.join(f'contains(lower({text}), ?)' for text in texts)})")
             values += [word] * len(texts)
         condition = " AND ".join(conditions)
-        page, page_values = condition, list(values)
+        page, page_values = condition + ("" if with_steps else f" AND NOT ({_IS_STEP})"), [*values]
         if cursor:
             page += f" AND {_BEFORE}"
             page_values += _parse_cursor(cursor)
         with self._history.cursor() as db:
-            counted = db.execute(
-                f"SELECT count(*) FROM executions WHERE {condition}",  # noqa: S608  # values are bound
-                values,
-            ).fetchone()
+            total = _count(db, condition, values)
+            if not with_steps:  # counting the few steps is much quicker than counting the others
+                total -= _count(db, f"{condition} AND {_IS_STEP}", values)
+            if sort:  # sorting whole rows is four times slower than finding their positions first
+                page, page_values, offset = (
+                    _sorted_page(db, page, values, sort, limit, offset),
+                    [],
+                    0,
+                )
             rows = db.execute(
                 f"SELECT {_COLUMNS} FROM executions WHERE {page} "  # noqa: S608  # values are bound
                 f"ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
@@ -165,7 +169,7 @@ class Queries:
             rows = rows[:limit]
             documents = _documents(db, rows)
         following = _cursor(rows[-1]) if has_more and rows and not sort else None
-        return documents, following, int(counted[0]) if counted else 0
+        return documents, following, total
 
     def execution(self, execution_id: ExecutionId) -> Document | None:
         """Return one finished run with its `attempts_detail`, or None."""
@@ -516,6 +520,27 @@ def _totals(
 def _percentiles(values: list[float] | None) -> Document:
     p50, p95, p99 = values or (None, None, None)
     return {"p50": p50, "p95": p95, "p99": p99}
+
+
+def _count(db: duckdb.DuckDBPyConnection, condition: str, values: list[Any]) -> int:
+    query = f"SELECT count(*) FROM executions WHERE {condition}"  # noqa: S608  # values are bound
+    return int(db.execute(query, values).fetchall()[0][0])
+
+
+def _sorted_page(
+    db: duckdb.DuckDBPyConnection, condition: str, values: list[Any], sort: str, *page: int
+) -> str:
+    """Return a condition that selects the runs of a page, given as its limit and offset."""
+    positions = db.execute(
+        f"SELECT raft_index, raft_pos FROM executions WHERE {condition} "  # noqa: S608  # values are bound
+        f"ORDER BY {_order(sort)} LIMIT ? OFFSET ?",
+        [*values, *page],
+    ).fetchall()
+    indexes = ", ".join(str(index) for index, _ in positions)
+    pairs = ", ".join(map(str, positions))
+    return (
+        f"raft_index IN ({indexes}) AND (raft_index, raft_pos) IN ({pairs})" if pairs else "false"
+    )
 
 
 def _order(sort: str | None) -> str:

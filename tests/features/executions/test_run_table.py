@@ -67,25 +67,17 @@ def redriven(node: PageNode) -> list[str]:
 def test_work_that_a_colleague_has_rerun_is_not_repeated(node: PageNode) -> None:
     job, other = (node.create_job(name, namespace="twice") for name in "ab")
     repaired, *failed = (node.finished_run(job) for _ in range(3))
-    succeeded = node.finished_run(other, AttemptOutcome.SUCCESS)
+    node.finished_run(other, AttemptOutcome.SUCCESS)
     app = runs(node, ns="twice").act("Rerun")
-    for run in (repaired, succeeded):
-        rerun = node.client.executions.replay(run)["replay_execution_id"]
-        node.door.begin(rerun)
-        node.door.finish(rerun)
-    shown = texts(press(app, "Rerun 4 runs"))
+    rerun = node.client.executions.replay(repaired)["replay_execution_id"]
+    node.door.begin(rerun)
+    node.door.finish(rerun)
+    assert "with a backfill" in app.warning[0].value
+    shown = texts(press(app, "Rerun 3 runs"))
     assert "Rerunning 2 runs" in shown
     assert "already rerun" in shown
-    assert "was rerun meanwhile" in shown
     assert sorted(redriven(node)) == sorted(failed)
     assert not node.door.store.view.open_executions(other["id"])
-
-    press(
-        runs(node, ns="twice").act("Rerun", succeeded), "Rerun 1 run"
-    )  # now it is marked as rerun
-    assert [run.replay_of for run in node.door.store.view.open_executions(other["id"])] == [
-        succeeded
-    ]
 
 
 def test_a_run_that_ends_before_it_is_cancelled_is_reported(node: PageNode) -> None:

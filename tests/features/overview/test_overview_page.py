@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from app.api.problems import answer
+from app.features.overview.failures import group_by_cause
 from engine.core.clock import DAY_US
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
@@ -97,6 +98,27 @@ def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) 
     assert names == ["default/carla, default/bert, default/ann", "default/other"]
     _, params = rows.links("Needs attention")[0]
     assert table_of(node.pages.open("executions.executions", **params), "runs").ids == runs[2::-1]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "is_one_cause"),
+    [
+        ("curl: (22) error: 401", "curl: (22) error: 503", False),
+        ("cannot reach db1:5432", "cannot reach db2:5432", False),
+        ("ERROR 1045 (28000)", "ERROR 2002 (28000)", False),
+        ("2026-01-02T03:04:05Z no reply in 3.1s", "2026-01-03T01:00:00Z no reply in 12s", True),
+        ("request 9f3b2c1d-77aa-4e01 failed", "request 0c1d9f3b-1b2c-9d02 failed", True),
+    ],
+)
+def test_codes_tell_causes_apart_but_times_and_ids_do_not(
+    first: str, second: str, is_one_cause: bool
+) -> None:
+    row = {"namespace": "a", "health": "failing", "reason": "", "last_at": "2026-01-01T00:00:00Z"}
+    rows = [
+        row | {"job_name": name, "execution_id": name, "error_line": line}
+        for name, line in (("x", first), ("y", second))
+    ]
+    assert len(group_by_cause(rows)) == (1 if is_one_cause else 2)
 
 
 def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:

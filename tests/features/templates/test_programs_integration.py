@@ -333,7 +333,8 @@ def test_restic_backup(node):
 
         restic("init")
         shell_out("chown", "-R", "nobody", root)
-        values = {"source": source, "repository": repository, "password": SECRET}
+        (link := root / "link").symlink_to(source)
+        values = {"source": link, "repository": repository, "password": SECRET}
         values |= {"run_as": "nobody", "keep_daily": 1, "keep_weekly": 0, "keep_monthly": 0}
         job = InstalledJob(node, "backup/restic-backup", **values)
         job.succeeds()
