@@ -118,7 +118,7 @@ def _columns(console: Console) -> list[Column[types.Execution]]:
         return lines(cause(run, console.zone_of(run)), failure_line(run))
 
     def lateness(run: types.Execution) -> Cell:
-        return milliseconds(run["lateness_ms"] if run["trigger"] == "schedule" else None)
+        return milliseconds(run.get("lateness_ms") if run["trigger"] == "schedule" else None)
 
     number = partial(Column, style="number", is_minor=True)
     return [

@@ -41,7 +41,7 @@ _TIME_VISIT: Final = """url => new Promise(done => {
     "[data-testid=stMain] [data-testid=stElementContainer]:not([data-stale=true])")]
   const isContent = element => element.offsetHeight && !element.closest(frame)
     && !element.querySelector("[data-testid=stSkeleton], [data-testid=stSpinner]")
-  const hasRows = element => [...element.querySelectorAll("*")].some(
+  const hasRows = element => [...element.querySelectorAll(".stBidiComponent, .stBidiComponent *")].some(
     host => host.shadowRoot?.querySelector(".table :is(tbody tr, .empty)"))
   const isList = /\\/(jobs|upcoming|executions|dead_letters|pauses)?$/.test(url)
   const isShown = isList ? hasRows : isContent

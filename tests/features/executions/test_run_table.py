@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from app.api.problems import answer
 from engine.core.clock import SECOND_US
 from engine.model.runs.execution import AttemptOutcome
 from tests.kit.page_node import PageNode, press, texts
@@ -101,3 +102,11 @@ def test_only_the_selected_pauses_end(node: PageNode) -> None:
     press(drawn.act("Resume"), "End 2 pauses")
     pauses = node.client.pauses.list(past=True)["pauses"]
     assert [pause["scope"] for pause in pauses if not pause["until"]] == ["tag:c=x"]
+
+
+def test_an_open_scheduled_run_has_no_lateness_yet(node: PageNode) -> None:
+    node.start_run(node.create_job("open", namespace="open"))
+    page = node.client.executions.list(namespace="open").first()
+    page["executions"][0]["trigger"] = "schedule"
+    with node.overriding("GET", "executions", answer(page)):
+        assert runs(node)["Late by"] == ["–"]

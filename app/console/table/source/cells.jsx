@@ -1,5 +1,5 @@
 // Renders the cells that cells.py describes.
-import { linkProps } from "./links.js"
+import { follow, urlOf } from "./links.js"
 
 const UNITS = [
   [86400, "d"],
@@ -19,7 +19,7 @@ function relative(time) {
 function Linked({ link, children, ...props }) {
   if (!link) return <span {...props}>{children}</span>
   return (
-    <a {...linkProps(link)} {...props} tabIndex={-1}>
+    <a href={urlOf(link)} onClick={(event) => follow(event, link)} {...props} tabIndex={-1}>
       {children}
     </a>
   )
@@ -53,7 +53,7 @@ const PARTS = {
   bars: ({ text, bars, slots }) => (
     <span class="bars" role="img" aria-label={text} title={text} style={{ "--slots": slots }}>
       {bars.map(({ height, failed, link }) => (
-        <i class={failed ? "failed" : ""} style={{ "--height": height }} onClick={linkProps(link).onClick} />
+        <i class={failed ? "failed" : ""} style={{ "--height": height }} onClick={(event) => follow(event, link)} />
       ))}
     </span>
   ),

@@ -14,12 +14,9 @@ export function urlOf({ page, params }) {
   return url.href
 }
 
-export function linkProps(link) {
-  const onClick = (event) => {
-    if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return
-    event.preventDefault()
-    history.pushState({}, "", urlOf(link))
-    dispatchEvent(new PopStateEvent("popstate"))
-  }
-  return { href: urlOf(link), onClick }
+export function follow(event, link) {
+  if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return
+  event.preventDefault()
+  history.pushState({}, "", urlOf(link))
+  dispatchEvent(new PopStateEvent("popstate"))
 }
