@@ -18,7 +18,7 @@ from pages.jobs.bulk import job_actions, undoable_changes
 from pages.jobs.job_columns import JobList, enabled_switch, identify_job
 
 PAGE = Page("Jobs", ":material/list_alt:", 0, "Jobs")
-PAGE_SIZE: Final = 100
+PAGE_SIZE: Final = 50
 PACE_S: Final = 10.0
 STATES: Final[dict[str, dict[str, Any]]] = {
     "enabled": {"enabled": True},

@@ -41,7 +41,8 @@ _TIME_VISIT: Final = """url => new Promise(done => {
     "[data-testid=stMain] [data-testid=stElementContainer]:not([data-stale=true])")]
   const isContent = element => element.offsetHeight && !element.closest(frame)
     && !element.querySelector("[data-testid=stSkeleton], [data-testid=stSpinner]")
-  const hasRows = element => [...element.querySelectorAll(".stBidiComponent, .stBidiComponent *")].some(
+  const hosts = ".stBidiComponent, .stBidiComponent *"
+  const hasRows = element => [...element.querySelectorAll(hosts)].some(
     host => host.shadowRoot?.querySelector(".table :is(tbody tr, .empty)"))
   const isList = /\\/(jobs|upcoming|executions|dead_letters|pauses)?$/.test(url)
   const isShown = isList ? hasRows : isContent
