@@ -160,11 +160,14 @@ def _rerun_all(console: Console, chosen: types.RedriveRequest) -> None:
             f"takes {preview['lasts']} in total."
         )
         label = f"Rerun {counted(preview['total'], 'run')}"
-        if st.button(label, type="primary", key="dead_start") and console.carry_out(
+        if not st.button(label, type="primary", key="dead_start"):
+            return
+        started = console.carry_out(
             f"redrive_{sorted(request.items())}",
             lambda key: console.client.redrives.start(request, idempotency_key=key),
             "Redrive started",
-        ):
+        )
+        if started is not None:
             st.rerun()
 
 

@@ -44,9 +44,13 @@ def render(console: Console) -> None:
         ids = st.query_params.get(IDS, "")
         runs = RunFilter(period, job=job, status=status or "", search=search, ids=ids)
         if ids:
-            label, clear = f"Only {counted(ids.count(',') + 1, 'run')}", st.query_params.pop
-            st.button(label, icon=":material/close:", on_click=clear, args=(IDS,))
+            label = f"Only {counted(ids.count(',') + 1, 'run')}"
+            st.button(label, icon=":material/close:", on_click=_show_all_runs)
         st.space("stretch")
         if status not in OPEN:  # the history has only finished runs
             open_in_sql(console, runs.sql(console))
     run_table(console, runs)
+
+
+def _show_all_runs() -> None:
+    st.query_params.pop(IDS, None)
