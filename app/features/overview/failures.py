@@ -30,7 +30,7 @@ WHERE raft_index IN ({indexes}) AND status <> 'success' AND list_contains($jobs,
 """
 _VARYING: Final = re.compile(
     r"""\d{4}-\d\d-\d\d\S* | \b\d\d:\d\d:\d\d\S*
-      | \b[\d.,]+\ ?(?:[mµu]?s|sec\w*|milli\w*|min\w*|bytes|[kKMGT]i?B)\b
+      | \b[\d.,]+\ ?(?:[mµu]?s|sec\w*|milli\w*|min\w*|fire\ times?|bytes|[kKMGT]i?B)\b
       | (?:\b|_)(?=[a-f-]*\d)[0-9a-f-]{12,}\b""",
     re.VERBOSE,
 )
