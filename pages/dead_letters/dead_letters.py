@@ -24,6 +24,7 @@ from app.console.table import (
     text,
     when,
 )
+from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, localize_timestamps
 from app.console.widgets.layout import header
 from app.console.widgets.live import live, showing_errors
@@ -160,7 +161,8 @@ def _rerun_all(console: Console, chosen: types.RedriveRequest) -> None:
             f"takes {preview['lasts']} in total."
         )
         label = f"Rerun {counted(preview['total'], 'run')}"
-        if not st.button(label, type="primary", key="dead_start"):
+        is_clicked = st.button(label, type="primary", key="dead_start")
+        if not is_click_current(is_clicked, "rerun_all", preview["total"]):
             return
         started = console.carry_out(
             f"redrive_{sorted(request.items())}",

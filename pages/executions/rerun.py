@@ -17,7 +17,7 @@ from engine.core.english import counted
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-ALREADY_RERUN: Final = "already rerun, being rerun, or of a job that was deleted"
+ALREADY_RERUN: Final = "already rerun (if that failed too, select the rerun), or of a deleted job"
 
 
 def rerun_obstacle(run: types.Execution) -> str | None:

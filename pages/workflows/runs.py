@@ -78,8 +78,23 @@ def _draw(console: Console, workflow: types.Workflow, run: types.WorkflowRun) ->
     with left:
         chosen = canvas(_graph(as_run, run), key=f"run_{run['id']}", label="Steps of the run")
     with right:
-        name = chosen or st.query_params.get("step") or step_needing_attention(as_run, run)
+        name = chosen or st.query_params.get("step") or _default_step(console, as_run, run)
         _step(console, as_run, run, name)
+
+
+def _default_step(console: Console, workflow: types.Workflow, run: types.WorkflowRun) -> str:
+    """Return the step that needs attention, but never swap one approval for another.
+
+    A refresh would otherwise put the next approval's button under the user's pointer.
+    """
+    name = step_needing_attention(workflow, run)
+    if not name or not is_approval_step(workflow, name):
+        return name
+    shown: str = st.session_state.setdefault(f"_approval_of_{run['id']}", name)
+    if shown != name:
+        label = f"Open the next approval: {plain(name)}"
+        console.link(label, PAGE, id=workflow["id"], run=run["id"], step=name)
+    return shown
 
 
 def _version_of_run(

@@ -88,3 +88,15 @@ def test_rerun_all_leaves_out_the_runs_that_failed_after_it_was_chosen(
     fail_run(module_pages, module_node, "all", "b")
     press(at, "Rerun 1 run")
     assert redriven_runs(module_node) == [run]
+
+
+def test_rerun_all_does_not_start_more_runs_than_it_showed(
+    module_pages: Pages, module_node: ServedNode
+) -> None:
+    fail_run(module_pages, module_node, "grown", "a")
+    at = module_pages.open_part(PAGE, "_rerun_all", {"namespace": "grown"})
+    fail_run(module_pages, module_node, "grown", "b")  # such as a job that now matches a filter
+    before = len(module_node.door.store.view.redrives())
+    press(at, "Rerun 1 run")
+    assert len(module_node.door.store.view.redrives()) == before
+    assert buttons(at) == ["Rerun 2 runs"]

@@ -208,8 +208,10 @@ def test_a_decision_does_not_reach_the_next_approval_step(
     at = module_pages.open(PAGE, id=workflow, run=run)
     calls.approve_step(workflow, run, "a", {"note": "by a colleague"})
     leader.finish()
-    assert press(at, label).toast
+    assert label not in [button.label for button in press(at, label).button]
     assert calls.read_run(workflow, run)["node_states"]["b"]["status"] == "waiting"
+    press(at, "Open the next approval: b")
+    assert module_pages.went[-1][1]["step"] == "b"
 
 
 @pytest.mark.slow
