@@ -89,8 +89,9 @@ def test_a_paused_job_shows_why_it_did_not_run(
     page.goto(f"{console}/pauses")
     idle(page)
     assert not accessibility_violations(page)
-    page.get_by_role("button", name="Resume default/each-second").click()
-    page.get_by_role("button", name="Resume default/each-second now").click()
+    page.get_by_role("checkbox", name="Select default/each-second").check()
+    page.get_by_role("button", name="Resume").click()
+    page.get_by_role("button", name="End 1 pause").click()
     expect(page.get_by_text("Nothing is paused")).to_be_visible()
     assert node.request("GET", f"/api/v1/jobs/{each_second}")["paused"] is None
 
