@@ -12,6 +12,7 @@ from app.console.navigation import find_pages
 from tests.kit.cluster import Node, cluster, wait_for
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.page_node import assert_rendered, press, unescaped_texts
+from tests.kit.tables import table_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.analytics]
 
@@ -123,7 +124,7 @@ def test_incidents_are_open_and_resolved_but_there_is_no_alarm(node: Node) -> No
 
 def test_overview_shows_the_error_and_its_tour_leads_to_the_log(console: Pages) -> None:
     app = console.open("overview.overview")
-    assert ERROR_LINE in unescaped_texts(app)
+    assert any(ERROR_LINE in title for title in table_of(app, "attention")["Needs attention"])
     assert "fictional company" in unescaped_texts(app)
     assert len([button for button in app.button if button.label[1:3] == "\\."]) == 5
     press(app, "1\\. See why the backup failed")
