@@ -20,14 +20,13 @@ from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
 from app.features.executions.output import LOG_METHODS, error_line
 from pages.executions.run_output import method_of, run_output
+from pages.executions.run_table import FAILED, OPEN
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 PAGE = Page("Run", ":material/receipt_long:", 10, "Runs", hidden=True)
-OPEN = ("running", "pending")
 RECENT_RUNS = 6
-FAILED = ("failed", "unknown")
 EFFECTS = {
     "failure": (
         "Injected by the chaos experiment **{}**. This failure does not reflect the target's "

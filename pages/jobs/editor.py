@@ -19,6 +19,7 @@ from app.console.together.text import text_editor
 from app.console.widgets.format import plain
 from app.console.widgets.layout import header
 from app.console.widgets.target import error_belongs_to
+from app.formats.yaml_fields import read_object
 from engine.core.english import counted
 from engine.model.jobs.job import HEARTBEAT
 from pages.jobs.definition import editable_fields, find_job, protocol_of, redacted_fields
@@ -54,7 +55,7 @@ _NO_FIELDS: Final = {"name": ""}
 
 @dataclass(frozen=True, slots=True)
 class Origin:
-    """Where the editor's draft comes from.
+    """The source of the editor's draft.
 
     Attributes:
         name: the name of the draft.
@@ -277,7 +278,11 @@ def _save(
 ) -> None:
     """Save the job and its alert rule. The shared YAML of a stored job `stays` open."""
     stored = origin.stored
-    is_merged = draft.version != draft.stored[0]
+    # Enabling or disabling a job does not create a version.
+    was_switched = stored is not None and stored["enabled"] != read_object(draft.initial_text).get(
+        "enabled", stored["enabled"]
+    )
+    is_merged = was_switched or draft.version != draft.stored[0]
     job, warnings = save_job(console, draft, stored)
     save_job_alert_rule(console, stored or job, job, channels)
     if stored:

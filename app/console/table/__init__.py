@@ -10,7 +10,7 @@ from app.console.table.actions import (
     confirm_each,
     name_items,
 )
-from app.console.table.cells import Cell, Link, badge, bars, lines, muted, switch, text, when
+from app.console.table.cells import Cell, Link, badge, bars, lines, switch, text, when
 from app.console.table.paging import Column, PageRequest, Rows
 from app.console.table.view import chosen_id, report_result, table
 
@@ -28,7 +28,6 @@ __all__ = [
     "chosen_id",
     "confirm_each",
     "lines",
-    "muted",
     "name_items",
     "report_result",
     "switch",

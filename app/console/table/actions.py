@@ -33,7 +33,7 @@ class Item(NamedTuple):
 
 @dataclass(frozen=True)
 class Result:
-    """What an action did, the names that it skipped with the reasons, and how to undo it."""
+    """The result of an action: a summary, the skipped rows with reasons, and how to undo it."""
 
     summary: str
     skipped: Sequence[tuple[str, str]] = ()

@@ -1,4 +1,4 @@
-"""What a table's cells can show. The browser renders all of it as text, never as markup."""
+"""The contents of table cells. The browser renders all of them as text, never as markup."""
 
 from __future__ import annotations
 
@@ -25,11 +25,6 @@ class Link(NamedTuple):
 def text(value: str, link: Link | None = None) -> Part:
     """Return text that may be a link."""
     return {"type": "text", "text": value, "link": link and link._asdict()}
-
-
-def muted(value: str) -> Part:
-    """Return text of secondary importance."""
-    return {"type": "muted", "text": value}
 
 
 def badge(label: str, color: str = "", link: Link | None = None) -> Part:

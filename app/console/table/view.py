@@ -32,7 +32,7 @@ _table = bundled_component("chronos_table", "table", "show")
 
 @dataclass
 class _State:
-    """What the session knows about a table, for as long as its filters stay the same.
+    """A table's state in the session, which is reset when its filters change.
 
     Attributes:
         selection: a name for the browser's selection. A new name clears it.

@@ -31,7 +31,7 @@ WEEKS_MIN: Final = 27
 
 
 class Measure(NamedTuple):
-    """What a heatmap shows: a field of its cells, its SQL, and the status of the runs behind it."""
+    """A heatmap's metric: a field of its cells, its SQL, and the status of the runs behind it."""
 
     title: str
     field: str

@@ -34,7 +34,7 @@ _VARYING: Final = re.compile(
       | (?:\b|_)(?=[a-f-]*\d)[0-9a-f-]{12,}\b""",
     re.VERBOSE,
 )
-"""What differs between failures of one cause: times, durations, sizes and IDs, but not codes."""
+"""The parts of an error that vary within one cause: times, durations, sizes and IDs."""
 
 Row = dict[str, Any]
 

@@ -114,7 +114,7 @@ class RunDifference(ResponseModel):
     """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
     label: str
     group: Literal["cause", "result", "detail"]
-    """A `cause` is part of what the run was told to do, and a `result` is how it ended."""
+    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
     left: Any
     right: Any
     step: int | None

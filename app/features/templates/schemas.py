@@ -80,7 +80,7 @@ class TemplateDocument(ResponseModel):
     tags: NotRequired[Annotated[list[str], Field(default=[])]]
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[Annotated[list[str], Field(default=[])]]
-    """What a job from this template needs, such as programs and permissions."""
+    """The prerequisites of a job from this template, such as programs and permissions."""
     changes: NotRequired[Annotated[str, Field(default="")]]
     """Release notes for this version of the template."""
     documentation: NotRequired[Annotated[str, Field(default="")]]

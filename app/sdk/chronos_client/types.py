@@ -8362,7 +8362,7 @@ class RunDifference(TypedDict):
     """Identifies the value, such as `inputs.day` or, for a workflow step, `load/exit_status`."""
     label: str
     group: Literal["cause", "result", "detail"]
-    """A `cause` is part of what the run was told to do, and a `result` is how it ended."""
+    """A `cause` is part of the run's request or inputs, and a `result` is how it ended."""
     left: Any
     right: Any
     step: int | None
@@ -9554,7 +9554,7 @@ class TemplateDetail(TypedDict):
     tags: NotRequired[list[str]]
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[list[str]]
-    """What a job from this template needs, such as programs and permissions."""
+    """The prerequisites of a job from this template, such as programs and permissions."""
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]
@@ -9593,7 +9593,7 @@ class TemplateDocument(TypedDict):
     tags: NotRequired[list[str]]
     """Search terms. The marketplace lists templates with the tag `featured` first."""
     requirements: NotRequired[list[str]]
-    """What a job from this template needs, such as programs and permissions."""
+    """The prerequisites of a job from this template, such as programs and permissions."""
     changes: NotRequired[str]
     """Release notes for this version of the template."""
     documentation: NotRequired[str]

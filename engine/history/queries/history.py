@@ -62,7 +62,7 @@ _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
 _SEARCHED: Final = ("job_name", "reason", "error", FAILED_OUTPUT_SQL)
-"""What a word search covers, besides the id. DuckDB scans each distinct text once."""
+"""The texts that a search covers, besides the ID. DuckDB scans each distinct text once."""
 _IS_STEP: Final = "trigger = 'workflow' AND contains(job_id, '.')"
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
 _BEFORE: Final = (

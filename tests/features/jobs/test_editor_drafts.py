@@ -344,3 +344,12 @@ def test_slow_write_is_awaited_and_not_reported_as_failed(
     monkeypatch.setattr(node.client.http, "send", time_out)
     assert "This may still complete" in warnings(press(app, "Delete"))
     assert not app.error
+
+
+def test_save_and_run_does_not_run_a_job_that_was_disabled_meanwhile(node: PageNode) -> None:
+    job = node.create_job("stopped", enabled=True)
+    app = node.pages.open("jobs.editor", id=job["id"])
+    node.client.jobs.disable(job["id"])
+    press(app, "Save and run now")
+    assert node.pages.went[-1] == ("job", {"id": job["id"]})
+    assert not node.door.store.view.open_executions(job["id"])

@@ -31,7 +31,6 @@ const PARTS = {
       {text}
     </Linked>
   ),
-  muted: ({ text }) => <span class="muted">{text}</span>,
   badge: ({ text, link, color }) => (
     <Linked link={link} class={`badge ${color}`}>
       {text}
