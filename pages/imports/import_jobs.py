@@ -13,4 +13,4 @@ def render(console: Console) -> None:
     title = st.query_params.pop("import_system", "")
     systems = console.client.imports.list_systems()["systems"]
     source = next((entry["system"] for entry in systems if entry["title"] == title), "kubernetes")
-    redirect(console, source, **({"import_update": "true"} if source == "crontab" else {}))
+    redirect(console, source)

@@ -11,18 +11,16 @@ import streamlit as st
 from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.layout import card, header
-from app.console.widgets.upload import resolve_encoding, show_file_problems
+from app.console.widgets.upload import resolve_encoding
 from app.features.imports.calls import export_jobs
 from app.features.imports.detection import CRONTAB, HISTORY, detect_source
-from app.features.imports.importers.files import ImportFile, unpack_files
-from engine.core.errors import InvalidDocument
+from app.features.imports.importers.crontab.origins import STDIN
+from app.features.imports.importers.files import ImportFile
 from pages.imports.chronos_yaml import chronos_documents, show_chronos_yaml
-from pages.imports.crontab_preview import preview_crontab
 from pages.imports.history import import_history
 from pages.imports.job_options import job_options
 from pages.imports.preview import JobImport
 from pages.imports.review import forget_import, review
-from pages.imports.scheduler_preview import preview_export
 
 if TYPE_CHECKING:
     from streamlit.runtime.uploaded_file_manager import UploadedFile
@@ -74,23 +72,17 @@ def render(console: Console) -> None:
         with right:
             show_chronos_yaml(console, content, documents)
         return
-    try:
-        is_archive = unpack_files(upload.data, upload.name) != [upload]
-    except InvalidDocument as error:
-        show_file_problems(error)
-        upload, is_archive = upload._replace(data=b""), False
     with right, card("Options", key="import_options"):
-        options = job_options(console, systems[source], is_archive=is_archive)
+        options = job_options(console, systems[source])
     if upload.data.strip():
-        preview = preview_export if options.updates else preview_crontab
-        review(console, JobImport(source, upload, encoding, options), preview)
+        review(console, JobImport(source, upload, encoding, options))
     elif file and not file.getvalue().strip():
         st.error("The file is empty. Export it again.", icon=":material/error:")
 
 
-def redirect(console: Console, source: str, **params: str) -> None:
+def redirect(console: Console, source: str) -> None:
     """Open the wizard with a source selected, keeping the URL's parameters."""
-    console.go("import_wizard", **st.query_params.to_dict() | params | {SOURCE_PARAM: source})
+    console.go("import_wizard", **st.query_params.to_dict() | {SOURCE_PARAM: source})
 
 
 def _systems(console: Console) -> dict[str, types.ImportSystem]:
@@ -147,7 +139,7 @@ def _input(
 
 
 def _pasted(text: str, source: str) -> ImportFile:
-    return ImportFile("crontab" if source == CRONTAB else "file", f"{text.rstrip()}\n".encode())
+    return ImportFile(STDIN if source == CRONTAB else "file", f"{text.rstrip()}\n".encode())
 
 
 def _on_new_input(sources: Collection[str]) -> None:

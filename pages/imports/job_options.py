@@ -10,8 +10,7 @@ import streamlit as st
 from app.console.session import DEFAULT, Console
 from app.console.widgets.resource_form import ref_of
 from app.features.imports.detection import CRONTAB
-from engine.model.resource import CONNECTION
-from pages.imports.missing_resources import SAVED_CONNECTION, MissingResource
+from pages.imports.missing_connections import SAVED_CONNECTION, MissingConnection
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -20,6 +19,7 @@ NODE, WORKER, SSH, URL = "Node", "Worker", "SSH", "URL"
 PILLS_MAX: Final = 6
 """The most connections that are offered as buttons instead of in a list."""
 _CONNECTION: Final = "import_connection"
+_KINDS: Final = {"user": "A user's crontab", "system": "System crontab"}
 _SSH_FIELDS: Final[dict[str, dict[str, Any]]] = {
     "url": {"x-placeholder": "ssh://db1.example.com"},
     "username": {},
@@ -38,15 +38,15 @@ class JobOptions:
     """The settings of an import that its file does not specify.
 
     Attributes:
-        updates: whether jobs from an earlier import receive the file's changes.
         runner: what runs the commands, or "" if the source has none.
+        kind: whether a crontab has a user column, or "" to let its name and lines decide.
+        direct: whether a crontab's curl and wget lines become HTTP jobs.
         incomplete: what the user must still enter before importing, as a sentence.
         missing: the connection to add, as long as the import needs one and none is selected.
     """
 
     namespace: str
     timezone: str
-    updates: bool = True
     enabled: bool = False
     overwrite: bool = False
     runner: str = ""
@@ -55,8 +55,10 @@ class JobOptions:
     connection: str = ""
     branch: str = ""
     url_template: str = ""
+    kind: str = ""
+    direct: bool = False
     incomplete: str = ""
-    missing: MissingResource | None = None
+    missing: MissingConnection | None = None
 
     @property
     def labels(self) -> dict[str, str]:
@@ -64,7 +66,7 @@ class JobOptions:
         return {"host": self.host} if self.host else {}
 
 
-def job_options(console: Console, system: types.ImportSystem, *, is_archive: bool) -> JobOptions:
+def job_options(console: Console, system: types.ImportSystem) -> JobOptions:
     """Show the options for importing from a scheduler, and return their values."""
     is_crontab = system["system"] == CRONTAB
     left, right = st.columns(2)
@@ -96,35 +98,44 @@ def job_options(console: Console, system: types.ImportSystem, *, is_archive: boo
         }
         options = _with_connection(console, options, system["system"], "http", fields)
     elif system["runs_by"] == "command":
-        options = _with_runner(console, options, allows_url=is_crontab and not is_archive)
-    return _with_switches(options, always_updates=is_archive or not is_crontab)
+        options = _with_runner(console, options, allows_url=is_crontab)
+    return _with_switches(_with_crontab_options(options) if is_crontab else options)
 
 
-def _with_switches(options: JobOptions, *, always_updates: bool) -> JobOptions:
+def _with_crontab_options(options: JobOptions) -> JobOptions:
+    kind = st.segmented_control(
+        "Kind of file",
+        [*_KINDS],
+        format_func=_KINDS.__getitem__,
+        key="import_kind",
+        persist_state="page",
+        help="A system crontab, such as /etc/crontab or a file in /etc/cron.d, has a user before "
+        "each command. Select one if the preview cannot tell.",
+    )
+    direct = options.runner == URL or st.toggle(
+        "Turn curl and wget lines into HTTP jobs",
+        key="import_direct",
+        persist_state="page",
+        help="The leader node then sends the request itself. Otherwise the line stays a command.",
+    )
+    return replace(options, kind=kind or "", direct=direct)
+
+
+def _with_switches(options: JobOptions) -> JobOptions:
     enabled = st.toggle(
         "Enable after import",
         key="import_enabled",
         persist_state="page",
         help="Otherwise the jobs are created disabled, so that you can stop the originals first.",
     )
-    updates = always_updates or (
-        options.runner != URL
-        and st.toggle(
-            "Update existing jobs",
-            key="import_update",
-            bind="query-params",
-            help="Apply changed lines to the jobs that were imported from them, instead of "
-            "creating new jobs. Choose the same place to run the commands as before.",
-        )
-    )
-    overwrite = updates and st.toggle(
+    overwrite = st.toggle(
         "Overwrite edits",
         key="import_overwrite",
         persist_state="page",
         help="Use the file's value for a field that was changed both in the other scheduler "
         "and in Chronos since the last import. Otherwise the value in Chronos is kept.",
     )
-    return replace(options, enabled=enabled, updates=updates, overwrite=overwrite)
+    return replace(options, enabled=enabled, overwrite=overwrite)
 
 
 def _with_runner(console: Console, options: JobOptions, *, allows_url: bool) -> JobOptions:
@@ -170,24 +181,23 @@ def _with_connection(
     console: Console, options: JobOptions, name: str, scheme: str, fields: dict[str, dict[str, Any]]
 ) -> JobOptions:
     """Ask for a connection. The one called `name` is preselected, or else suggested as new."""
-    usernames = {
-        ref_of(connection): connection["username"]
+    refs = [
+        ref_of(connection)
         for connection in console.client.connections.list()
         if connection["url"].startswith(scheme)
-    }
+    ]
     usual, key = f"{options.namespace}/{name}", f"{_CONNECTION}_{name}"
-    if (saved := st.session_state.pop(SAVED_CONNECTION, None)) in usernames:
+    if (saved := st.session_state.pop(SAVED_CONNECTION, None)) in refs:
         st.session_state[key] = saved
-    elif key not in st.session_state and usual in usernames:
+    elif key not in st.session_state and usual in refs:
         st.session_state[key] = usual
     chosen = None
-    if len(usernames) > PILLS_MAX:
-        chosen = st.selectbox("Connection", [*usernames], index=None, key=key)
-    elif usernames:
-        chosen = st.pills("Connection", [*usernames], key=key)
+    if len(refs) > PILLS_MAX:
+        chosen = st.selectbox("Connection", refs, index=None, key=key)
+    elif refs:
+        chosen = st.pills("Connection", refs, key=key)
     if chosen:
-        user = usernames[chosen] if options.runner == SSH else ""
-        return replace(options, connection=chosen, user=user)
-    advice = "Select one under Options, or add one." if usernames else "Add one to continue."
+        return replace(options, connection=chosen)
+    advice = "Select one under Options, or add one." if refs else "Add one to continue."
     problem = f"The jobs need a connection to the server that runs them. {advice}"
-    return replace(options, missing=MissingResource(CONNECTION, usual, problem, fields))
+    return replace(options, missing=MissingConnection(usual, problem, fields))

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
-from typing import Final
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
 import streamlit as st
@@ -14,23 +15,34 @@ from app.console.session import Console, show_failure
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import manual_link, plain
 from app.console.widgets.layout import card
-from app.console.widgets.upload import show_file_problems
 from engine.core.english import counted
-from engine.core.errors import InvalidDocument
-from pages.imports.crontab_preview import forget_existing_jobs
 from pages.imports.job_options import NODE, JobOptions
-from pages.imports.missing_resources import (
+from pages.imports.missing_connections import (
     PRESSED,
     SAVE_AND_IMPORT,
     SAVED_CONNECTION,
     add_button,
     show_problems,
 )
-from pages.imports.preview import OUTCOMES, FieldChange, ImportResult, JobImport, Preview
+from pages.imports.preview import (
+    OUTCOMES,
+    SOURCE_NAME,
+    FieldChange,
+    JobImport,
+    changes_of,
+    missing_connection,
+    new_jobs,
+    request_import,
+    rows_of,
+    updated_jobs,
+)
 from pages.jobs.prerequisites import missing_prerequisite
 
+if TYPE_CHECKING:
+    from app.sdk.chronos_client import types
+
 LISTED: Final = 12
-"""The most job links, and the most errors, that the result shows."""
+"""The most job links that the result shows."""
 _PREVIEW: Final = "_import_preview"
 _RESULT: Final = "_import_result"
 _IMPORT: Final = "import_now"
@@ -40,65 +52,78 @@ NOTES_MAX: Final = 200
 NOTES_HEIGHT_PX: Final = 280
 
 
-def review(
-    console: Console, job_import: JobImport, make_preview: Callable[[Console, JobImport], Preview]
-) -> None:
+def review(console: Console, job_import: JobImport) -> None:
     """Show the preview of an import, or its result once it has been carried out."""
     state = st.session_state
     imported, result = state.get(_RESULT, (None, None))
     if imported == job_import:
         _show_result(console, job_import, result)
-        if not result.errors:
-            return
+        return
     pressed = state.pop(PRESSED, "")
     state.pop(SAVED_CONNECTION, None)
     previewed, earlier = state.get(_PREVIEW, (None, None))
     # Jobs that the import would update may have been edited since the preview was made.
     if pressed or state.get(_IMPORT) or previewed != job_import:
         try:
-            state[_PREVIEW] = job_import, make_preview(console, job_import)
-        except InvalidDocument as error:
-            show_file_problems(error)
-            return
+            with st.spinner("Comparing schedules"):
+                state[_PREVIEW] = (
+                    job_import,
+                    request_import(console, job_import, None, dry_run=True),
+                )
         except (ApiError, Unreachable) as error:
             show_failure(error)
             return
-    preview: Preview = state[_PREVIEW][1]
+    report: types.ImportReport = state[_PREVIEW][1]
+    rows, changes = rows_of(report, console.zone), changes_of(report)
     # The form's button confirms only the preview that the user saw.
-    is_confirmed = pressed == SAVE_AND_IMPORT and earlier and earlier.outcomes == preview.outcomes
-    counts = Counter(OUTCOMES[outcome][0] for outcome in preview.outcomes)
+    is_confirmed = (
+        pressed == SAVE_AND_IMPORT and earlier and _outcomes(earlier) == _outcomes(report)
+    )
+    counts = Counter(OUTCOMES[row["result"]][0] for row in rows)
     summary = " · ".join(f"{label}: {count}" for label, count in counts.items())
     with card("Preview", summary, key="import_preview"):
-        starts = _actions(console, job_import.options, preview, bool(is_confirmed))
-        starts = is_click_current(starts, "import", preview.outcomes, preview.changes)
-        if starts and (result := preview.run()):
+        starts = _actions(console, job_import.options, report, bool(is_confirmed))
+        if is_click_current(starts, "import", _outcomes(report), changes) and (
+            result := console.carry_out("import_jobs", partial(request_import, console, job_import))
+        ):
             forget_import()
             state[_RESULT] = job_import, result
             st.rerun()
-        _show_items(preview, summary)
-    if preview.changes:
-        _show_changes(preview.changes)
+        _show_rows(rows, summary)
+        for remark in report["remarks"]:
+            # The wizard has its own controls for what these remarks do with chronosctl.
+            if not remark.startswith("before you import"):
+                st.caption(f":material/info: {plain(remark)}")
+    if changes:
+        _show_changes(changes)
 
 
 def forget_import() -> None:
     """Discard the last preview and result, which may be outdated when the file is given again."""
-    forget_existing_jobs()
     st.session_state.pop(_PREVIEW, None)
     st.session_state.pop(_RESULT, None)
 
 
-def _actions(console: Console, options: JobOptions, preview: Preview, is_confirmed: bool) -> bool:
+def _outcomes(report: types.ImportReport) -> list[str]:
+    return [item["outcome"] for item in report["items"]]
+
+
+def _actions(
+    console: Console, options: JobOptions, report: types.ImportReport, is_confirmed: bool
+) -> bool:
     """Show the import button and what blocks it, and return whether to import now."""
-    missing = [*filter(None, [options.missing]), *preview.missing]
+    missing = [*filter(None, [options.missing])]
+    missing += map(missing_connection, report.get("missing_connections", ()))
     if missing:
         show_problems(console, missing)
     if options.incomplete:
         st.warning(options.incomplete, icon=":material/warning:")
-    _warn_about_commands(console, options, preview.command_jobs)
-    is_ready = bool(preview.new or preview.updated) and not (missing or options.incomplete)
-    parts = [f"import {counted(preview.new, 'job')}"] if preview.new or not preview.updated else []
-    if preview.updated:
-        parts.append(f"update {counted(preview.updated, 'job')}")
+    _warn_about_commands(console, options, report.get("command_jobs", 0))
+    new, updated = len(new_jobs(report)), len(updated_jobs(report))
+    is_ready = bool(new or updated) and not (missing or options.incomplete)
+    parts = [f"import {counted(new, 'job')}"] if new or not updated else []
+    if updated:
+        parts.append(f"update {counted(updated, 'job')}")
     with st.container(horizontal=True):
         if missing:
             add_button(console, missing)
@@ -109,39 +134,43 @@ def _actions(console: Console, options: JobOptions, preview: Preview, is_confirm
     return is_ready and (clicked or is_confirmed)
 
 
-def _show_items(preview: Preview, summary: str) -> None:
+def _show_rows(rows: Sequence[Mapping[str, Any]], summary: str) -> None:
+    has_files = len({row["file"] for row in rows} - {""}) > 1
+    titles = [title for title in max(rows, key=len) if has_files or title != "file"]
     table = {
-        "result": [[OUTCOMES[outcome][0]] for outcome in preview.outcomes],
-        **{title: cells for title, cells in preview.columns.items() if any(cells)},
+        title: [row.get(title) or (None if title == "line" else "") for row in rows]
+        for title in titles
+        if any(row.get(title) for row in rows)
     }
     labels, colors = zip(*OUTCOMES.values(), strict=True)
     st.dataframe(
-        pd.DataFrame(table),
+        pd.DataFrame(table | {"result": [[OUTCOMES[row["result"]][0]] for row in rows]}),
         hide_index=True,
         key="import_items",
         row_height=36,
-        alt=f"{counted(len(preview.outcomes), 'item')} in the file: {summary}",
+        placeholder="",
+        alt=f"{counted(len(rows), 'item')} in the file: {summary}",
         column_config={
             "result": st.column_config.MultiselectColumn(width=150, options=labels, color=colors),
             "line": st.column_config.NumberColumn(width=50),
             "notes": st.column_config.TextColumn(width="large"),
         },
     )
-    _show_long_notes(preview.columns)
-    for remark in preview.remarks:
-        st.caption(f":material/info: {plain(remark)}")
+    _show_long_notes(rows, has_files)
 
 
-def _show_long_notes(columns: Mapping[str, Sequence[object]]) -> None:
+def _show_long_notes(rows: Sequence[Mapping[str, Any]], has_files: bool) -> None:
     """Repeat the notes that are too long for a table cell, which cuts them off."""
-    if "line" in columns:
-        subjects = [f"Line {number}" for number in columns["line"]]
-    else:
-        subjects = [str(name) for name in columns["name in the source"]]
+
+    def subject(row: Mapping[str, Any]) -> str:
+        if not row["line"]:
+            return str(row[SOURCE_NAME])
+        return f"{row['file']}, line {row['line']}" if has_files else f"Line {row['line']}"
+
     notes = [
-        f"- **{plain(subject)}:** {plain(note)}"
-        for subject, note in zip(subjects, map(str, columns["notes"]), strict=True)
-        if len(note) > CELL_CHARS_MAX
+        f"- **{plain(subject(row))}:** {plain(row['notes'])}"
+        for row in rows
+        if len(row["notes"]) > CELL_CHARS_MAX
     ]
     if notes:
         with st.container(height=NOTES_HEIGHT_PX if len(notes) > NOTES_VISIBLE else "content"):
@@ -180,23 +209,19 @@ def _show_changes(changes: Sequence[FieldChange]) -> None:
         )
 
 
-def _show_result(console: Console, job_import: JobImport, result: ImportResult) -> None:
-    groups = {"imported": result.created, "updated": result.updated}
-    jobs = [*result.created, *result.updated]
+def _show_result(console: Console, job_import: JobImport, report: types.ImportReport) -> None:
+    groups = {"imported": new_jobs(report), "updated": updated_jobs(report)}
+    counts = [f"{counted(len(refs), 'job')} {verb}" for verb, refs in groups.items() if refs]
+    text = f"{', '.join(counts) or 'Nothing was imported'}."
+    if groups["imported"] and not job_import.options.enabled:
+        text += " New jobs are disabled. Stop the originals, then enable the jobs here."
     with card("Result", key="import_result"):
-        if jobs:
-            counts = [
-                f"{counted(len(refs), 'job')} {verb}" for verb, refs in groups.items() if refs
-            ]
-            text = f"{', '.join(counts)}."
-            if result.created and not job_import.options.enabled:
-                text += " New jobs are disabled. Stop the originals, then enable the jobs here."
-            st.success(text, icon=":material/check:")
-            with st.container(horizontal=True):
-                for job in jobs[:LISTED]:
-                    console.link(plain(job), "job", id=job)
-                console.link("All imported jobs", "jobs", jobs_tag=f"source:{job_import.source}")
-        for error in result.errors[:LISTED]:
-            st.error(plain(error), icon=":material/error:")
-        if len(result.errors) > LISTED:
-            st.caption(f"{len(result.errors) - LISTED:,} more lines were not imported.")
+        st.success(text, icon=":material/check:")
+        with st.container(horizontal=True):
+            for job in [*groups["imported"], *groups["updated"]][:LISTED]:
+                console.link(plain(job), "job", id=job)
+            console.link("All imported jobs", "jobs", jobs_tag=f"source:{job_import.source}")
+        if refused := report["counts"]["refused"]:
+            st.warning(
+                f"{counted(refused, 'item')} could not be imported.", icon=":material/warning:"
+            )

@@ -99,9 +99,10 @@ async def test_reimported_jobs_fire_at_the_same_times(
     assert read.status_code == 200, read.text
     items = read.json()["data"]["items"]
     exported = [job["name"] for job in JOBS if job["name"] not in LEFT_OUT[form]]
-    outcomes = ["differs" if "@reboot" in item["name"] else "equal" for item in items]
     assert len(items) == len(exported)
-    assert [item["outcome"] for item in items] == outcomes, items
+    for item in items:
+        differences = [text for text in item["differs"] if "CRON_TZ" not in text]
+        assert len(differences) == ("@reboot" in item["name"]), item
     expected = []
     for name in exported:
         preview = (await client.get(f"/api/v1/jobs/default/{name}/next?count=5")).json()["data"]

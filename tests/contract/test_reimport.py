@@ -61,7 +61,9 @@ async def test_source_changes_are_applied_and_local_edits_are_preserved(
     dry = await run_import(client, text, dry_run="true")
     assert (await job(client, "backup.sh-1"))["schedule"] == "0 2 * * *"
     done = await run_import(client, text)
-    assert dry["items"] == done["items"]
+    assert [item | {"job_id": None} for item in dry["items"]] == [
+        item | {"job_id": None} for item in done["items"]
+    ]
     assert outcomes(done) == {
         "backup.sh-1": "changed",
         "poll.sh-2": "conflict",
@@ -96,10 +98,12 @@ async def test_an_identical_line_from_another_host_is_a_separate_job(
         report = await run_import(client, text, host=host)
         assert [item["outcome"] for item in report["items"]] == ["equal"] * 3
     repeated = await run_import(client, CRONTAB.replace("0 2", "0 3"), host="db2")
-    assert outcomes(repeated) == {"backup.sh-1-2": "changed", "poll.sh-2-2": "known"} | {
-        "report.sh-3-2": "known"
+    assert outcomes(repeated) == {
+        "backup.sh-1-db2": "changed",
+        "poll.sh-2-db2": "known",
+        "report.sh-3-db2": "known",
     }
-    jobs = [await job(client, f"backup.sh-1{end}") for end in ("", "-2", "-3")]
+    jobs = [await job(client, f"backup.sh-1{end}") for end in ("", "-db2", "-db3")]
     assert [document["schedule"] for document in jobs] == ["0 2 * * *", "0 3 * * *", "0 4 * * *"]
     hosts = [document["dispatch"]["command"]["labels"]["host"] for document in jobs]
     assert hosts == ["db1", "db2", "db3"]
@@ -109,15 +113,15 @@ async def test_a_password_changed_at_the_source_is_applied_and_never_shown(
     pair: tuple[Door, httpx.AsyncClient],
 ) -> None:
     door, client = pair
-    await run_import(client, CALL.format("old-one"))
-    report = await run_import(client, CALL.format("new-one"))
+    await run_import(client, CALL.format("old-one"), direct=True)
+    report = await run_import(client, CALL.format("new-one"), direct=True)
     assert [item["outcome"] for item in report["items"]] == ["changed"]
     assert "-one" not in str(report)
     (stored,) = door.store.view.jobs()
     assert stored.spec.webhook.auth is not None
     assert stored.spec.webhook.auth.password == "new-one"
     await edit(client, stored.name, timeout="1m")
-    report = await run_import(client, CALL.format("third-one"))
+    report = await run_import(client, CALL.format("third-one"), direct=True)
     assert [item["outcome"] for item in report["items"]] == ["conflict"]
 
 

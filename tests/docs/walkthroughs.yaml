@@ -24,8 +24,16 @@ getting-started/high-availability:
 getting-started/install:
   skip: {"": needs Kubernetes; tests/cluster runs the chart's procedures}
 getting-started/migrate-from-crontab:
-  setup: job default/NAME && echo '0 3 * * * /srv/backup.sh' > user && echo '0 3 * * * root /srv/backup.sh' > crontab
-  replace: {crontab -l: cat user, /etc/crontab: ./crontab}
+  setup: |
+    echo '0 3 * * * /srv/backup.sh' > user
+    mkdir -p root/etc && echo '0 3 * * * root /srv/backup.sh' > root/etc/crontab
+    chronosctl import crontab --machine root --host db1
+  replace:
+    crontab -l: cat user
+    /etc/crontab: root/etc/crontab
+    --machine /: --machine root
+    sleep $: echo $
+    systemctl: echo
 getting-started/tutorial:
   replace:
     RUN_ID: $(last '^exe_\w+')

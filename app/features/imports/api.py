@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping
-from dataclasses import replace
+from collections.abc import Mapping
+from dataclasses import asdict, replace
 from typing import Annotated, Any, Final
 
 from fastapi import Depends, Query
@@ -16,7 +16,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
-from app.features.imports.importers import merge
+from app.features.imports.importers.crontab.options import CrontabOptions, Kind
 from app.features.imports.importers.files import unpack_files
 from app.features.imports.importers.importer import Importer, ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
@@ -35,9 +35,8 @@ from app.features.imports.importers.secrets import (
     secret_names_in,
 )
 from app.features.imports.reimports import apply_source_changes, imported_before
+from app.features.imports.report_documents import item_document, note_document
 from app.features.imports.schemas import (
-    FieldChange,
-    ImportedThing,
     ImportReport,
     ImportSystem,
     ImportSystems,
@@ -45,11 +44,10 @@ from app.features.imports.schemas import (
 )
 from app.node.services import Services
 from app.writes.refused import Refused
-from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
-from engine.model.jobs.job import COMMAND, Document
+from engine.model.jobs.job import COMMAND, Document, Job
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, SECRET
 
@@ -107,6 +105,49 @@ def run_location(
     return JobPlacement(connection=connection, labels=labels, user=user, is_here=here)
 
 
+def crontab_options(
+    kind: Annotated[
+        Kind | None,
+        Query(
+            description=(
+                "For crontabs: `system` if each line has a user before its command, or else "
+                "`user`. By default, a file's path determines it."
+            )
+        ),
+    ] = None,
+    direct: Annotated[
+        bool,
+        Query(description="For crontabs: turn single curl or wget commands into HTTP jobs."),
+    ] = False,
+    url_template: Annotated[
+        str, Query(description="For crontabs: a URL that jobs call instead of running commands.")
+    ] = "",
+    method: Annotated[str, Query(description="For crontabs: the HTTP method of those calls.")] = "",
+    timeout: Annotated[str, Query(description="For crontabs: the timeout of each job.")] = "",
+    window: Annotated[
+        str, Query(description="For crontabs: how long after its fire time each job may start.")
+    ] = "",
+    default_timezone: Annotated[
+        str,
+        Query(
+            description=(
+                "For crontabs: like `timezone`, but jobs from an earlier import keep their zone."
+            )
+        ),
+    ] = "",
+) -> CrontabOptions:
+    """Read the options that apply only to crontabs from the query parameters."""
+    return CrontabOptions(
+        kind=kind,
+        direct=direct,
+        url_template=url_template,
+        method=method,
+        timeout=timeout,
+        window=window,
+        default_timezone=default_timezone,
+    )
+
+
 @router.get("")
 async def list_import_systems(request: Request) -> Reply[ImportSystems]:
     """List the systems that jobs can be imported from, and how to export from each."""
@@ -138,6 +179,7 @@ async def import_jobs(
     system: str,
     key: Key,
     place: Annotated[JobPlacement, Depends(run_location)],
+    crontab: Annotated[CrontabOptions, Depends(crontab_options)],
     namespace: str = "default",
     timezone: Annotated[
         str, Query(description="Time zone for schedules that do not specify one.")
@@ -146,7 +188,7 @@ async def import_jobs(
         str, Query(description="Character encoding of the file, if it is not Unicode.")
     ] = "",
     name: Annotated[
-        str, Query(description="Name of the file, used in messages about it.")
+        str, Query(description="Name or path of the file. For a crontab, it is part of the origin.")
     ] = "file",
     branch: Annotated[
         str,
@@ -174,10 +216,13 @@ async def import_jobs(
     except UnknownName as error:
         raise not_found("importer", system, str(error)) from None
     _check_run_location(importer, place)
-    if branch and system != "github-actions":
-        raise invalid("branch", f"does not apply to imports from {importer.title}", "leave it out")
+    for option, value in {"branch": branch, **asdict(crontab)}.items():
+        if value and system != ("github-actions" if option == "branch" else "crontab"):
+            reason = f"does not apply to imports from {importer.title}"
+            raise invalid(option, reason, "leave it out")
+    has_placement = place.is_specified or crontab.calls_urls or not importer.runs_by
     remarks = [*importer.remarks]
-    if importer.runs_by and not place.is_specified:
+    if not has_placement:
         if not dry_run:
             raise invalid(
                 "connection",
@@ -187,11 +232,15 @@ async def import_jobs(
         remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
     if missing := _missing_connections(services, {place.connection: "--url ..."}, namespace):
         raise InvalidDocument(_connection_problems(missing))
+    if place.connection and system == "crontab":
+        place = replace(place, user=_login_user(services, place, namespace))
     options = ImportOptions(
         timezone=timezone,
         place=_with_placeholder_location(place, importer),
         encoding=encoding,
         branch=branch,
+        namespace=namespace,
+        crontab=crontab,
     )
     files = unpack_files(await body_of(request), name)
     entries = await run_in_threadpool(read_source_jobs, importer, files, options)
@@ -214,7 +263,7 @@ async def import_jobs(
             jobs=jobs,
             imported=await run_in_threadpool(imported_before, services, jobs, system),
             placement=place if place.is_specified else None,
-            has_placement=place.is_specified or not importer.runs_by,
+            has_placement=has_placement,
             overwrite=overwrite,
             defaults=services.gate.jobs.defaults,
         ),
@@ -240,6 +289,7 @@ async def import_jobs(
         f"before you import, {error.hint}" for error in _connection_problems(missing)
     ] + remarks
     secret_documents = dict(secrets.values())
+    created: list[Job] = []
     if not dry_run:
         named = {*secret_names_in([*new_documents, *(item.reimport.document for item in items)])}
         if new_secrets := [
@@ -247,8 +297,14 @@ async def import_jobs(
         ]:
             await services.gate.resources.apply(new_secrets, **write_options)
         if new_documents:
-            await services.gate.jobs.create(new_documents, **write_options | {"request_id": key})
+            created = await services.gate.jobs.create(
+                new_documents, **write_options | {"request_id": key}
+            )
         items = await apply_source_changes(services, items, write_options | {"request_id": key})
+    documents = [item_document(item, namespace, place, secret_documents) for item in items]
+    ids = {f"{namespace}/{job.name}": job.id for job in created}
+    for document in documents:
+        document["job_id"] = ids.get(document["job"] or "", document["job_id"])
     return answer(
         {
             "system": system,
@@ -256,7 +312,8 @@ async def import_jobs(
             "updated": 0 if dry_run else sum(bool(item.reimport.changes) for item in items),
             "counts": counts_of(items),
             "remarks": remarks + remarks_of(items),
-            "items": [_item_document(item, namespace, secret_documents) for item in items],
+            "items": documents,
+            "notes": [note_document(note) for note in options.notes],
             "missing_connections": [_connection_document(*entry) for entry in missing.items()],
             "command_jobs": sum(map(_runs_commands, new_documents)),
         }
@@ -317,6 +374,18 @@ def _missing_connections(
         if name
     }
     return {ref: refs[ref] for ref in refs if services.view.resource(f"{CONNECTION}/{ref}") is None}
+
+
+def _login_user(services: Services, place: JobPlacement, namespace: str) -> str:
+    """Return the user that the SSH connection of an import logs in as."""
+    ref = place.connection if "/" in place.connection else f"{namespace}/{place.connection}"
+    connection = services.view.resource(f"{CONNECTION}/{ref}")
+    if connection is None or not connection.body["url"].startswith("ssh:"):
+        raise invalid("connection", "is not an SSH connection", "its URL must start with ssh://")
+    user: str = connection.body.get("username", "")
+    if place.user not in ("", user):
+        raise invalid("user", f"is not {user}, whom the connection logs in as", "leave it out")
+    return user
 
 
 def _connection_problems(missing: Mapping[str, str]) -> list[Problem]:
@@ -390,34 +459,3 @@ async def _validate_item(
         hint = error.problems[0].hint if error.problems else ""
         return item.with_refusal(Problem("", error.message, hint))
     return item
-
-
-def _item_document(item: ImportItem, namespace: str, secrets: Collection[str]) -> ImportedThing:
-    entry = item.source_job
-    secret_names = sorted(
-        {*secret_names_in([item.document, item.reimport.document])}.intersection(secrets)
-    )
-    stays_enabled = item.existing_job is not None and item.existing_job.enabled
-    effect = "but the job stays enabled here" if stays_enabled else "so the job is disabled too"
-    off = [f"is disabled in the source system, {effect}"] if entry.is_off else []
-    notes = (
-        [f"its secrets are stored separately, as {', '.join(secret_names)}"] if secret_names else []
-    )
-    return {
-        "name": entry.name,
-        "schedule": entry.schedule,
-        "outcome": item.outcome,
-        "job": f"{namespace}/{item.job}" if item.job else None,
-        "differs": list(item.differs),
-        "changes": [_change_document(change) for change in item.reimport.changes],
-        "conflicts": [_change_document(conflict) for conflict in item.reimport.conflicts],
-        "notes": [*entry.notes, *off, *notes],
-        "reason": entry.reason,
-        "hint": entry.hint,
-        "next": [rfc3339(fire) for fire in item.times.here],
-        "next_there": [rfc3339(fire) for fire in item.times.there],
-    }
-
-
-def _change_document(change: merge.FieldChange) -> FieldChange:
-    return {"field": change.field, "here": change.current, "there": change.incoming}

@@ -41,6 +41,15 @@ def import_jobs(
     return report
 
 
+def ssh_users(client: ApiClient) -> dict[str, str]:
+    """Return the login user of each SSH connection, by `namespace/name`."""
+    return {
+        f"{connection['namespace']}/{connection['name']}": connection["username"]
+        for connection in client.connections.list()
+        if connection["url"].startswith("ssh:")
+    }
+
+
 def export_jobs(client: ApiClient, form: str, namespace: str | None) -> bytes:
     """Export jobs as a crontab (`crontab`) or as Kubernetes CronJobs (`kubernetes`)."""
     return client.send("GET", f"/api/v1/exports/{form}", {"namespace": namespace}).content

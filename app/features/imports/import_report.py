@@ -5,7 +5,7 @@ from __future__ import annotations
 import io
 import json
 import tarfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
 from textwrap import shorten
 from typing import TYPE_CHECKING, Any, Final
@@ -56,20 +56,27 @@ def item_lines(items: Iterable[types.ImportedItem], *, with_times: bool = False)
         schedule = f"  {item['schedule']}" if item["schedule"] else ""
         job = f"  -> {item['job']}" if item["job"] else ""
         yield f"{item['outcome']:<8} {item['name']}{schedule}{job}"
+        if item.get("location"):
+            yield f"{_INDENT}runs as {item['runs_as']} on {item['location']}"
         if item["reason"]:
             hint = f" ({item['hint']})" if item["hint"] else ""
             yield f"{_INDENT}{item['reason']}{hint}"
         yield from (f"{_INDENT}{note}" for note in (*item["differs"], *item["notes"]))
-        for diff in item["changes"]:
-            yield f"{_INDENT}{diff['field']}: {_value(diff['here'])} -> {_value(diff['there'])}"
-        for diff in item["conflicts"]:
-            both = f"stays {_value(diff['here'])}, but the source has {_value(diff['there'])}"
-            yield f"{_INDENT}{diff['field']}: {both} (--overwrite)"
+        yield from (f"{_INDENT}{line}" for line in change_lines(item))
         if item["next_there"] and item["next"] != item["next_there"]:
             yield f"{_INDENT}next in Chronos:    {'  '.join(item['next']) or 'not computed'}"
             yield f"{_INDENT}next in the source: {'  '.join(item['next_there'])}"
         elif with_times and item["next"]:
             yield f"{_INDENT}next: {'  '.join(item['next'][:_TIMES_SHOWN])}"
+
+
+def change_lines(item: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the changes that an import makes to an existing job, and its conflicts."""
+    for diff in item["changes"]:
+        yield f"{diff['field']}: {_value(diff['here'])} -> {_value(diff['there'])}"
+    for diff in item["conflicts"]:
+        both = f"stays {_value(diff['here'])}, but the source has {_value(diff['there'])}"
+        yield f"{diff['field']}: {both} (--overwrite)"
 
 
 def _value(value: Any) -> str:

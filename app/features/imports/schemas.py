@@ -75,6 +75,28 @@ class ImportedThing(ResponseModel):
     """The next fire times of the original item, by the rules of its scheduler. Empty if the
     importer does not compute them.
     """
+    file: NotRequired[Annotated[str, Field(default="")]]
+    """The crontab that the item was read from."""
+    line: NotRequired[Annotated[int, Field(default=0)]]
+    """The item's line in that crontab, or 0 if the item is the whole file."""
+    location: NotRequired[Annotated[str, Field(default="")]]
+    """Where the job's command runs. Empty if the job is not a command."""
+    runs_as: NotRequired[Annotated[str, Field(default="")]]
+    """The user that the job's command runs as."""
+    job_id: NotRequired[Annotated[str | None, Field(default=None)]]
+    """The ID of the job. Null if it does not exist, as in a dry run."""
+
+
+class ImportNote(ResponseModel):
+    """A crontab variable, or a file that is skipped."""
+
+    name: str
+    file: str
+    line: int
+    """The variable's line, or 0 for a whole file."""
+    reason: str
+    """The variable's effect, or why the file does not become a job."""
+    hint: str
 
 
 class MissingConnection(ResponseModel):
@@ -98,6 +120,8 @@ class ImportReport(ResponseModel):
     remarks: list[str]
     """Notes that apply to all imported items."""
     items: list[ImportedThing]
+    notes: NotRequired[Annotated[list[ImportNote], Field(default=[])]]
+    """The parts of the export that do not become jobs."""
     missing_connections: NotRequired[Annotated[list[MissingConnection], Field(default=[])]]
     """The connections to create before the import."""
     command_jobs: NotRequired[Annotated[int, Field(default=0)]]

@@ -292,9 +292,11 @@ def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path)
         (tmp_path / name).write_text(text)
     args = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
     report = json_output(run(*args, "-o", "json"))
-    assert [Path(line["file"]).name for line in report] == ["one", "two", "two"]
+    names = [Path(line["file"]).name for line in report]
+    assert names == [".placeholder", "old.dpkg-dist", "one", "two", "two"]
+    assert [line["outcome"] for line in report] == ["skipped"] * 2 + ["imported"] * 3
     jobs = json_output(run("job", "list", "-o", "json"))
-    assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-2", "b.sh-2"]
+    assert [job["name"] for job in jobs] == ["a.sh-1", "a.sh-1-two", "b.sh-2"]
     command = jobs[0]["dispatch"]["command"]
     assert (command["run"], command["labels"], command["user"]) == (
         "/srv/a.sh",

@@ -1,36 +1,54 @@
+"""How the lines of a crontab are read and converted."""
+
 from __future__ import annotations
 
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import parse_qs, urlsplit
 
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from app.features.imports.importers.crontab.commands import CommandRunner
 from app.features.imports.importers.crontab.http_commands import parse_http_command
 from app.features.imports.importers.crontab.lines import split_percent
-from app.features.imports.importers.crontab.rows import (
-    IMPORTED,
-    KNOWN,
-    NOTED,
-    REFUSED,
-    Options,
-    Row,
-    line_of,
-    read_crontab,
-)
+from app.features.imports.importers.crontab.options import CrontabOptions
+from app.features.imports.importers.files import ImportFile
+from app.features.imports.importers.importer import ImportOptions, importers
+from app.features.imports.importers.placement import JobPlacement
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
 
 DATA = Path(__file__).parents[2] / "data"
 TEMPLATE = "http://127.0.0.1:9/run?cmd={command}&user={user}&line={line}&name={name}"
+IMPORTED, NOTED, REFUSED = "imported", "noted", "refused"
 
 
-def read(text: str | bytes, **options: Any) -> list[Row]:
-    data = text.encode() if isinstance(text, str) else text
-    return read_crontab(data, Options(**{"url_template": TEMPLATE, **options}))
+class Row(NamedTuple):
+    number: int
+    text: str
+    outcome: str
+    reason: str
+    document: Any = None
+    notes: tuple[str, ...] = ()
+    user: str = ""
+
+
+def read(text: str | bytes, name: str = "-", **given: Any) -> list[Row]:
+    """Return the entries and variables of a crontab, converted to calls of a URL by default."""
+    general = {key: given.pop(key) for key in ("timezone", "encoding", "place") if key in given}
+    template = {} if "place" in general else {"url_template": TEMPLATE}
+    options = ImportOptions(crontab=CrontabOptions(**template | given), **general)
+    file = ImportFile(name, text.encode() if isinstance(text, str) else text)
+    rows = [
+        Row(
+            *(job.line.number, job.line.text, IMPORTED if job.document else REFUSED, job.reason),
+            *(job.document, (*job.notes, *job.differs), job.line.user),
+        )
+        for job in importers.get("crontab").read([file], options)
+    ]
+    rows += [Row(note.line.number, note.line.text, NOTED, note.reason) for note in options.notes]
+    return sorted(rows)
 
 
 def outcomes(rows: list[Row]) -> dict[str, int]:
@@ -47,7 +65,7 @@ def command_of(row: Row) -> str:
 
 def test_every_line_of_debians_packages_is_accounted_for() -> None:
     data = (DATA / "crontab-debian").read_bytes()
-    rows = read(data, is_system=True)
+    rows = read(data, kind="system")
     written = [
         number
         for number, line in enumerate(data.decode().splitlines(), 1)
@@ -57,7 +75,7 @@ def test_every_line_of_debians_packages_is_accounted_for() -> None:
     assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
     (reboot,) = [row for row in rows if row.text.startswith("@reboot")]
     assert reboot.document["schedule"] == "@reboot"
-    assert "when Chronos starts" in reboot.notes[0]
+    assert "when Chronos starts" in reboot.notes[-1]
     for row in rows:
         if row.document is not None:
             parse_job(row.document)
@@ -66,7 +84,7 @@ def test_every_line_of_debians_packages_is_accounted_for() -> None:
 def test_a_command_reaches_the_url_byte_for_byte() -> None:
     data = (DATA / "crontab-debian").read_bytes()
     lines = data.decode().splitlines()
-    for row in read(data, is_system=True):
+    for row in read(data, kind="system"):
         if row.document is None:
             continue
         written = lines[row.number - 1]
@@ -93,7 +111,7 @@ def test_escaped_percent_is_unescaped_with_a_note() -> None:
 
 
 def test_unescaped_percent_is_rejected_and_not_truncated() -> None:
-    (row,) = read("0 8 * * 1 mail bob%Hello\n")
+    (row,) = read("0 8 * * 1 mail bob%Hello\n", kind="user")
     assert row.outcome == REFUSED
     assert "standard input" in row.reason
     assert split_percent("a%b%c") == ("a", "b\nc")
@@ -143,22 +161,47 @@ def test_line_that_cron_would_misread_is_rejected(lines: str, word: str) -> None
 SYSTEM = "17 * * * * root cd / && run-parts /etc/cron.hourly\n0 1 * * * deploy /srv/run.sh\n"
 
 
-def test_system_crontab_is_detected_by_its_user_column() -> None:
+def test_system_crontabs_that_earlier_releases_recognized_need_no_option() -> None:
     rows = read(SYSTEM)
     assert [(row.user, command_of(row)) for row in rows] == [
         ("root", "cd / && run-parts /etc/cron.hourly"),
         ("deploy", "/srv/run.sh"),
     ]
     assert read("# m h dom mon dow user command\n5 1 * * * x /bin/y\n")[0].user == "x"
-    assert read(SYSTEM, is_system=False)[0].user == ""
+    assert read(SYSTEM, kind="user")[0].user == ""
 
 
-def test_user_crontab_read_as_a_system_crontab_is_rejected() -> None:
-    (row,) = read("0 1 * * * php /srv/x.php\n", is_system=True)
-    assert row.outcome == REFUSED
-    assert "'php' is a program" in row.reason
-    (row,) = read("0 1 * * * deploy /srv/run.sh\n")
-    assert "use --system" in row.notes[0]
+@pytest.mark.parametrize(
+    ("name", "line", "user", "command"),
+    [
+        ("/etc/cron.d/munin", "munin cd /usr; run", "munin", "cd /usr; run"),
+        ("copy/cron.d/mailer", "mail /usr/bin/flush", "mail", "/usr/bin/flush"),
+        ("/etc/crontab", "news expire", "news", "expire"),
+        ("/var/spool/cron/crontabs/john.doe", "backup /srv", "john.doe", "backup /srv"),
+        ("/var/spool/cron/ann", "nginx stop", "ann", "nginx stop"),
+        ("crontabs/nobody", "id -un", "nobody", "id -un"),
+        ("nightly.tab", "php /srv/x.php", None, "php /srv/x.php"),
+        ("nightly.tab", "nginx -s reload", None, "nginx -s reload"),
+    ],
+)
+def test_the_path_determines_the_kind_and_owner(name, line, user, command) -> None:
+    (options,) = commands(f"0 1 * * * {line}\n", name=name)
+    assert (options.get("user"), options["run"]) == (user, command)
+
+
+@pytest.mark.parametrize(
+    "text",
+    ["0 1 * * * munin /usr/bin/munin-cron\n", "0 1 * * * root /srv/a\n0 2 * * * /srv/b\n"],
+)
+def test_an_ambiguous_file_is_refused_with_the_option_to_use(text: str) -> None:
+    with pytest.raises(InvalidDocument, match="--system"):
+        read(text, name="site.tab")
+    assert read(text, kind="system")[0].user
+    assert not read(text, kind="user")[0].user
+
+
+def test_a_possible_user_in_a_users_crontab_is_noted() -> None:
+    assert "use --system" in read("0 1 * * * deploy /srv/a\n0 2 * * * /srv/b\n")[0].notes[0]
 
 
 @pytest.mark.parametrize("setting", ["CRON_TZ=", 'CRON_TZ=""', "CRON_TZ=:Europe/Paris"])
@@ -200,7 +243,8 @@ def test_double_backslash_becomes_one_as_in_debian() -> None:
 )
 def test_no_secret_becomes_a_name(command: str, name: str) -> None:
     (row,) = read(f"0 1 * * * {command}\n")
-    assert row.job == f"default/{name}"
+    assert row.document["name"] == name
+    assert "S3CRET" not in row.document["description"] or "/cron/" in command
 
 
 def test_curl_line_becomes_a_webhook() -> None:
@@ -208,7 +252,7 @@ def test_curl_line_becomes_a_webhook() -> None:
         "*/5 * * * * curl -fsS -m 10 -u bob:pw -d a=1 https://e.org/run?x=1 >> /var/log/x 2>&1\n"
         "0 1 * * * curl https://e.org/a | sh\n"
     )
-    call, piped = read(text, url_template="", is_direct=True)
+    call, piped = read(text, url_template="", direct=True)
     assert call.document is not None
     assert call.document["webhook"] == {
         "url": "https://e.org/run?x=1",
@@ -220,7 +264,7 @@ def test_curl_line_becomes_a_webhook() -> None:
     assert call.document["timeout"] == "10s"
     assert piped.outcome == REFUSED
     assert "not a single curl or wget request" in piped.reason
-    assert command_of(read(text, is_direct=True)[1]) == "curl https://e.org/a | sh"
+    assert command_of(read(text, direct=True)[1]) == "curl https://e.org/a | sh"
 
 
 @pytest.mark.parametrize(
@@ -256,12 +300,9 @@ def test_command_that_is_more_than_one_request_is_not_converted(command: str) ->
 def test_request_whose_response_is_discarded_is_converted(command: str) -> None:
     call = parse_http_command(command)
     assert call is not None
-    assert call.webhook() == {
-        "url": "https://a/run2",
-        "method": "GET",
-        "headers": {},
-        "body": "",
-    }
+    redirects = {"follow_redirects": True} if command.startswith("wget") else {}
+    request = {"url": "https://a/run2", "method": "GET", "headers": {}, "body": ""}
+    assert call.webhook() == request | redirects
 
 
 @pytest.mark.parametrize(
@@ -285,13 +326,41 @@ def test_an_empty_body_is_posted_too() -> None:
     assert call.webhook()["method"] == "POST"
 
 
-def test_description_is_redacted_and_the_line_is_still_recognized() -> None:
-    text = "0 1 * * * curl -u bob:S3CRET -H 'X-Token: S3CRET' https://e.org/?key=S3CRET\n"
-    (row,) = read(text, is_direct=True)
-    assert row.document is not None
-    assert "S3CRET" not in row.document["description"]
-    for description in (row.document["description"], f"crontab:7: {text.strip()}"):
-        assert read(text, present={"x": line_of(description)})[0].outcome == KNOWN
+@pytest.mark.parametrize(
+    ("comment", "expected"),
+    [
+        ("# Nightly backup\n#   of the shop\n", "Nightly backup of the shop\n\n"),
+        ("# About the file\n\n", ""),
+        ("# Old backup\n#0 2 * * * /srv/old.sh\n", ""),
+        ("# For more, see crontab(5)\n#\n# m h  dom mon dow   command\n", ""),
+        ("# uses token=S3CRET\n", "uses token=***\n\n"),
+    ],
+)
+def test_the_comment_above_a_line_describes_its_job(comment: str, expected: str) -> None:
+    row, following = read(f"{comment}0 1 * * * /srv/a\n0 2 * * * /srv/b\n", name="/tmp/my.tab")
+    assert row.document["description"] == f"{expected}my.tab:{row.number}: 0 1 * * * /srv/a"
+    assert following.document["description"].startswith("my.tab:")
+
+
+@pytest.mark.parametrize(
+    "line", ["MAILTO=", "61 * * * * x", "0/5 * * * * x", "0 1 * * Monday x", 'A="b" # c']
+)
+def test_an_error_that_makes_debian_ignore_the_file_is_a_difference(line: str) -> None:
+    assert "ignores a whole file" in read(f"0 1 * * * x\n{line}\n")[0].notes[0]
+
+
+@pytest.mark.parametrize("command", ["tar cf /b/$(date +%F).tar /a", "date +%F", "echo '50%'"])
+def test_a_command_that_a_percent_sign_cuts_short_is_noted(command: str) -> None:
+    assert "is cut short" in read(f"0 1 * * * {command}\n", **AS_COMMANDS)[0].notes[0]
+
+
+def test_a_direct_request_keeps_redirects_and_reports_what_it_drops() -> None:
+    text = "0 2 * * * curl -fsSL --retry 5 https://e.org/b >> /var/log/app.log\n"
+    (row,) = read(text, direct=True, place=JobPlacement(labels={"host": "web1"}))
+    assert row.document["webhook"]["follow_redirects"] is True
+    for phrase in ("does not repeat", "log file", "from the leader node"):
+        assert phrase in " ".join(row.notes)
+    assert commands(text)[0]["run"].startswith("curl")
 
 
 def test_a_missing_last_line_break_is_noted() -> None:
@@ -306,26 +375,7 @@ def test_a_job_behaves_as_cron_did() -> None:
     assert row.document["concurrency"] == "allow"
     assert row.document["missed_run_policy"] == "ignore"
     assert row.document["retry_policy"] == {"max_attempts": 1}
-    assert row.document["enabled"] is False
     assert row.document["name"] == "x-1"
-
-
-def test_moved_lines_are_recognized_on_reimport() -> None:
-    first = "0 1 * * * /bin/x\n0 1 * * * /bin/x\n5 1 * * * /bin/x\n"
-    documents = {row.document["name"]: row.document for row in read(first) if row.document}
-    present = {name: line_of(document["description"]) for name, document in documents.items()}
-    rows = read("# what runs here\n0  1 * * * /bin/x\n7 1 * * * /bin/x\n" + first, present=present)
-    assert [row.outcome for row in rows] == [KNOWN, IMPORTED, KNOWN, IMPORTED, KNOWN]
-    assert [row.job.partition("/")[2] for row in rows] == ["x-1", "x-3-2", "x-2", "x-5", "x-3"]
-
-
-def test_long_line_is_recognized_by_its_prefix() -> None:
-    text = f"0 1 * * * /bin/x {'ä' * 900}\n"
-    template = "http://127.0.0.1:9/run/{name}"
-    (row,) = read(text, url_template=template)
-    assert row.document is not None
-    (reimported,) = read(text, present={"x-1": line_of(row.document["description"])})
-    assert reimported.outcome == KNOWN
 
 
 @pytest.mark.parametrize(
@@ -365,7 +415,7 @@ def test_lookalike_character_is_noted(command: str, sign: str) -> None:
 
 def test_trailing_backslash_is_noted_as_unsupported() -> None:
     row, continuation = read("0 1 * * * /srv/a \\\n  --full\n")
-    assert row.notes == ("ends in a backslash, but cron does not support line continuation",)
+    assert row.notes[0] == "ends in a backslash, but cron does not support line continuation"
     assert continuation.outcome == REFUSED
 
 
@@ -396,11 +446,11 @@ def test_curl_and_wget_timeouts_are_converted(call: str, timeout: str) -> None:
 @given(st.text(st.sampled_from("*/5 0@daily#=%~\\\r\n\t'é“\u00a0\ufeff-TZ"), max_size=60))
 def test_every_line_of_any_text_is_accounted_for(text: str) -> None:
     for data in (text.encode(), text.encode("cp1252", "replace")):
-        for row in read(data, is_direct=True):
+        for row in read(data, direct=True):
             assert row.outcome == IMPORTED or row.reason, row
 
 
-AS_COMMANDS = {"url_template": "", "commands": CommandRunner()}
+AS_COMMANDS = {"place": JobPlacement(is_here=True)}
 
 
 def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
@@ -411,9 +461,9 @@ def commands(text: str | bytes, **options: Any) -> list[dict[str, Any]]:
 
 def test_commands_are_imported_unchanged_with_their_environment() -> None:
     data = (DATA / "crontab-debian").read_bytes()
-    rows = read(data, is_system=True, **AS_COMMANDS)
+    rows = read(data, kind="system", **AS_COMMANDS)
     assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
-    imported = commands(data, is_system=True)
+    imported = commands(data, kind="system")
     lines = data.decode().replace(r"\%", "%").splitlines()
     for row in rows:
         if row.document is not None:
@@ -426,14 +476,18 @@ def test_commands_are_imported_unchanged_with_their_environment() -> None:
         "PATH": "/usr/local/sbin:/usr/local/bin:/sbin:/bin:/usr/sbin:/usr/bin"
     }
     assert imported[-1]["env"] == {
-        "PATH": "/usr/lib/sysstat:/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin"
+        "MAILTO": "root",
+        "PATH": "/usr/lib/sysstat:/usr/sbin:/usr/sbin:/usr/bin:/sbin:/bin",
     }
 
 
 def test_a_users_lines_have_their_shell_zone_and_input() -> None:
     imported = commands((DATA / "crontab-user").read_bytes())
     assert {command["shell"] for command in imported} == {"/bin/bash"}
-    assert imported[0]["env"] == {"BACKUP_DIR": "/srv/backup", "TZ": "Europe/Berlin"}
+    assert (
+        imported[0]["env"].items() >= {"BACKUP_DIR": "/srv/backup", "TZ": "Europe/Berlin"}.items()
+    )
+    assert "MAILTO" in imported[0]["env"]
     assert not any("user" in command for command in imported)
     (mail,) = [command for command in imported if command["run"].startswith("mail")]
     assert mail["run"] == 'mail -s "Monday" bob@example.org'
@@ -441,15 +495,15 @@ def test_a_users_lines_have_their_shell_zone_and_input() -> None:
 
 
 def test_commands_go_to_the_worker_of_a_host_as_a_user() -> None:
-    runner = CommandRunner(labels={"host": "db1"}, user="postgres")
-    (command,) = commands("0 3 * * * vacuumdb --all\n", commands=runner)
+    runner = JobPlacement(labels={"host": "db1"}, user="postgres")
+    (command,) = commands("0 3 * * * vacuumdb --all\n", place=runner)
     assert command == {"run": "vacuumdb --all", "labels": {"host": "db1"}, "user": "postgres"}
 
 
 def test_ssh_commands_must_run_as_the_connections_user() -> None:
     text = "SHELL=/bin/bash\n0 3 * * * ann vacuumdb --all\n5 3 * * * root reboot\n"
-    over = CommandRunner(connection="default/db1", user="ann")
-    _, vacuum, reboot = read(text, is_system=True, url_template="", commands=over)
+    over = JobPlacement(connection="default/db1", user="ann")
+    _, vacuum, reboot = read(text, kind="system", place=over)
     assert vacuum.document is not None
     parse_job(vacuum.document)
     options = {"connection": "default/db1", "run": "vacuumdb --all", "shell": "/bin/bash"}
@@ -460,16 +514,16 @@ def test_ssh_commands_must_run_as_the_connections_user() -> None:
 def test_secret_environment_variable_becomes_a_secret_reference() -> None:
     text = "PGPASSWORD=hunter2\n0 3 * * * pg_dump\n5 3 * * * mysqldump --password=hunter2\n"
     setting, dump, named = read(text, **AS_COMMANDS)
-    assert "chronosctl config secret set pgpassword" in setting.hint
+    assert "is stored as a secret" in setting.reason
     assert dump.document is not None
     assert "hunter2" not in str(dump.document)
     assert dump.document["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}
-    assert "which is visible to everyone who can read the job" in " ".join(named.notes)
+    assert "everyone who can read the job" in " ".join(named.notes)
 
 
 def test_direct_mode_converts_requests_and_keeps_other_commands() -> None:
     call, line = read(
-        "1 * * * * curl https://e.org/a\n2 * * * * date\n", is_direct=True, **AS_COMMANDS
+        "1 * * * * curl https://e.org/a\n2 * * * * date\n", direct=True, **AS_COMMANDS
     )
     assert call.document is not None
     assert line.document is not None
@@ -480,14 +534,11 @@ def test_direct_mode_converts_requests_and_keeps_other_commands() -> None:
 
 def test_a_url_and_commands_exclude_each_other() -> None:
     with pytest.raises(InvalidDocument, match="use either a URL template or commands"):
-        read("", commands=CommandRunner())
+        read("", url_template=TEMPLATE, **AS_COMMANDS)
 
 
-def test_changed_line_names_the_job_that_it_may_replace() -> None:
-    old, new = "0 2 * * * /srv/backup.sh", "0 3 * * * /srv/backup.sh"
-    (row,) = read(f"{new}\n", present={"nightly": old})
-    assert row.notes == (
-        f"default/nightly was imported from {old!r}; "
-        "if this line replaces that one, turn on Update existing jobs on the console's Import page",
-    )
-    assert [row.notes for row in read(f"{old}\n{new}\n", present={"nightly": old})] == [(), ()]
+def test_variables_reach_the_command_as_written() -> None:
+    text = "USER=shop\nLOGNAME=x\nA=${secret:a} # b\nB='${{ run.id }} '\n0 1 * * * echo ${env:C}\n"
+    (command,) = commands(text)
+    assert command["env"] == {"USER": "shop", "A": "${!secret:a} # b", "B": "${!{ run.id }}"}
+    assert command["run"] == "echo ${!env:C}"

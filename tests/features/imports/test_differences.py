@@ -9,6 +9,7 @@ from typing import Any
 import httpx
 import pytest
 
+from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ImportItem
 from engine.core.errors import InvalidDocument
@@ -264,16 +265,13 @@ def test_a_user_timer_starts_the_unit_of_its_owner() -> None:
     ],
 )
 def test_crontab_variables_are_carried_over_or_reported(crontab: str, phrase: str) -> None:
-    assert_differs(only("crontab", crontab), phrase)
+    place, options = JobPlacement(is_here="localhost" not in crontab), CrontabOptions(direct=True)
+    assert_differs(only("crontab", crontab, place=place, crontab=options), phrase)
 
 
 def test_a_placeholder_for_a_schedule_is_named() -> None:
     item = only("crontab", "${SCHEDULE} python3 /srv/a.py --folder /srv/a >> /tmp/log\n")
     assert "placeholder" in item.source_job.reason
-
-
-def test_a_variable_below_the_last_line_is_noted() -> None:
-    assert "PATH" in only("crontab", "0 3 * * * /srv/a.sh\nPATH=/opt\n").source_job.notes[-1]
 
 
 @pytest.mark.parametrize(

@@ -8,8 +8,6 @@ from typing import Any
 import pytest
 from streamlit.testing.v1 import AppTest
 
-from app.features.imports.importers.crontab.commands import CommandRunner
-from app.features.imports.importers.crontab.rows import Options, read_crontab
 from tests.kit.page_node import (
     URL,
     PageNode,
@@ -49,11 +47,9 @@ def is_disabled(app: AppTest, label: str) -> bool:
 
 
 def test_pasted_crontab_is_previewed_and_imported(node: PageNode) -> None:
-    listings = len(node.requests("GET", "jobs"))
     app = run_on(paste(node, f"30 2 * * * curl -fsS {URL}\n0 3 * * * /srv/refused.sh\n"), "URL")
     field(app, "Time zone").set_value("Asia/Tokyo").run()
-    assert len(node.requests("GET", "jobs")) == listings + 1
-    assert results(app) == ["new job", "cannot be imported"]
+    assert results(app) == ["new job, differs", "cannot be imported"]
     assert "1 job imported. New jobs are disabled" in press(app, "Import 1 job").success[0].value
     job = newest_job(node)
     assert (job["webhook"]["url"], job["timezone"]) == (URL, "Asia/Tokyo")
@@ -87,28 +83,31 @@ def test_a_missing_ssh_connection_is_added_in_place(node: PageNode) -> None:
     assert (options["connection"], options["run"]) == ("default/ssh", "/srv/rotate.sh")
 
 
-def test_a_missing_secret_is_prefilled_from_the_crontab(node: PageNode) -> None:
+def test_a_secret_is_stored_with_the_jobs(node: PageNode) -> None:
     app = paste(node, "PGPASSWORD=hunter2\n0 4 * * * /srv/vacuum.sh\n")
-    assert is_disabled(app, "Import 1 job")
-    assert field(press(app, "Add secret"), "Value ∗").value == "hunter2"
-    press(app, "Save and import")
+    assert results(app)[:2] == ["setting", "new job"]
+    press(app, "Import 1 job")
     assert node.client.secrets.read("default/pgpassword")
     assert newest_job(node)["dispatch"]["command"]["env"] == {"PGPASSWORD": "${secret:pgpassword}"}
 
 
-def test_jobs_that_an_earlier_release_named_are_not_duplicated_or_renamed(node: PageNode) -> None:
-    line = "0 6 * * 1-5 cd /srv/app && ./digest.sh >> /var/log/digest.log 2>&1"
-    (row,) = read_crontab(f"{line}\n".encode(), Options(commands=CommandRunner(), timeout="24h"))
-    old = {"name": "app-4", "description": f"small.crontab:4: {line}"}
-    job = node.client.jobs.create({**row.document, **old})
-    app = paste(node, line)
-    assert results(app) == ["already imported"]
-    assert results(app.toggle(key="import_update").set_value(True).run())[0] == "already imported"
-    app.text_area(key="import_text").set_value(line.replace("0 6", "0 7")).run()
-    press(app, "Update 1 job")
-    updated = newest_job(node)
-    assert (updated["id"], updated["name"]) == (job["id"], "app-4")
-    assert updated["schedule"] == "0 7 * * 1-5"
+def test_an_ambiguous_file_needs_its_kind_and_then_shows_its_user(node: PageNode) -> None:
+    app = run_on(paste(node, "0 4 * * * munin /usr/bin/munin-cron\n"), "Worker")
+    app.text_input(key="import_host").set_value("mon1").run()
+    assert "may or may not have a user" in app.error[0].value
+    app.segmented_control(key="import_kind").set_value("system").run()
+    assert [*app.dataframe[0].value["runs"]] == ["as munin on the worker host=mon1"]
+
+
+def test_an_edited_file_updates_its_job(node: PageNode) -> None:
+    for hour, label in ((6, "Import 1 job"), (7, "Update 1 job")):
+        app = node.pages.open("imports.import_wizard")
+        data = f"0 {hour} * * 1-5 /srv/digest.sh\n".encode()
+        press(app.file_uploader[0].set_value(("digest.tab", data, "text/plain")).run(), label)
+    assert (newest_job(node)["name"], newest_job(node)["schedule"]) == (
+        "digest.sh-1",
+        "0 7 * * 1-5",
+    )
 
 
 @pytest.mark.parametrize(
@@ -117,7 +116,7 @@ def test_jobs_that_an_earlier_release_named_are_not_duplicated_or_renamed(node: 
         ("import_crontab", {}, {"source": "crontab"}),
         ("import_history", {"import_job": "etl"}, {"source": "history", "import_job": "etl"}),
         ("import_jobs", {}, {"source": "kubernetes"}),
-        ("import_jobs", {"import_system": "cron"}, {"source": "crontab", "import_update": "true"}),
+        ("import_jobs", {"import_system": "cron"}, {"source": "crontab"}),
     ],
 )
 def test_old_urls_redirect(

@@ -37,6 +37,11 @@ class ImportFile(NamedTuple):
         """The path that the file points to, if the archive has only a symbolic link to it."""
         return ""
 
+    @property
+    def header(self) -> tarfile.TarInfo | None:
+        """The file's mode and owner, if it comes from a tar archive."""
+        return None
+
     def text(self, encoding: str = "") -> str:
         """Decode the file, using `encoding` if the content does not indicate one.
 
@@ -46,14 +51,18 @@ class ImportFile(NamedTuple):
         return decode(self.data, self.name, encoding)
 
 
-class _SymbolicLink(ImportFile):
-    """A link out of an archive. It has no data, and is still a pair of name and data."""
+class _TarMember(ImportFile):
+    """A file or symbolic link in a tar archive. It is still a pair of name and data."""
 
-    target = ""
+    info: tarfile.TarInfo
 
     @property
     def link(self) -> str:
-        return self.target
+        return self.info.linkname if self.info.issym() else ""
+
+    @property
+    def header(self) -> tarfile.TarInfo:
+        return self.info
 
 
 def unpack_files(data: bytes, name: str) -> list[ImportFile]:
@@ -174,14 +183,11 @@ def _tar_members(data: bytes, name: str) -> Iterator[ImportFile]:
             for path, content in contents:
                 if content is None:
                     raise _corrupt_archive_error(name, f"{path} is a hard link to a missing file")
-                if content.isfile():
-                    file = archive.extractfile(content)
-                    assert file is not None  # it is a regular file
-                    yield ImportFile(path.removeprefix("./"), file.read())
-                elif content.issym() and _link_target(content) not in paths:
-                    link = _SymbolicLink(path.removeprefix("./"), b"")
-                    link.target = content.linkname
-                    yield link
+                if content.isfile() or (content.issym() and _link_target(content) not in paths):
+                    file = archive.extractfile(content) if content.isfile() else None
+                    member = _TarMember(path.removeprefix("./"), file.read() if file else b"")
+                    member.info = content
+                    yield member
     except tarfile.TarError as error:
         raise _corrupt_archive_error(name, error) from None
 

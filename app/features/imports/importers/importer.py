@@ -6,15 +6,16 @@ fire times, naming, handling duplicates, reporting and writing are shared by all
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Final, Literal, TypeAlias
+from typing import Final, Literal, NamedTuple, TypeAlias
 
+from app.features.imports.importers.crontab.options import CrontabOptions
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.secrets import ExtractedSecrets
 from app.features.imports.importers.source_fields import SourceFields
-from engine.core.ids import Instant
+from engine.core.ids import Instant, JobId
 from engine.core.registry import Registry
 from engine.model.jobs.job import Document
 
@@ -24,6 +25,56 @@ ORIGIN: Final = "origin"
 """Tag with a job's name in its source system, by which a later import recognizes it."""
 FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
 """A function that returns a given number of fire times after an instant."""
+
+
+class Origin(NamedTuple):
+    """The host, user and file that a crontab line belongs to.
+
+    The host is "" for the leader node. The user is "" for a system crontab, and for the user
+    that the node, worker or connection runs as.
+    """
+
+    host: str
+    user: str
+    file: str
+
+
+class SourceLine(NamedTuple):
+    """The line from which an item was read, or its whole file if `number` is 0.
+
+    Attributes:
+        file: the name of the file in the export.
+        text: the line as written, including any secrets.
+        user: the user that the line names.
+    """
+
+    file: str
+    origin: Origin
+    number: int = 0
+    text: str = ""
+    user: str = ""
+    command: str = ""
+
+
+class Note(NamedTuple):
+    """A variable or file that does not become a job, and what happens to it instead."""
+
+    line: SourceLine
+    name: str
+    reason: str
+    hint: str = ""
+
+
+class Matches(NamedTuple):
+    """The result of looking for the jobs of an earlier import.
+
+    Attributes:
+        items: each exported item, with the ID of its existing job or None.
+        gone: the source name of each job that is missing from the export, by ID.
+    """
+
+    items: Sequence[tuple[SourceJob, JobId | None]]
+    gone: Mapping[JobId, str]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -36,6 +87,8 @@ class ImportOptions:
         encoding: the encoding of files that are not Unicode.
         branch: the repository's default branch, for jobs that start a workflow in it.
         secrets: collects the secrets that readers extract from the export.
+        notes: collects the parts of the export that do not become jobs.
+        namespace: the namespace of the imported jobs.
     """
 
     timezone: str = "UTC"
@@ -43,6 +96,9 @@ class ImportOptions:
     encoding: str = ""
     branch: str = ""
     secrets: ExtractedSecrets = field(default_factory=ExtractedSecrets)
+    notes: list[Note] = field(default_factory=list)
+    namespace: str = "default"
+    crontab: CrontabOptions = field(default_factory=CrontabOptions)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -69,6 +125,9 @@ class SourceJob:
         is_off: whether it is disabled in the source system.
         connection: the name of a connection that the job needs; `connect` has the flags to create
             it.
+        line: the crontab line that it was read from.
+        other_name: the name to try before adding a number, if the job's name is taken.
+        defaults: the fields that neither the source nor the user set. An existing job keeps them.
     """
 
     name: str
@@ -89,6 +148,9 @@ class SourceJob:
     is_off: bool = False
     connection: str = ""
     connect: str = ""
+    line: SourceLine | None = None
+    other_name: str = ""
+    defaults: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -107,6 +169,8 @@ class Importer:
         stays: for systems whose items are named by their content and recorded in the job
             description, functions that return the part of a name that survives an edit, most
             reliable first.
+        match: replaces `origin` and `stays`. It receives the items, and the last imported
+            definition of each job from this system.
     """
 
     title: str
@@ -117,6 +181,7 @@ class Importer:
     remarks: tuple[str, ...] = ()
     origin: Callable[[Document], str] = lambda job: job["tags"].get(ORIGIN, "")
     stays: tuple[Callable[[str], str], ...] = ()
+    match: Callable[[Sequence[SourceJob], Mapping[JobId, Document]], Matches] | None = None
 
 
 importers: Final = Registry[Importer](

@@ -38,8 +38,8 @@ class JobNames:
         self._taken = set(taken)
         self._suffixes = Counter[str]()
 
-    def allocate(self, job: Document) -> str:
-        """Reserve and return a name for a job document, with a number if the name is taken.
+    def allocate(self, job: Document, other_name: str = "") -> str:
+        """Reserve and return a job's name or, if that is taken, `other_name` or a numbered one.
 
         A name without a Latin spelling, such as a Chinese one, is replaced by what the job runs.
 
@@ -48,7 +48,7 @@ class JobNames:
         ('otchyot-2', 'Grosse-prufen')
         """
         base = _valid_name(str(job["name"])) or _valid_name(_work_of(job)) or "job"
-        name = base
+        name = base = (_valid_name(other_name) or base) if base in self._taken else base
         while name in self._taken:
             self._suffixes[base] += 1
             name = f"{base}-{self._suffixes[base] + 1}"

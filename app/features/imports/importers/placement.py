@@ -17,7 +17,7 @@ class JobPlacement:
     Attributes:
         connection: a connection to a cluster, a cloud or, for commands, an SSH host.
         labels: labels of the worker that runs commands. If empty, the leader runs them.
-        user: the user for commands that name none.
+        user: the user for commands that name none. With an SSH connection, its login user.
         is_here: whether the user explicitly chose the leader.
     """
 
@@ -40,6 +40,20 @@ class JobPlacement:
         if dispatch.get("type") == COMMAND:
             return not self.connection and (options.get("labels") or {}) == self.labels
         return None
+
+    def describe(self, job: Document) -> tuple[str, str]:
+        """Return where and as whom a job's command runs, or empty strings if it has none."""
+        dispatch = job.get("dispatch") or {}
+        options = dispatch.get(dispatch.get("type")) or {}
+        if dispatch.get("type") == "ssh":
+            user = self.user if self.runs(job) else ""
+            return f"the SSH host {options.get('connection', '')}".strip(), user or "its login user"
+        if dispatch.get("type") != COMMAND:
+            return "", ""
+        labels = ",".join(f"{name}={text}" for name, text in (options.get("labels") or {}).items())
+        if labels:
+            return f"the worker {labels}", options.get("user") or "the worker's user"
+        return "the leader node", options.get("user") or "the node's user"
 
     def target(self, run: str, options: Mapping[str, Any] = MappingProxyType({})) -> Document:
         """Return the `dispatch` and `guarantee` fields of a job that runs a shell command."""

@@ -16,6 +16,7 @@ from app.features.imports.importers.importer import (
     SOURCE,
     Importer,
     ImportOptions,
+    Matches,
     SourceJob,
     importers,
 )
@@ -160,26 +161,27 @@ def plan_import(
         present: the current contents of the namespace.
         now: the instant from which fire times are compared.
     """
-    importer, jobs_by_origin = importers.get(system), defaultdict[str, list[Job]](list)
-    for job in present.jobs:
-        # An identical line from another machine is a different job.
-        if job.spec.tags.get(SOURCE) == system and present.has_same_placement(job) is not False:
-            jobs_by_origin[importer.origin(present.before(job))].append(job)
-    names = {origin: same[0].name for origin, same in jobs_by_origin.items()}
+    importer = importers.get(system)
+    earlier = {job.id: job for job in present.jobs if job.spec.tags.get(SOURCE) == system}
+    if importer.match:
+        baselines = {job.id: present.before(job) for job in earlier.values()}
+        matches = importer.match(source_jobs, baselines)
+    else:
+        matches = _match_by_name(source_jobs, earlier.values(), importer, present)
+    names = {name: earlier[job_id].name for job_id, name in matches.gone.items()}
+    names |= {item.name: earlier[job_id].name for item, job_id in matches.items if job_id}
+    imported_names = set(names)
     new_names = JobNames(job.name for job in present.jobs)
     chosen: list[tuple[SourceJob, Job | None]] = []
-    for original, same in zip(
-        source_jobs,
-        _match_existing_jobs(source_jobs, jobs_by_origin, importer, present),
-        strict=True,
-    ):
+    for original, job_id in matches.items:
+        same = earlier[job_id] if job_id else None
         if original.document is None:
             chosen.append((original, same))
             continue
-        name = same.name if same else new_names.allocate(original.document)
+        name = same.name if same else new_names.allocate(original.document, original.other_name)
         names[original.name] = name
         needs = tuple(
-            dependency for dependency in original.needs if dependency not in jobs_by_origin
+            dependency for dependency in original.needs if dependency not in imported_names
         )
         source_job = replace(original, document=original.document | {"name": name}, needs=needs)
         chosen.append((source_job, same))
@@ -189,8 +191,8 @@ def plan_import(
     for index in sorted(range(len(chosen)), key=lambda index: bool(chosen[index][0].timing_from)):
         source_job, same = chosen[index]
         if source_job.document is None:
-            earlier = [f"check the job {same.name} from an earlier import"] if same else []
-            items[index] = ImportItem(source_job=_with_notes(source_job, earlier), outcome=REFUSED)
+            notes = [f"check the job {same.name} from an earlier import"] if same else []
+            items[index] = ImportItem(source_job=_with_notes(source_job, notes), outcome=REFUSED)
             if same:
                 timings[source_job.name] = _shared_timing(same.spec)
             continue
@@ -206,18 +208,20 @@ def plan_import(
         if same and importer.stays and source_job.name == importer.origin(present.before(same)):
             # only its position in the file has changed
             document["description"] = same.spec.description
+        if same:
+            document |= {name: present.before(same)[name] for name in source_job.defaults}
         item = items[index] = _classify(source_job, document, same, present, now)
         if same:
             changes = {change.field: change.incoming for change in item.reimport.changes}
             timings[source_job.name] = {
                 name: changes.get(name, value) for name, value in _shared_timing(same.spec).items()
             }
-    parents = _imported_parents(jobs_by_origin.values(), present)
+    gone = [earlier[job_id] for job_id in matches.gone]
+    parents = _imported_parents(gone, present)
     timings_by_job = {same.name: timings[source_job.name] for source_job, same in chosen if same}
     return [items[index] for index in range(len(chosen))] + [
-        _removed_item(name, job, _timing_differences(job, parents, timings_by_job))
-        for name, jobs in jobs_by_origin.items()
-        for job in jobs
+        _removed_item(matches.gone[job.id], job, _timing_differences(job, parents, timings_by_job))
+        for job in gone
     ]
 
 
@@ -226,11 +230,10 @@ def _shared_timing(spec: JobSpec) -> Document:
     return {name: str(getattr(spec, name)) for name in ("schedule", "timezone", "dialect", "dst")}
 
 
-def _imported_parents(groups: Iterable[Sequence[Job]], present: ExistingJobs) -> dict[str, str]:
+def _imported_parents(jobs: Iterable[Job], present: ExistingJobs) -> dict[str, str]:
     """Return the job whose timing each dependent job copied when it was imported, by job name."""
     return {
         job.name: parent
-        for jobs in groups
         for job in jobs
         if job.spec.depends_on
         for parent in (present.before(job).get("dependencies") or {}).get("depends_on", ())
@@ -260,17 +263,21 @@ def _timing_differences(
     return (f"keeps {kept}, but depends on {ancestor}, {changed}: import them together",)
 
 
-def _match_existing_jobs(
+def _match_by_name(
     source_jobs: Sequence[SourceJob],
-    jobs_by_origin: dict[str, list[Job]],
+    earlier: Iterable[Job],
     importer: Importer,
     present: ExistingJobs,
-) -> list[Job | None]:
-    """Return the existing job for each exported item, and remove it from `jobs_by_origin`.
+) -> Matches:
+    """Find the existing job of each exported item by its name in the source system.
 
     A job that does not specify where it runs may come from another machine, so it only matches an
     identical item.
     """
+    jobs_by_origin = defaultdict[str, list[Job]](list)
+    for job in earlier:
+        if present.has_same_placement(job) is not False:
+            jobs_by_origin[importer.origin(present.before(job))].append(job)
     matches = [
         jobs_by_origin[source_job.name].pop(0) if jobs_by_origin.get(source_job.name) else None
         for source_job in source_jobs
@@ -288,7 +295,10 @@ def _match_existing_jobs(
                 name, job = same.pop(0)
                 jobs_by_origin[name].remove(job)
                 matches[index] = job
-    return matches
+    return Matches(
+        [(item, job.id if job else None) for item, job in zip(source_jobs, matches, strict=True)],
+        {job.id: name for name, jobs in jobs_by_origin.items() for job in jobs},
+    )
 
 
 def _removed_item(name: str, job: Job, differs: tuple[str, ...]) -> ImportItem:
@@ -361,9 +371,11 @@ def _classify(
     source_job = _with_clock_change_remarks(source_job, schedule, now)
     differs = tuple(filter(None, (*source_job.differs, describe_unused(source_job.sources))))
     if job is not None:
+        # Only --overwrite turns the HTTP job of a crontab line into a command, or the reverse.
+        is_converted = source_job.line and job.spec.calls_a_url != spec.calls_a_url
         reimport = plan_reimport(
             job,
-            present.imported.get(job.id),
+            None if is_converted else present.imported.get(job.id),
             document,
             spec,
             now=now,

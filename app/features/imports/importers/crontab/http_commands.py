@@ -16,7 +16,7 @@ from typing import Any, Final
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import InvalidDocument
 
-_SHORT_FLAGS: Final = {"curl": "sSfLi#gNv46", "wget": "qv46"}
+_SHORT_FLAGS: Final = {"curl": "sSfi#gNv46", "wget": "qv46"}
 _SHORT_VALUES: Final = {
     "curl": {
         "X": "request",
@@ -37,21 +37,20 @@ _SHORT_VALUES: Final = {
         "t": "tries",
         "w": "wait",
         "o": "output-file",
-        "a": "append-output",
+        "a": "output-file",
     },
 }
 _IGNORED: Final = frozenset(
     {
-        *("silent", "show-error", "fail", "fail-with-body", "location", "include", "globoff"),
+        *("silent", "show-error", "fail", "fail-with-body", "include", "globoff"),
         *("compressed", "no-buffer", "verbose", "ipv4", "ipv6", "no-progress-meter"),
         *("quiet", "no-verbose", "no-cache", "no-cookies"),
     }
 )
 _IGNORED_VALUES: Final = frozenset(
     {
-        *("connect-timeout", "retry", "retry-delay", "retry-max-time", "tries", "waitretry"),
+        *("connect-timeout", "retry-delay", "retry-max-time", "waitretry"),
         *("write-out", "wait", "dns-timeout", "read-timeout"),
-        *("output-file", "append-output"),  # wget's log messages, not the response
     }
 )
 _OPTION_ALIASES: Final = {
@@ -63,18 +62,21 @@ _OPTION_ALIASES: Final = {
     "data-ascii": "data",
     "data-binary": "data",
     "timeout": "max-time",
+    "append-output": "output-file",
 }
-_FLAGS: Final = frozenset({"head", "spider", "delete-after"})
+_FLAGS: Final = frozenset({"head", "spider", "delete-after", "location"})
 _VALUES: Final = frozenset(
     {
         *("request", "header", "data", "json", "user", "password", "user-agent", "referer"),
         *("cookie", "max-time", "output", "url", "http-user", "http-password"),
+        *("retry", "tries", "output-file"),
     }
 )
 _HEADERS: Final = {"user-agent": "User-Agent", "referer": "Referer", "cookie": "Cookie"}
 _DISCARDED_OUTPUTS: Final = frozenset({"-", "/dev/null"})
 _PATH_CHARACTER: Final = r"[^\s;|&<>()'\"]"
 _LOG: Final = rf"&\d|/dev/null|/var/log/{_PATH_CHARACTER}+|{_PATH_CHARACTER}+\.log"
+_WRITES_LOG: Final = re.compile(r">\s*(?![\s>&]|/dev/null)")
 _IGNORED_SUFFIX: Final = re.compile(rf"(?:\|\|\s*(?:true|:)|(?:\s\d|&)?>>?\s*(?:{_LOG}))\s*\Z")
 """Suffixes that can be dropped from a command: log redirections and `|| true`.
 
@@ -88,7 +90,13 @@ _JSON: Final = {"Content-Type": "application/json", "Accept": "application/json"
 
 @dataclass(slots=True)
 class HttpCall:
-    """An HTTP request parsed from a curl or wget command, with its timeout if it has one."""
+    """An HTTP request parsed from a curl or wget command.
+
+    Attributes:
+        timeout: the command's own time limit, if it has one.
+        retries: whether the command repeats a request that fails.
+        writes_log: whether the command writes to a log file.
+    """
 
     url: str = ""
     method: str = ""
@@ -96,12 +104,16 @@ class HttpCall:
     body: str = ""
     auth: dict[str, str] = field(default_factory=dict)
     timeout: str = ""
+    follows_redirects: bool = False
+    retries: bool = False
+    writes_log: bool = False
 
     def webhook(self) -> dict[str, Any]:
         """Return the request as the `webhook` field of a job document."""
         method = self.method or "GET"
         request = {"url": self.url, "method": method, "headers": self.headers, "body": self.body}
-        return request | ({"auth": self.auth} if self.auth else {})
+        optional = {"auth": self.auth, "follow_redirects": self.follows_redirects}
+        return request | {name: value for name, value in optional.items() if value}
 
 
 class _NotASingleRequest(ValueError):
@@ -117,7 +129,9 @@ def parse_http_command(command: str) -> HttpCall | None:
     ('POST', 'https://example.org/run', {'X-Team': 'a'})
     >>> parse_http_command("curl https://example.org/a | sh")
     """
+    call = HttpCall()
     while match := _IGNORED_SUFFIX.search(command):
+        call.writes_log |= bool(_WRITES_LOG.search(match[0]))
         command = command[: match.start()]
     try:
         lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
@@ -126,16 +140,16 @@ def parse_http_command(command: str) -> HttpCall | None:
         program = PurePosixPath(program).name
         if program not in _SHORT_FLAGS or _SHELL.search(command):
             return None
-        return _build_request(program, arguments)
+        return _build_request(call, program, arguments)
     except ValueError:  # unclosed quotes, or `_NotASingleRequest`
         return None
 
 
-def _build_request(program: str, arguments: list[str]) -> HttpCall:
-    call = HttpCall()
+def _build_request(call: HttpCall, program: str, arguments: list[str]) -> HttpCall:
     implied: dict[str, str] = {}  # explicit headers override these
     user = password = ""
-    saves = program == "wget"  # wget saves the response to a file by default
+    # By default, wget saves the response to a file, follows redirects and retries.
+    saves = call.follows_redirects = call.retries = program == "wget"
     for name, value in _options(program, arguments):
         if name == "url":
             if call.url:
@@ -143,6 +157,12 @@ def _build_request(program: str, arguments: list[str]) -> HttpCall:
             call.url = value if "://" in value else f"http://{value}"
         elif name == "request":
             call.method = value.upper()
+        elif name == "location":
+            call.follows_redirects = True
+        elif name in ("retry", "tries"):
+            call.retries = value != ("0" if name == "retry" else "1")
+        elif name == "output-file":  # wget's log messages, not the response
+            call.writes_log |= value not in _DISCARDED_OUTPUTS
         elif name in _FLAGS:
             saves = False
             call.method = call.method if name == "delete-after" else "HEAD"
@@ -233,8 +253,8 @@ def _short_options(
     for index, letter in enumerate(letters):
         if letter in _SHORT_FLAGS[program]:
             continue
-        if letter == "I" and program == "curl":
-            yield "head", ""
+        if letter in "IL" and program == "curl":
+            yield "head" if letter == "I" else "location", ""
             continue
         name = _SHORT_VALUES[program].get(letter)
         if name is None:

@@ -1,57 +1,103 @@
-"""Parses crontab lines the way that Debian's cron and cronie do. No I/O."""
+"""Parses a crontab into its lines, the way that Debian's cron and cronie do. No I/O."""
 
 from __future__ import annotations
 
 import re
 import unicodedata
-from collections.abc import Iterable
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 from functools import partial
 from typing import Final
 
-from app.formats.text import decode, encoding_of, refuse_binary
+from app.formats.text import decode, describe_undecodable_line, encoding_of, is_text, refuse_binary
 from app.formats.text import lines as text_lines
-from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_url
+from engine.core.errors import InvalidDocument
 from engine.timing.fields import DAY, HOUR, MINUTE, MONTH, WEEKDAY, Unit
+from engine.timing.parse import parse_schedule
 
-FIELD: Final = re.compile(
+USER: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\$?(?::[A-Za-z0-9_.-]+)?")
+_LINE_MAX: Final = 131_072  # cronie's limit
+_DEBIAN_BYTES_MAX: Final = 998
+_SHOWN_MAX: Final = 1_500
+_COMMENT_MAX: Final = 1_000
+_VARIABLE: Final = re.compile(r"""\s*(["']?)(?P<name>[^\s="']+)\1\s*=(?P<value>.*)""", re.DOTALL)
+_QUOTED: Final = re.compile(r"""(["'])((?:(?!\1).)*)\1""")
+_SHORTCUTS: Final = re.compile(
+    r"@(?:reboot|yearly|annually|monthly|weekly|daily|midnight|hourly)", re.IGNORECASE
+)
+_FIELD: Final = re.compile(
     r"[*?](?:/\d+)?|[\d*][\d*/,~-]*|(?:mon|tue|wed|thu|fri|sat|sun)(?:[,-][a-z]{3})*", re.IGNORECASE
 )
 """Matches a word in the command's position that can only be an extra schedule field."""
-
-_ENTRY: Final = re.compile(r"\s*(?:@\w+|(?:[^\s#@]\S*\s+){4}\S+)\s+(?P<word>\S+)\s+\S")
-_HEADING: Final = re.compile(
-    r"#.*\bdow\s+user(?:-?name)?\b|#.*\buser-?name\s+command", re.IGNORECASE
+_NOT_IN_DEBIAN: Final = re.compile(r"(?<![^ ,])\d+/|(?<![@A-Za-z])[A-Za-z]{4}|@.*[A-Z]")
+"""Matches a step without a range, a name that is not abbreviated, or a shortcut in capitals."""
+_NOT_A_DESCRIPTION: Final = re.compile(
+    r"(?:[\d*][\d*/,-]*\s+){3}|@[a-z]+\s|\w+\s*=|\W*$|.*\b(?:dom\s+mon|DO NOT EDIT)\b"
+    r"|\(.* installed on |\(Cron version |m(?:in(?:ute)?)?\s+h(?:our)?\s"
 )
-_ACCOUNTS: Final = frozenset(
-    {"root", "www-data", "nobody", "daemon", "apache", "postgres", "nginx"}
-)
-PROGRAMS: Final = frozenset(
-    {
-        *("bash", "cd", "curl", "docker", "echo", "env", "find", "flock", "ionice", "java", "mail"),
-        *("make", "mysqldump", "nice", "node", "npm", "perl", "pg_dump", "php", "psql", "python"),
-        *("python3", "rm", "rsync", "ruby", "service", "sh", "sleep", "sudo", "systemctl", "tar"),
-        *("test", "timeout", "touch", "wget", "zsh"),
-    }
-)
-MAYBE_USER: Final = re.compile(r"[a-z_][a-z0-9_-]*\$?\s+/\S+/")
+"""Matches a comment that is a disabled line, a column heading or a header written by crontab(1)."""
 _UNITS: Final = (MINUTE, HOUR, DAY, MONTH, WEEKDAY)
 _HIGH_MAX: Final = {unit.name: unit.high for unit in _UNITS} | {WEEKDAY.name: 6}
 _RANDOM: Final = re.compile(r"(?<![^,])(?P<low>\d*)~(?P<high>\d*)(?![^,])")
-_URL: Final = re.compile(r"https?://[^\s'\"<>|]+")
-_LOGIN: Final = re.compile(r"((?:-u|--user)[ =]?[^\s:'\"]+):[^\s'\"]+")
-_NAMED_VALUES: Final = (
-    re.compile(r"((?P<name>[\w-]+):\s*)[^'\"]+(?=['\"])"),  # an HTTP header
-    re.compile(r"((?P<name>[\w-]+)=)[^\s'\"&]+"),
-    re.compile(r"((?P<name>--[\w-]+)\s+)[^\s'\"-]\S*"),
-)
-"""Patterns for a name followed by its value, used to redact sensitive values."""
-
 _NOT_ASCII: Final = re.compile(r"[^\t -~]")
 _LOOKALIKE: Final = re.compile(
     r"[\0-\x08\x0b-\x1f\x7f\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f-\u2064\u3000\ufeff]"
     r"|(?<!\S)[\u2010-\u201f\u2212](?=\S)"
 )
 """Characters that web pages, chats and terminals substitute for a space, quote or dash."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Line:
+    """A line that is neither blank nor a comment.
+
+    Attributes:
+        number: the line number, starting at 1.
+        text: the line as written.
+        fails_in_debian: whether the line may make Debian's cron ignore the whole file.
+    """
+
+    number: int
+    text: str
+    fails_in_debian: bool = False
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Variable(Line):
+    """A line that sets an environment variable for the lines below it."""
+
+    name: str
+    value: str
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Entry(Line):
+    """A line that schedules a command.
+
+    Attributes:
+        schedule: the schedule as Chronos writes it.
+        user: the user column, in a system crontab.
+        stdin: the text after the first unescaped %, or None if there is no such sign.
+        comment: the comment directly above the line.
+    """
+
+    schedule: str
+    user: str
+    command: str
+    stdin: str | None
+    comment: str = ""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class InvalidLine(Line):
+    """A line that cannot be imported, with the reason and how to fix it."""
+
+    reason: str
+    hint: str
+
+
+class _LineError(Exception):
+    """Raised with the reason and the hint for an invalid line."""
 
 
 def lines_of(data: bytes, encoding: str) -> list[str]:
@@ -68,24 +114,122 @@ def lines_of(data: bytes, encoding: str) -> list[str]:
     return lines
 
 
-def has_users(lines: Iterable[str]) -> bool:
-    """Return whether the lines are a system crontab, with a user before each command.
+def parse_lines(lines: Sequence[str], *, has_users: bool) -> Iterator[Line]:
+    """Yield the variables, entries and invalid lines of a crontab, in order."""
+    comment = ""
+    for number, text in enumerate(lines, 1):
+        stripped = text.strip(" \t")
+        if stripped.startswith("#") or not stripped.strip("\r"):
+            words = stripped[:_COMMENT_MAX].strip("# \t\r")
+            is_prose = is_text(words) and not _NOT_A_DESCRIPTION.match(words)
+            comment = f"{comment} {' '.join(words.split())}"[:_COMMENT_MAX] if is_prose else ""
+            continue
+        line: Line
+        try:
+            _check_characters(text)
+            line = _variable(number, text) or _entry(number, text, comment.strip(), has_users)
+        except _LineError as error:
+            reason, hint = error.args
+            shown = text[:_SHOWN_MAX].encode("utf-8", "surrogateescape").decode(errors="replace")
+            line = InvalidLine(
+                number=number, text=shown, reason=reason, hint=hint, fails_in_debian=True
+            )
+        comment = ""
+        is_unterminated = number == len(lines)
+        yield replace(line, fails_in_debian=True) if is_unterminated else line
 
-    >>> has_users(["17 * * * * root cd /"]), has_users(["17 * * * * cd /"])
-    (True, False)
-    """
-    for line in lines:
-        if _HEADING.match(line):
-            return True
-        entry = _ENTRY.match(line)
-        if entry and entry["word"] in _ACCOUNTS:
-            return True
-    return False
+
+def _check_characters(text: str) -> None:
+    if not is_text(text):
+        raise _LineError(*describe_undecodable_line(text))
+    if len(text) > _LINE_MAX:
+        reason = f"is longer than {_LINE_MAX} characters, which no cron implementation accepts"
+        raise _LineError(reason, "move the command to a script")
 
 
-def invalid_character_name(schedule: str) -> str:
-    """Return the name of the first character not allowed in a schedule, or "" if none."""
-    return _character_name(_NOT_ASCII.search(schedule))
+def _variable(number: int, text: str) -> Variable | None:
+    if not (match := _VARIABLE.fullmatch(text)):
+        return None
+    value = written = match["value"].strip(" \t\r")
+    if value.startswith(("'", '"')):
+        if not (quoted := _QUOTED.fullmatch(value)):
+            raise _LineError(
+                "has text after the closing quote of its value, or no closing quote",
+                "quote the whole value, and put a comment on a line of its own",
+            )
+        value = quoted[2].rstrip(" \t")
+        if len(value) > 1 and value[0] == value[-1] and value[0] in "'\"":
+            value = value[1:-1]  # Debian's cron removes a second pair of quotes
+    return Variable(
+        number=number,
+        text=text,
+        name=match["name"],
+        value=value,
+        fails_in_debian=not written or len(text.encode()) > _DEBIAN_BYTES_MAX,
+    )
+
+
+def _entry(number: int, text: str, comment: str, has_users: bool) -> Entry:
+    line = text.lstrip(" \t")
+    if line.endswith("\r"):
+        reason = "ends in a carriage return, which cron would pass to the command"
+        raise _LineError(reason, "dos2unix")
+    if line.startswith("-"):
+        reason = "begins with '-', which only some cron implementations read as 'do not log'"
+        raise _LineError(reason, "remove it")
+    if line.startswith(("$", "{")):
+        reason = "has a placeholder instead of a schedule"
+        raise _LineError(reason, "import the installed crontab (crontab -l)")
+    fields = 1 if line.startswith("@") else 5
+    *words, rest = parts = re.split(r"[ \t]+", line, maxsplit=fields + has_users)
+    if sign := _character_name(_NOT_ASCII.search(" ".join(parts[: fields + has_users]))):
+        raise _LineError(f"has {sign} in its schedule or user fields", "retype the line")
+    if len(words) < fields + has_users or not rest:
+        expected = "a schedule, a user and a command" if has_users else "a schedule and a command"
+        hint = "start the line with five fields, or with a shortcut such as @daily"
+        raise _LineError(f"does not consist of {expected}", hint)
+    written, user = " ".join(words[:fields]), "".join(words[fields:])
+    if _FIELD.fullmatch(sixth := user or re.split(r"[ \t]", rest, maxsplit=1)[0]):
+        raise _LineError(
+            f"has six fields, but cron accepts five and would run {sixth!r} as the command",
+            "create it as a job instead: job schedules accept six fields, with the seconds first",
+        )
+    if user and not USER.fullmatch(user):
+        hint = "use --no-system if the crontab has no user field"
+        raise _LineError(f"{user!r} is not a valid user name", hint)
+    if rest.startswith("-"):
+        raise _LineError(f"has the option {rest.split()[0]} instead of a command", "remove it")
+    command, stdin = split_percent(rest)
+    return Entry(
+        number=number,
+        text=text,
+        schedule=_schedule(written),
+        user=user,
+        command=command if command.rstrip().endswith("\\") else command.rstrip(" \t"),
+        stdin=stdin,
+        comment=comment,
+        fails_in_debian=(
+            len(rest.encode()) > _DEBIAN_BYTES_MAX or bool(_NOT_IN_DEBIAN.search(written))
+        ),
+    )
+
+
+def _schedule(written: str) -> str:
+    """Return a cron schedule as Chronos writes it, rejecting the syntax that only Chronos has."""
+    without_names = re.sub(r"[A-Za-z]{3}(?![A-Za-z#])", "", written)
+    if written.startswith("@"):
+        if not _SHORTCUTS.fullmatch(written):
+            raise _LineError(f"schedule: cron has no {written}", "use a shortcut such as @daily")
+    elif re.search("[HhLlWw#]", without_names):
+        reason = "schedule: cron does not support H, L, W or #"
+        raise _LineError(reason, "create it as a job instead")
+    schedule = _spread(written) if "~" in written else written
+    try:
+        parse_schedule(schedule, "UTC")
+    except InvalidDocument as error:
+        problem = error.problems[0]
+        raise _LineError(f"{problem.field}: {problem.reason}", problem.hint) from None
+    return schedule
 
 
 def lookalike(command: str) -> str:
@@ -104,10 +248,10 @@ def _character_name(match: re.Match[str] | None) -> str:
     return f"{'an' if name[0] in 'aeio' else 'a'} {name}"
 
 
-def spread(schedule: str) -> str:
+def _spread(schedule: str) -> str:
     """Convert the random ranges (`~`) of cronie and OpenBSD to the equivalent `H` values.
 
-    >>> spread("15~45 ~ * * *")
+    >>> _spread("15~45 ~ * * *")
     'H(15-45) H * * *'
     """
     fields = zip(_UNITS, schedule.split(), strict=False)
@@ -117,21 +261,6 @@ def spread(schedule: str) -> str:
 def _hash_range(unit: Unit, match: re.Match[str]) -> str:
     low, high = match["low"] or unit.low, match["high"] or min(unit.high, _HIGH_MAX[unit.name])
     return f"H({low}-{high})" if match["low"] or match["high"] else "H"
-
-
-def without_secrets(line: str) -> str:
-    """Redact the secrets in a crontab line, so that anyone who can read the job may see it.
-
-    >>> without_secrets("curl -u bob:pw -H 'X-Token: a b' https://e.org/?key=1 --password x")
-    "curl -u bob:*** -H 'X-Token: ***' https://e.org/?key=*** --password ***"
-    """
-    line = _URL.sub(lambda match: redacted_url(match[0]), line)
-    line = _LOGIN.sub(rf"\1:{HIDDEN}", line)
-    for named in _NAMED_VALUES:
-        line = named.sub(
-            lambda match: f"{match[1]}{HIDDEN}" if is_sensitive(match["name"]) else match[0], line
-        )
-    return line
 
 
 def split_percent(command: str) -> tuple[str, str | None]:

@@ -1,148 +1,215 @@
-"""Imports crontabs, creating one job for each line."""
+"""Imports crontabs, from a single file up to all of a machine's, with one job for each line."""
 
 from __future__ import annotations
 
 import re
+import stat
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from pathlib import PurePosixPath
 from typing import Final
-from urllib.parse import urlsplit
 
-from app.features.imports.importers.crontab.commands import CommandRunner
-from app.features.imports.importers.crontab.rows import IMPORTED, NOTED, Row, line_of, read_crontab
-from app.features.imports.importers.crontab.rows import Options as CrontabOptions
+from app.features.imports.importers.crontab.file_kinds import (
+    DEBIAN_NAME,
+    LEFTOVER_NAME,
+    PERIODIC,
+    kind_of_lines,
+    read_path,
+)
+from app.features.imports.importers.crontab.jobs import Converter, Crontab
+from app.features.imports.importers.crontab.lines import Entry, lines_of, parse_lines
+from app.features.imports.importers.crontab.origins import ANY_HOST, host_of, match_lines, ssh_host
 from app.features.imports.importers.files import LINK_HINT, ImportFile, describe_link
 from app.features.imports.importers.importer import (
     Importer,
     ImportOptions,
+    Note,
+    Origin,
     SourceJob,
+    SourceLine,
     importers,
-    refused_job,
 )
-from engine.model.jobs.job import Document
-from engine.model.jobs.programs import program_of
-from engine.timing.parse import is_reboot
+from engine.core.errors import InvalidDocument, Problem
+from engine.timing.parse import parse_schedule
 
-_CRON_FILE_NAME: Final = re.compile(r"(?:.*/)?[A-Za-z0-9_-]+")
-"""Matches the file names that Debian's cron reads in a directory."""
+LINES_MAX: Final = 100_000
+"""The most lines in all files together, including comments."""
 _ENTRY: Final = re.compile(rb"^[ \t]*[\d*@]", re.MULTILINE)
-_LOOPBACK: Final = re.compile(r"localhost|127\..*|::1|0\.0\.0\.0")
-_REPORTED_VARIABLES: Final = ("MAILTO", "RANDOM_DELAY")
-_PROXY_VARIABLES: Final = ("http_proxy", "https_proxy", "all_proxy")
+_AMBIGUOUS: Final = (
+    "may or may not have a user before each command, and its path does not say",
+    "use --system if it has one, or else --no-system; in the console or API, set the kind of file",
+)
 
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
-    placement = options.place
-    commands = CommandRunner(
-        labels=placement.labels,
-        connection=placement.connection,
-        user=placement.user,
-        store_secret=options.secrets.store,
-    )
+    _check(files, options)
+    host, names = _host(options), set[str]()
+    scripts = [file for file in files if _periodic_folder(file.name)]
+    runners: dict[str, SourceLine] = {}
     for file in files:
-        if len(files) > 1 and not _CRON_FILE_NAME.fullmatch(file.name):
-            if _ENTRY.search(file.data):
-                reason = "has a name that Debian's cron ignores, so its lines are not imported"
-                yield refused_job(file.name, reason, "if they do run, import the file separately")
+        if _periodic_folder(file.name):
             continue
-        if file.link:
-            yield refused_job(file.name, describe_link(file.link), LINK_HINT)
-            continue
-        crontab_options = CrontabOptions(
-            is_direct=True,
-            timezone=options.timezone,
-            timeout="24h",
-            encoding=options.encoding,
-            commands=commands,
-            source=file.name if len(files) > 1 else "crontab",
-        )
-        yield from _convert_rows(read_crontab(file.data, crontab_options), placement.is_here)
+        for item in _read_file(file, files, host, options):
+            if item.document is None or item.line is None:
+                yield item
+                continue
+            if "run-parts" in item.line.command:
+                runners |= {name: item.line for name in PERIODIC if name in item.line.command}
+            name = item.document["name"]
+            qualifier = PurePosixPath(file.name).name if name in names else host
+            names.add(name)
+            yield replace(item, other_name=qualifier and f"{name}-{qualifier}")
+    for script in scripts:
+        effect = _describe_script(script, runners.get(_periodic_folder(script.name)))
+        source = SourceLine(script.name, Origin(host, "", script.name))
+        options.notes.append(Note(source, script.name, *effect))
 
 
-def _convert_rows(rows: Sequence[Row], is_here: bool) -> list[SourceJob]:
-    """Convert a crontab's rows to import items. A variable is noted on the next imported line."""
-    source_jobs: list[SourceJob] = []
-    settings: list[str] = []
-    variables: dict[str, str] = {}
-    for row in rows:
-        if row.outcome == NOTED:
-            name, _, value = (part.strip(" \t\"'") for part in row.text.partition("="))
-            if name in _REPORTED_VARIABLES or name.lower() in _PROXY_VARIABLES:
-                variables[name] = value
-            note = f"{name} {row.reason}"
-            settings.append(f"{note} ({row.hint})" if row.hint else note)
-            continue
-        line = line_of(f"crontab:1: {row.text.strip()}")
-        if row.outcome != IMPORTED or row.document is None:
-            source_jobs.append(refused_job(line or row.text.strip()[:80], row.reason, row.hint))
-            continue
-        differs = tuple(_differences(row.document, variables, is_here))
-        notes = (*row.notes, *settings)
-        source_jobs.append(
-            SourceJob(name=line, document=row.document, differs=differs, sources=(), notes=notes)
-        )
-        settings = []
-    if settings and source_jobs:
-        names = ", ".join(setting.partition(" ")[0] for setting in settings)
-        note = f"no imported line follows these variables, so they have no effect: {names}"
-        source_jobs[-1] = replace(source_jobs[-1], notes=(*source_jobs[-1].notes, note))
-    return source_jobs
+def _check(files: Sequence[ImportFile], options: ImportOptions) -> None:
+    problems = [*options.crontab.template_problems()]
+    if options.crontab.url_template and options.place.is_specified:
+        reason = "cannot be used when the lines are imported as commands"
+        problems.append(Problem("--url-template", reason, "use either a URL template or commands"))
+    try:
+        parse_schedule("* * * * *", options.crontab.default_timezone or options.timezone)
+    except InvalidDocument as error:
+        problems += [Problem("--timezone", p.reason, p.hint) for p in error.problems]
+    if sum(file.data.count(b"\n") for file in files) > LINES_MAX:
+        reason = f"has more than {LINES_MAX:,} lines"
+        problems.append(Problem(files[0].name, reason, "split it into smaller files"))
+    if problems:
+        raise InvalidDocument(problems)
 
 
-def _differences(job: Document, variables: dict[str, str], is_here: bool) -> Iterator[str]:
-    """Yield how a job behaves differently from its line, given the variables set above it."""
-    if variables.get("MAILTO"):
-        yield "does not mail its output to MAILTO"
-    if variables.get("RANDOM_DELAY", "").strip("0"):
-        yield "starts on time, without the RANDOM_DELAY"
-    if is_reboot(job["schedule"]):
-        yield "does not run when the machine boots"
-    if webhook := job.get("webhook"):
-        if any(value for name, value in variables.items() if name.lower() in _PROXY_VARIABLES):
-            yield "sends its request without the crontab's proxy"
-        if not is_here and _LOOPBACK.fullmatch(urlsplit(webhook["url"]).hostname or ""):
-            yield "calls localhost on the leader node, instead of on the crontab's machine"
+def _host(options: ImportOptions) -> str:
+    """Return the name under which the crontabs' machine is recorded in the origin of each line."""
+    place = options.place
+    if template := options.crontab.url_template:
+        return host_of({"webhook": {"url": template}})
+    if place.connection:
+        return ssh_host(place.connection, options.namespace)
+    return place.labels.get("host", "" if place.is_here or options.crontab.direct else ANY_HOST)
 
 
-def _origin(job: Document) -> str:
-    """Return the crontab line that a job was imported from, read from its description."""
-    return line_of(job["description"])
+def _read_file(
+    file: ImportFile, files: Sequence[ImportFile], host: str, options: ImportOptions
+) -> Iterator[SourceJob]:
+    """Yield the items of one file. A file that cannot be read affects no other."""
+    whole = SourceLine(file.name, Origin(host, "", file.name))
+    is_in_folder = len(files) > 1 or bool(file.header and read_path(file.name).kind)
+    try:
+        if reason := _skip_reason(file, is_in_folder=is_in_folder):
+            options.notes.append(Note(whole, file.name, reason))
+            return
+        crontab = _parse(file, host, options)
+    except InvalidDocument as error:
+        if not is_in_folder:
+            raise
+        problem = error.problems[0]
+        yield SourceJob(name=file.name, reason=problem.reason, hint=problem.hint, line=whole)
+        return
+    if is_in_folder and not any(isinstance(line, Entry) for line in crontab.lines):
+        options.notes.append(Note(whole, file.name, "schedules no commands"))
+    yield from Converter(crontab, options).source_jobs()
 
 
-def _command(line: str) -> str:
-    """Return the command of a crontab line, including the user if there is one.
+def _skip_reason(file: ImportFile, *, is_in_folder: bool) -> str:
+    """Return why cron does not read a file, or "" if it does.
 
-    >>> _command("0 2 * * * /srv/backup.sh --all")
-    '/srv/backup.sh --all'
+    Raises:
+        InvalidDocument: the file may have lines that run, but cannot be imported with the others.
     """
-    return _split_line(line)[1]
+    path, location = PurePosixPath(file.name), read_path(file.name)
+    if path.name == "anacrontab":
+        return "is read by anacron, whose jobs are not imported and keep running"
+    if is_in_folder and LEFTOVER_NAME.fullmatch(path.name):
+        return "is a hidden file or a leftover copy, which cron does not read"
+    if is_in_folder and path.parent.parent.name in ("cron.d", *PERIODIC) and not location.kind:
+        return "is in a subfolder, which cron does not read"
+    if file.link:
+        raise InvalidDocument([Problem(file.name, describe_link(file.link), LINK_HINT)])
+    if not is_in_folder or location.kind == "user" or DEBIAN_NAME.fullmatch(path.name):
+        return ""
+    reason = "has a name that Debian's cron ignores, so its lines are not imported"
+    if _ENTRY.search(file.data):
+        hint = "if they do run, as under cronie, import the file separately"
+        raise InvalidDocument([Problem(file.name, reason, hint)])
+    return reason
 
 
-def _program(line: str) -> str:
-    """Return the schedule and the program name of a crontab line.
+def _parse(file: ImportFile, host: str, options: ImportOptions) -> Crontab:
+    """Parse a crontab, taking its kind and owner from the options or else from its path.
 
-    >>> _program("0 2 * * * /srv/backup.sh --all")
-    '0 2 * * * backup.sh'
+    Raises:
+        InvalidDocument: the file is not text, or its kind is ambiguous.
     """
-    schedule, command = _split_line(line)
-    return f"{schedule} {program_of(command)}"
+    place, path = options.place, read_path(file.name)
+    texts = lines_of(file.data, options.encoding)
+    owner = path.owner if place.connection else place.user or path.owner
+    stated = options.crontab.kind or path.kind
+    kind = stated or kind_of_lines(texts, has_owner=bool(owner))
+    if kind is None:
+        raise InvalidDocument([Problem(file.name, *_AMBIGUOUS)])
+    lines = [*parse_lines(texts, has_users=kind == "system")]
+    differs = []
+    if error := next((line.number for line in lines if line.fails_in_debian), 0):
+        cause = "does not end with a line break" if error == len(texts) else "has an error"
+        differs.append(
+            f"may never have run: Debian's cron ignores a whole file if a line {cause} "
+            f"(see line {error})"
+        )
+    if path.kind and file.header and file.header.mode & (stat.S_IWGRP | stat.S_IWOTH):
+        differs.append("may never have run: cron ignores a file that other users can write")
+    if kind == "user" and path.owner not in ("", owner):
+        differs.append(f"runs as {owner}, although its file is named after {path.owner}")
+    # Without a host, only their paths tell the copies from two machines apart.
+    origin = Origin(
+        host,
+        "" if kind == "system" or place.connection else owner,
+        path.installed if path.installed and host else file.name,
+    )
+    return Crontab(
+        source=SourceLine(file.name, origin),
+        lines=lines,
+        owner=owner,
+        is_kind_inferred=stated is None,
+        differs=tuple(differs),
+    )
 
 
-def _split_line(line: str) -> tuple[str, str]:
-    tokens = line.split(" ")
-    fields = 1 if line.startswith("@") else 5
-    return " ".join(tokens[:fields]), " ".join(tokens[fields:])
+def _periodic_folder(name: str) -> str:
+    """Return the name of the folder such as cron.daily that a file is in, or ""."""
+    folder = PurePosixPath(name).parent.name
+    return folder if folder in PERIODIC else ""
+
+
+def _describe_script(script: ImportFile, runner: SourceLine | None) -> tuple[str, str]:
+    """Return what runs a script in a periodic folder after the import, and a hint.
+
+    Cron runs these scripts only through a line with run-parts. That line's job runs them too, so
+    they get no jobs of their own.
+    """
+    if not DEBIAN_NAME.fullmatch(PurePosixPath(script.name).name):
+        return "has a name that Debian's run-parts ignores", ""
+    if script.header and not script.header.mode & stat.S_IXUSR:
+        return "is not executable, so run-parts ignores it", ""
+    if runner is None:
+        return (
+            "is not run by any imported line",
+            "import /etc/crontab with it, or leave it to anacron if that runs it",
+        )
+    unless = ", unless anacron is installed" if "anacron" in runner.command else ""
+    user = f" as {runner.user}" if runner.user else ""
+    return f"is run{user} by the job for line {runner.number} of {runner.file}{unless}", ""
 
 
 importers.register("crontab")(
     Importer(
         title="cron",
         things="lines of crontabs",
-        export=("crontab -l > my.tab", "tar -chf cron.tar -C /etc crontab cron.d"),
+        export=("crontab -l > my.tab", "tar -chf cron.tar /etc/cron* /var/spool/cron/crontabs"),
         read=_read,
         runs_by="command",
-        origin=_origin,
-        stays=(_command, _program),
-        remarks=("cron has no timeout, but an imported job is stopped after 24h",),
+        match=match_lines,
     )
 )

@@ -1,0 +1,283 @@
+"""The `chronosctl import crontab` command, which reports on an import line by line.
+
+The node imports the files. They are also read here, by the same importer, to show their lines
+without redaction and to allow a dry run without a node.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict
+from http import HTTPStatus
+from pathlib import Path
+from typing import Annotated, Any
+
+import typer
+
+from app.cli.files import encoding
+from app.cli.output import Output, OutputOption, show
+from app.cli.session import REFUSED as EXIT_REFUSED
+from app.cli.session import connected, print_notice
+from app.client.api import ApiClient
+from app.client.errors import ApiError, Unreachable
+from app.features.imports.calls import import_jobs, ssh_users
+from app.features.imports.crontab_files import machine_timezone, read_crontabs
+from app.features.imports.crontab_report import IMPORTED, report_lines, report_rows
+from app.features.imports.importers.crontab.options import CrontabOptions
+from app.features.imports.importers.files import unpack_files
+from app.features.imports.importers.importer import ImportOptions, SourceJob, importers
+from app.features.imports.importers.placement import JobPlacement
+from app.features.imports.importers.report import (
+    GONE,
+    REFUSED,
+    ExistingJobs,
+    plan_import,
+    remarks_of,
+)
+from app.features.imports.report_documents import item_document
+from engine.core.clock import SystemClock
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import new_request_id
+
+
+def crontab(
+    context: typer.Context,
+    file: Annotated[
+        Path,
+        typer.Argument(
+            help=(
+                "A crontab, or a directory of them such as /etc/cron.d. Use - for standard input."
+            )
+        ),
+    ],
+    machine: Annotated[
+        bool,
+        typer.Option(
+            "--machine",
+            help="Import all crontabs of the machine whose root directory is FILE, usually /.",
+        ),
+    ] = False,
+    name: Annotated[
+        str,
+        typer.Option(
+            help="The path to read a single crontab as, such as /etc/cron.d/shop for piped input."
+        ),
+    ] = "",
+    here: Annotated[
+        bool, typer.Option("--here", help="Run the crontab's commands unchanged on the node.")
+    ] = False,
+    host: Annotated[
+        str, typer.Option(help="Run the commands on the worker that has the label host=HOST.")
+    ] = "",
+    connection: Annotated[
+        str, typer.Option(help="Run the commands over this SSH connection, as its login user.")
+    ] = "",
+    user: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "The user whose crontab it is. Defaults to the file's name in cron's spool, or "
+                "else the user of the node or worker."
+            )
+        ),
+    ] = "",
+    url_template: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "URL to call for each line, such as 'http://host/run?cmd={command}'. Also "
+                "accepts {name}, {user} and {line}."
+            )
+        ),
+    ] = "",
+    direct: Annotated[
+        bool,
+        typer.Option(
+            "--direct",
+            help="Turn lines that are a single curl or wget command into direct HTTP calls.",
+        ),
+    ] = False,
+    system: Annotated[
+        bool | None,
+        typer.Option(
+            "--system/--no-system",
+            help=(
+                "Whether lines have a user field, as in /etc/crontab and /etc/cron.d. "
+                "By default, a file's path determines it."
+            ),
+        ),
+    ] = None,
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Namespace of the imported jobs.")
+    ] = "default",
+    timezone: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "Time zone of the crontab's machine. If commands run unchanged, defaults to this "
+                "machine's."
+            )
+        ),
+    ] = "UTC",
+    method: Annotated[str, typer.Option(help="HTTP method of the imported jobs.")] = "GET",
+    timeout: Annotated[
+        str,
+        typer.Option(
+            help=(
+                "Timeout of each job, as cron has none. If commands run unchanged, defaults to 24h."
+            )
+        ),
+    ] = "5m",
+    window: Annotated[
+        str, typer.Option(help="How long after its fire time each job may start, such as 20m.")
+    ] = "0s",
+    enable: Annotated[
+        bool, typer.Option("--enable", help="Enable the imported jobs immediately.")
+    ] = False,
+    overwrite: Annotated[
+        bool,
+        typer.Option(
+            "--overwrite", help="Also overwrite fields that users have changed in Chronos."
+        ),
+    ] = False,
+    dry_run: Annotated[
+        bool,
+        typer.Option("--dry-run", help="Report what would be imported, without creating anything."),
+    ] = False,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Import crontabs, creating one job for each line.
+
+    Importing again updates the jobs of lines that have changed. Every line and every skipped file
+    is reported. Exits with code 1 if one was refused.
+    """
+
+    def given(option: str, value: str) -> str:
+        source = context.get_parameter_source(option)
+        return "" if source is not None and source.name == "DEFAULT" else value
+
+    with connected(context, patience_s=60) as client:
+        if machine and (user or system is not None):
+            raise _usage_error("--machine", "reads kinds and users from paths", "omit the options")
+        place = _placement(client, here, host, connection, user, namespace)
+        runs_commands = place.is_specified or not (direct or url_template)
+        root = file if machine else Path("/")
+        zone = machine_timezone(root) if runs_commands or machine else timezone
+        settings = CrontabOptions(
+            kind=None if system is None else "system" if system else "user",
+            direct=direct,
+            url_template=url_template,
+            method=given("method", method),
+            timeout=given("timeout", timeout),
+            window=given("window", window),
+            default_timezone="" if given("timezone", timezone) else zone,
+        )
+        if runs_commands and not (place.is_specified or dry_run):
+            hint = "use --here, --host, --connection or --url-template"
+            raise _usage_error("import crontab", "needs to know where the commands run", hint)
+        options = ImportOptions(
+            timezone=timezone,
+            place=place,
+            encoding=encoding(),
+            namespace=namespace,
+            crontab=settings,
+        )
+        upload = read_crontabs(file, name, is_machine=machine)
+        files = unpack_files(upload.data, upload.name) if upload.data else []
+        source_jobs = [*importers.get("crontab").read(files, options)]
+        params = {
+            **asdict(settings),
+            "name": upload.name,
+            "here": here,
+            "host": host,
+            "connection": place.connection,
+            "user": user,
+            "namespace": namespace,
+            "timezone": timezone,
+            "encoding": options.encoding,
+            "enabled": enable,
+            "overwrite": overwrite,
+            "dry_run": dry_run,
+        }
+        report = _import(client, upload.data, params, source_jobs, options)
+    rows = report_rows(upload, source_jobs, options.notes, report["items"])
+    show(rows, output, report_lines(rows))
+    for item in report["items"]:
+        if item["outcome"] == GONE:
+            print_notice(f"{item['job']} {item['reason']}: {item['name']}")
+    for remark in report["remarks"]:
+        print_notice(remark)
+    if settings.default_timezone and runs_commands and source_jobs:
+        print_notice(
+            f"new jobs use the time zone of {'the' if machine else 'this'} machine, {zone} "
+            "(change it with --timezone)"
+        )
+    counts = Counter(row["outcome"] for row in rows)
+    total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
+    print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
+    if not enable and counts[IMPORTED] and not dry_run:
+        print_notice(
+            "the jobs are disabled: see chronosctl docs migrate-from-crontab to switch over"
+        )
+    if counts[REFUSED]:
+        raise typer.Exit(EXIT_REFUSED)
+
+
+def _usage_error(option: str, reason: str, hint: str) -> InvalidDocument:
+    return InvalidDocument([Problem(option, reason, hint)])
+
+
+def _placement(
+    client: ApiClient, here: bool, host: str, connection: str, user: str, namespace: str
+) -> JobPlacement:
+    """Return where the options say that commands run.
+
+    Raises:
+        InvalidDocument: the options contradict each other, or the connection does not exist.
+    """
+    locations = {"--here": here, "--host": host, "--connection": connection}
+    chosen = [option for option, value in locations.items() if value]
+    if len(chosen) > 1:
+        raise _usage_error(
+            chosen[0], f"cannot be combined with {chosen[1]}", "use only one of them"
+        )
+    if user and not (here or host):
+        reason = "only applies to commands run by a node or worker"
+        raise _usage_error("--user", reason, "add --here or --host")
+    if not connection:
+        return JobPlacement(labels={"host": host} if host else {}, user=user, is_here=here)
+    ref = connection if "/" in connection else f"{namespace}/{connection}"
+    users = ssh_users(client)
+    if ref not in users:
+        hint = f"available SSH connections: {', '.join(users) or 'none'}"
+        raise _usage_error("--connection", "is not the name of an SSH connection", hint)
+    return JobPlacement(connection=ref, user=users[ref])
+
+
+def _import(
+    client: ApiClient,
+    data: bytes,
+    params: Mapping[str, Any],
+    source_jobs: Sequence[SourceJob],
+    options: ImportOptions,
+) -> Mapping[str, Any]:
+    """Return the node's report or, for a dry run without access to a node, a local one."""
+    try:
+        if source_jobs:
+            return import_jobs(client, "crontab", data, params, new_request_id())
+    except (ApiError, Unreachable) as error:
+        no_access = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
+        if not params["dry_run"] or (isinstance(error, ApiError) and error.status not in no_access):
+            raise
+        print_notice(f"{error}; existing jobs were therefore not looked up")
+    items = plan_import(
+        "crontab",
+        source_jobs,
+        namespace=options.namespace,
+        enabled=False,
+        present=ExistingJobs(),
+        now=SystemClock().now_us(),
+    )
+    documents = [item_document(item, options.namespace, options.place, ()) for item in items]
+    return {"items": documents, "remarks": remarks_of(items)}

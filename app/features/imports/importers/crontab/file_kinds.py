@@ -1,0 +1,101 @@
+"""Determines what a file means to cron: its kind, its owner, and whether cron reads it."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from pathlib import PurePosixPath
+from typing import Final, NamedTuple
+
+from app.features.imports.importers.crontab.lines import USER, Entry, parse_lines
+from app.features.imports.importers.crontab.options import Kind
+
+PERIODIC: Final = tuple(
+    f"cron.{name}" for name in ("hourly", "daily", "weekly", "monthly", "yearly")
+)
+SPOOLS: Final = ("var/spool/cron/crontabs", "var/spool/cron/tabs", "var/spool/cron", "etc/crontabs")
+"""The folders of users' crontabs on Debian, SUSE, Red Hat and Alpine."""
+DEBIAN_NAME: Final = re.compile(r"[A-Za-z0-9_-]+")
+"""Matches the names of the files that Debian's cron and run-parts read in a folder."""
+LEFTOVER_NAME: Final = re.compile(r"[.#].*|tmp\.\w+|.*(?:~|\.(?:rpm|dpkg-|ucf-)[a-z]+)")
+"""Matches hidden files, and the copies that editors and package managers leave behind."""
+
+_SPOOL: Final = re.compile(r"(?:^|/)(?:cron/(?:cron)?tabs|spool/cron|etc/crontabs)$")
+_PROGRAMS: Final = frozenset(
+    {
+        *("bash", "cat", "cd", "certbot", "chronic", "cp", "curl", "date", "docker", "echo", "env"),
+        *("exec", "export", "find", "flock", "for", "git", "if", "ionice", "java", "kubectl"),
+        *("logger", "make", "mv", "mysqldump", "nice", "node", "nohup", "npm", "perl", "pg_dump"),
+        *("php", "printf", "psql", "python", "python2", "python3", "restic", "rm", "rsync", "ruby"),
+        *("run-parts", "scp", "service", "sh", "sleep", "source", "ssh", "su", "sudo", "systemctl"),
+        *("tar", "test", "timeout", "touch", "wget", "zsh"),
+    }
+)
+_RELEASED_ACCOUNTS: Final = ("root", "www-data", "nobody", "daemon", "apache", "postgres", "nginx")
+_HEADING: Final = re.compile(
+    r"#.*\bdow\s+user(?:-?name)?\b|#.*\buser-?name\s+command", re.IGNORECASE
+)
+"""Releases up to 0.1.2 read a file with one of those accounts, or this heading, as a system
+crontab. Such files are still accepted without an option, unless a line contradicts that.
+"""
+
+
+class CronPath(NamedTuple):
+    """What a file's path says about it.
+
+    Attributes:
+        installed: the path that identifies the file on its machine, or "" if it is unknown.
+        owner: the user whose crontab it is.
+    """
+
+    kind: Kind | None = None
+    installed: str = ""
+    owner: str = ""
+
+
+def read_path(name: str) -> CronPath:
+    """Return what cron concludes from the location of a file.
+
+    >>> read_path("backup/etc/cron.d/shop")
+    CronPath(kind='system', installed='/etc/cron.d/shop', owner='')
+    >>> read_path("/var/spool/cron/crontabs/ann").owner, read_path("nightly.tab").kind
+    ('ann', None)
+    """
+    path = PurePosixPath(name)
+    if path.parent.name == "cron.d":
+        return CronPath("system", f"/etc/cron.d/{path.name}")
+    if path.parts[-2:] == ("etc", "crontab"):
+        return CronPath("system", "/etc/crontab")
+    if _SPOOL.search(str(path.parent)):
+        return CronPath("user", f"/{SPOOLS[0]}/{path.name}", path.name)
+    if path.parent.name == "crontabs" and not path.suffix:
+        # A copy of the spool, or just a folder of that name: the lines decide.
+        return CronPath(None, "", path.name)
+    return CronPath()
+
+
+def may_name_user(entry: Entry) -> bool:
+    """Return whether a line that was read without a user column could also be read with one."""
+    first, *rest = entry.command.split() or [""]
+    return (
+        bool(rest and USER.fullmatch(first))
+        and first not in _PROGRAMS
+        and not re.match(r"[-+|&;<>]|\d>", rest[0])
+    )
+
+
+def kind_of_lines(lines: Sequence[str], *, has_owner: bool) -> Kind | None:
+    """Return the only kind of crontab that the lines can be, or None if they are ambiguous.
+
+    Args:
+        lines: the lines of a file whose path does not determine its kind.
+        has_owner: whether a user is known for lines that name none.
+    """
+    entries = [line for line in parse_lines(lines, has_users=False) if isinstance(line, Entry)]
+    first_words = [entry.command.split()[0] for entry in entries if may_name_user(entry)]
+    if not first_words:
+        return "user"
+    all_may_name_users = len(first_words) == len(entries)
+    if any(word in _RELEASED_ACCOUNTS for word in first_words) or any(map(_HEADING.match, lines)):
+        return "system" if all_may_name_users else None
+    return "user" if has_owner or not all_may_name_users else None

@@ -1,0 +1,297 @@
+"""Converts the lines of one crontab into jobs that behave as they did under cron. No I/O."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Final
+from urllib.parse import quote, urlsplit
+
+from app.features.imports.importers.crontab.file_kinds import may_name_user
+from app.features.imports.importers.crontab.http_commands import HttpCall, parse_http_command
+from app.features.imports.importers.crontab.job_names import job_name
+from app.features.imports.importers.crontab.lines import (
+    Entry,
+    InvalidLine,
+    Line,
+    Variable,
+    lookalike,
+)
+from app.features.imports.importers.crontab.options import PLACEHOLDER
+from app.features.imports.importers.crontab.origins import normalized, origin_fields
+from app.features.imports.importers.crontab.redaction import without_secrets
+from app.features.imports.importers.importer import ImportOptions, Note, SourceJob, SourceLine
+from app.features.imports.importers.literals import literal
+from app.features.imports.importers.scripts import environment_of
+from engine.core.errors import InvalidDocument
+from engine.model.credentials.redaction import redacted_url
+from engine.model.jobs.job import Document
+from engine.model.targets.shell_command import holds_secret
+from engine.timing.parse import is_reboot, parse_schedule
+
+_VARIABLE_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_HOURLY: Final = re.compile(r"\S+(?: \*){4}|@hourly", re.IGNORECASE)
+"""Matches schedules that fire at least hourly, and so mean the same in nearly every time zone."""
+_LOOPBACK: Final = re.compile(r"localhost|127\..*|::1|0\.0\.0\.0")
+_PROXY_VARIABLES: Final = ("http_proxy", "https_proxy", "all_proxy")
+_VARIABLE_NOTES: Final = {
+    "TZ": (
+        "only affects the command, as in cron; it does not change the schedule's time zone",
+        "use CRON_TZ or --timezone to change the schedule's time zone",
+    ),
+    "MAILTO": (
+        "receives no mail: failures are reported through notification channels",
+        "chronosctl alert channel set ops 'smtp://...'",
+    ),
+    "RANDOM_DELAY": (
+        "delays nothing: jobs start on time",
+        "use H in the schedule to spread the load",
+    ),
+    "SHELL": ("is the shell that runs the commands below it", ""),
+    "LOGNAME": ("is always the name of the user that a command runs as, as in cron", ""),
+}
+_SYSTEM_REMARK: Final = (
+    "read as a system crontab, with a user before each command (use --no-system if it is not)"
+)
+_OUTPUT_REMARK: Final = (
+    "cron mails what a command prints; Chronos stores it with the run, and counts any exit status "
+    "but 0 as a failure"
+)
+_COMMAND_REMARKS: Final = (
+    _OUTPUT_REMARK,
+    "commands also get TRACEPARENT and the CHRONOS_ variables, have the resource limits of the "
+    "node or worker, and start in / if their home directory does not exist",
+)
+_SSH_REMARKS: Final = (
+    _OUTPUT_REMARK,
+    "over SSH, PATH and the other variables default to those of a login",
+)
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Crontab:
+    """A parsed crontab and its context.
+
+    Attributes:
+        source: the file, and the origin of its lines.
+        owner: the user whose crontab it is, if that is known.
+        is_kind_inferred: whether neither the path nor an option said if there is a user column.
+        differs: how all of its jobs differ from cron.
+    """
+
+    source: SourceLine
+    lines: Sequence[Line]
+    owner: str
+    is_kind_inferred: bool
+    differs: tuple[str, ...]
+
+
+class _Refusal(Exception):
+    """Raised with the reason and the hint for a line that cannot be imported."""
+
+
+@dataclass(slots=True)
+class Converter:
+    """Converts the lines of a crontab in order, keeping track of the variables above each."""
+
+    crontab: Crontab
+    options: ImportOptions
+    _variables: dict[str, str] = field(default_factory=dict)
+    _zone: str | None = ""
+    """The value of CRON_TZ, or None if it is not a time zone."""
+
+    def source_jobs(self) -> Iterator[SourceJob]:
+        """Yield an item for each entry and invalid line, and add a note for each variable."""
+        for line in self.crontab.lines:
+            source = self.crontab.source._replace(number=line.number, text=line.text)
+            if isinstance(line, Entry):
+                source = source._replace(user=line.user, command=line.command)
+            item = SourceJob(name=normalized(line.text.strip()), line=source)
+            try:
+                if isinstance(line, InvalidLine):
+                    yield replace(item, reason=line.reason, hint=line.hint)
+                elif isinstance(line, Variable):
+                    self.options.notes.append(Note(source, line.name, *self._set(line)))
+                elif isinstance(line, Entry):
+                    yield self._convert(line, source, item)
+            except _Refusal as refusal:
+                yield replace(item, reason=refusal.args[0], hint=refusal.args[1])
+
+    @property
+    def _runs_commands(self) -> bool:
+        return self.options.place.is_specified or not self.options.crontab.calls_urls
+
+    @property
+    def _machine_zone(self) -> str:
+        return self.options.crontab.default_timezone or self.options.timezone
+
+    def _set(self, variable: Variable) -> tuple[str, str]:
+        """Set a variable for the lines below it, and return its effect and a hint."""
+        name, value = variable.name, variable.value
+        if not _VARIABLE_NAME.fullmatch(name):
+            raise _Refusal(f"{name!r} is not a valid variable name", "use letters, digits and _")
+        self._variables[name] = value
+        if name == "CRON_TZ":
+            return self._set_zone(value), ""
+        if not self._runs_commands and name not in ("TZ", "MAILTO", "RANDOM_DELAY"):
+            return "is not carried over: the server behind the URL sets the environment", ""
+        if holds_secret(name, literal(value)):
+            return "is stored as a secret, which the commands below it receive", ""
+        return _VARIABLE_NOTES.get(name, ("is in the environment of the commands below it", ""))
+
+    def _set_zone(self, value: str) -> str:
+        self._zone = value.removeprefix(":")
+        zone = self._zone or self._machine_zone
+        try:
+            parse_schedule("* * * * *", zone)
+        except InvalidDocument as error:
+            self._zone, problem = None, error.problems[0]
+            raise _Refusal(
+                f"CRON_TZ: {problem.reason}; the lines below it that specify an hour are refused",
+                "put the comment on a line of its own" if " #" in value else problem.hint,
+            ) from None
+        return f"schedules the lines below it in {zone} (as in cronie; Debian's cron ignores it)"
+
+    def _convert(self, entry: Entry, source: SourceLine, item: SourceJob) -> SourceJob:
+        if self._zone is None and not _HOURLY.fullmatch(entry.schedule):
+            reason = "the CRON_TZ above it is not a valid time zone, so its fire times are unknown"
+            raise _Refusal(reason, "fix CRON_TZ")
+        options, name = self.options.crontab, f"{job_name(entry.command)}-{entry.number}"
+        timeout = options.timeout or ("24h" if self._runs_commands else "5m")
+        notes, differs = [*self._notes(entry)], [*self.crontab.differs, *self._differences(entry)]
+        remarks = [f"cron has no timeout, but a job is stopped after {timeout}"]
+        if self.crontab.is_kind_inferred and entry.user:
+            remarks.append(_SYSTEM_REMARK)
+        if options.direct and entry.stdin is None and (call := parse_http_command(entry.command)):
+            target = {"webhook": literal(call.webhook()), "timeout": call.timeout or timeout}
+            notes.append(f"calls {redacted_url(call.url)} directly")
+            differs += self._request_differences(call)
+        elif self._runs_commands:
+            target = self._command_target(entry)
+            remarks += _SSH_REMARKS if self.options.place.connection else _COMMAND_REMARKS
+            if without_secrets(entry.command) != entry.command:
+                notes.append("may contain a secret, which everyone who can read the job can see")
+        else:
+            target = self._template_target(entry, name)
+            if self._variables.keys() - _VARIABLE_NOTES.keys() - {"CRON_TZ"}:
+                differs.append("does not pass the crontab's variables to the service")
+        document = {
+            "name": name,
+            **origin_fields(source, entry.comment),
+            "schedule": entry.schedule,
+            "timezone": self._zone or self._machine_zone,
+            "timeout": timeout,
+            "window": options.window or "0s",
+            # As in cron, runs may overlap, and failed or missed runs are not repeated.
+            "concurrency": "allow",
+            "missed_run_policy": "ignore",
+            "retry_policy": {"max_attempts": 1},
+            **target,
+        }
+        is_default = {
+            "timezone": options.default_timezone and "CRON_TZ" not in self._variables,
+            "timeout": not options.timeout and "timeout" not in target,
+            "window": not options.window,
+        }
+        return replace(
+            item,
+            document=document,
+            differs=tuple(differs),
+            sources=(),
+            notes=tuple(notes),
+            remarks=tuple(remarks),
+            defaults=tuple(name for name, applies in is_default.items() if applies),
+        )
+
+    def _command_target(self, entry: Entry) -> Document:
+        place, variables = self.options.place, self._variables
+        user = entry.user.partition(":")[0] or self.crontab.owner
+        if place.connection and user not in ("", place.user):
+            raise _Refusal(
+                f"must run as {user}, but the connection {place.connection} logs in as "
+                f"{place.user}",
+                "import it with a connection that logs in as that user",
+            )
+        passed = {name: variables[name] for name in variables if name not in ("SHELL", "LOGNAME")}
+        stdin = entry.stdin and entry.stdin.removesuffix("\n") + "\n"
+        options = {
+            "user": user,
+            "env": environment_of(passed, self.options.secrets),
+            "shell": variables.get("SHELL"),
+            "input": literal(stdin),
+            # A node or worker starts a command in its HOME anyway.
+            "directory": place.connection and literal(variables.get("HOME")),
+        }
+        return place.target(literal(entry.command), options)
+
+    def _template_target(self, entry: Entry, name: str) -> Document:
+        options = self.options.crontab
+        if entry.stdin is not None:
+            raise _Refusal(
+                "an unescaped % ends the command; cron passes the rest of the line as standard "
+                "input",
+                r"write \% for a percent sign, or let the target supply the input",
+            )
+        if not options.url_template:
+            raise _Refusal(
+                "is not a single curl or wget request that saves no file, so it needs a service "
+                "to run it",
+                "give a URL template for the service that runs commands",
+            )
+        user = entry.user or self.crontab.owner
+        values = {"command": entry.command, "name": name, "user": user, "line": str(entry.number)}
+        url = PLACEHOLDER.sub(lambda match: quote(values[match[1]], safe=""), options.url_template)
+        return {"webhook": {"url": url, "method": options.method or "GET"}}
+
+    def _notes(self, entry: Entry) -> Iterator[str]:
+        if entry.stdin is not None and _is_incomplete(entry.command):
+            yield r"is cut short at an unescaped %, as in cron; write \% for a percent sign"
+        elif entry.stdin is not None:
+            yield "the text after the % is passed as standard input, as in cron"
+        elif entry.command not in entry.text:
+            yield "\\% was converted to % and \\\\ to \\, as cron does"
+        if entry.command.endswith("\\"):
+            yield "ends in a backslash, but cron does not support line continuation"
+        if sign := lookalike(entry.command):
+            yield f"has {sign}, which the shell treats as an ordinary letter"
+        if self.crontab.is_kind_inferred and not entry.user and may_name_user(entry):
+            yield f"if {entry.command.split()[0]!r} is a user rather than a program, use --system"
+
+    def _differences(self, entry: Entry) -> Iterator[str]:
+        if self._variables.get("MAILTO"):
+            yield "does not mail its output to MAILTO"
+        if self._variables.get("RANDOM_DELAY", "").strip("0"):
+            yield "starts on time, without the RANDOM_DELAY"
+        if self._zone and self._zone != self._machine_zone:
+            yield f"follows CRON_TZ as cronie does; Debian's cron uses {self._machine_zone} instead"
+        if is_reboot(entry.schedule):
+            yield "runs when Chronos starts, not when the machine boots, and has a timeout"
+        elif not entry.schedule.startswith("@") and "H" in re.findall(r"\w+", entry.schedule):
+            yield "keeps one random time for its ~, which Debian's cron does not support"
+        if ":" in entry.user:
+            yield "runs with the user's own group"
+
+    def _request_differences(self, call: HttpCall) -> Iterator[str]:
+        if call.retries:
+            yield "does not repeat a failed request; set retry_policy if it should"
+        if call.writes_log:
+            yield "does not write to its log file"
+        if any(text for name, text in self._variables.items() if name.lower() in _PROXY_VARIABLES):
+            yield "sends its request without the crontab's proxy"
+        place = self.options.place
+        if not place.is_here and _LOOPBACK.fullmatch(urlsplit(call.url).hostname or ""):
+            yield "calls localhost on the leader node, instead of on the crontab's machine"
+        elif place.labels or place.connection:
+            yield "sends its request from the leader node, instead of from the crontab's machine"
+
+
+def _is_incomplete(command: str) -> bool:
+    """Return whether a command ends within quotes, a substitution or the format of `date`."""
+    try:
+        shlex.split(command)
+    except ValueError:
+        return True
+    is_open = command.count("(") > command.count(")") or command.count("`") % 2 == 1
+    return is_open or command.endswith("+")
