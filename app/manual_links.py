@@ -57,6 +57,7 @@ ALARMS: Final = {
         "for a worker that is not connected",
         "is not responding and still has",
         "job cannot be scheduled",
+        "jobs may run on holidays",
         "is broken",
         "has no verdict",
         "is injecting a fault into this node",

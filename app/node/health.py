@@ -276,3 +276,13 @@ def _can_write_file(probe: Path) -> bool:
         with contextlib.suppress(OSError):
             probe.unlink(missing_ok=True)
     return True
+
+
+def calendar_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Iterator[str]:
+    """Yield an alarm for each calendar whose holidays run out while an enabled job uses it."""
+    for calendar in view.calendars():
+        if (warning := calendar.expiry_warning(now)) and any(
+            job.spec.calendar == calendar.name and job.enabled and job.namespace in namespaces
+            for job in view.jobs()
+        ):
+            yield f"jobs may run on holidays, because {warning}"

@@ -11,12 +11,18 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 from typing import Final, NamedTuple
 
+from engine.core.clock import DAY_US
 from engine.core.english import CRON_WEEKDAYS
 from engine.core.ids import Instant
 from engine.timing.closures import Closures
 
 NAME: Final = re.compile(r"[a-z0-9][a-z0-9_-]{0,63}")
 WEEKDAYS: Final = tuple(day[:3].upper() for day in CRON_WEEKDAYS)
+YEARS_BEHIND: Final = 1
+YEARS_AHEAD: Final = 10
+"""How many years before and after the current one a calendar's closures are resolved for."""
+NOTICE_DAYS: Final = 30
+"""How long before a calendar's last holiday its users are warned."""
 _EPOCH: Final = date(1970, 1, 1)
 
 
@@ -68,6 +74,35 @@ class Calendar:
     updated_by: str = ""
 
     @property
+    def first_year(self) -> int:
+        """The first year for which the closures are resolved."""
+        return self.through_year - YEARS_AHEAD - YEARS_BEHIND
+
+    @property
+    def holidays_end(self) -> int | None:
+        """The last day for which holidays are known, or None if the calendar has no holidays.
+
+        Holidays are whole days. A closed time range, such as a change freeze, is not one.
+        """
+        if self.country:
+            return day_of(f"{self.through_year or 1970}-12-31")
+        ends = [*map(day_of, self.dates[-1:]), *(day.last_day for day in self.closed[-1:])]
+        if not ends and not self.spans and "BEGIN:VEVENT" in self.ics:
+            # No event closes anything in the resolved years.
+            return day_of(f"{max(self.first_year, 1970)}-01-01") - 1
+        return max(ends, default=None)
+
+    @property
+    def known_through(self) -> int:
+        """The last year for which closures are known; 0 until they are resolved."""
+        last = self.holidays_end
+        if last is None and self.spans:
+            last = (self.spans[-1].until_us - 1) // DAY_US
+        if last is None:
+            return self.through_year
+        return min(self.through_year, int(iso_date(last)[:4]))
+
+    @property
     def closures(self) -> Closures:
         """All closed days and spans of the calendar, recomputed on each access."""
         dates = [day_of(text) for text in self.dates]
@@ -80,6 +115,21 @@ class Calendar:
             open_days=[day_of(text) for text in self.open_dates],
             spans=[(span.from_us, span.until_us) for span in self.spans],
         )
+
+    def expiry_warning(self, now: Instant) -> str:
+        """Return a warning if the holidays have run out or soon will, or else ""."""
+        last = self.holidays_end
+        if last is None or not is_expiring(last, now):
+            return ""
+        remedy = "add later dates or events, or remove the old ones"
+        if self.country:
+            remedy = "save the calendar again to extend them"
+        return f"the calendar {self.name} has no holidays after {iso_date(last)}: {remedy}"
+
+
+def is_expiring(last_day: int, now: Instant) -> bool:
+    """Return whether the last day of some holidays has passed, or is close enough for a warning."""
+    return last_day - now // DAY_US <= NOTICE_DAYS
 
 
 def day_of(text: str) -> int:

@@ -16,7 +16,10 @@ from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 
 ICS_BYTES_MAX: Final = 256 * 1024
 DATES_MAX: Final = 2_000
-_READ_ONLY: Final = ("closed", "spans", "through", "version", "updated_at", "updated_by", "jobs")
+_READ_ONLY: Final = (
+    *("closed", "spans", "through", "events", "warnings"),
+    *("version", "updated_at", "updated_by", "jobs"),
+)
 _COUNTRY: Final = re.compile(r"[A-Z]{2}")
 _SUBDIVISION: Final = re.compile(r"[\w .'-]{1,64}")
 _DAYS: Final = (*WEEKDAYS, *CRON_WEEKDAYS)
@@ -95,7 +98,7 @@ def calendar_document(calendar: Calendar) -> Document:
             {"from": rfc3339(span.from_us), "until": rfc3339(span.until_us), "label": span.label}
             for span in calendar.spans
         ],
-        "through": calendar.through_year or None,
+        "through": calendar.known_through or None,
         "version": calendar.version,
         "updated_at": rfc3339(calendar.updated_at or None),
         "updated_by": calendar.updated_by,

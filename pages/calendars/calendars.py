@@ -57,6 +57,8 @@ def render(console: Console) -> None:
             label_visibility="collapsed",
         )
     stored = None if chosen == NEW else console.client.calendars.read(chosen)
+    if stored:
+        _warnings(stored)
     left, right = st.columns([1, 1])
     with left:
         _form(console, stored)
@@ -74,9 +76,16 @@ def render(console: Console) -> None:
             )
 
 
+def _warnings(calendar: types.BusinessCalendar) -> None:
+    for warning in calendar.get("warnings", ()):
+        st.warning(plain(f"{warning[0].upper()}{warning[1:]}."), icon=":material/warning:")
+
+
 def _closures(console: Console, calendar: types.BusinessCalendar) -> None:
-    description = "not listing the weekly closed days · holidays are known through "
-    with card("Closed days", f"{description}{calendar['through']}", key="closed"):
+    description = f"not listing the weekly closed days · known through {calendar['through']}"
+    if (events := calendar.get("events")) and events["last"]:
+        description += f" · last event on {events['last']}"
+    with card("Closed days", description, key="closed"):
         starts = [day["from"] for day in calendar["closed"]]
         starts += [span["from"] for span in calendar["spans"]]
         years = sorted({text[:4] for text in starts + calendar["dates"]})
@@ -236,6 +245,7 @@ def _preview(console: Console, document: types.CalendarRequest) -> None:
     except ApiError as error:
         show_failure(error)
         return
+    _warnings(preview)
     coming = [closure for closure in preview["closed"] if closure["to"] >= _today()][:8]
     lines = [f"- {closure['from']} {plain(closure['label'])}" for closure in coming]
     st.markdown("\n".join(["Upcoming closures:", "", *lines]) if lines else "No upcoming closures.")

@@ -27,13 +27,12 @@ from app.features.calendars.schemas import (
 from app.features.calendars.writes import CalendarWrites
 from app.node.services import Services
 from engine.core.clock import to_datetime
-from engine.core.errors import Problem
-from engine.model.calendar import Calendar
+from engine.core.english import counted
+from engine.core.errors import InvalidDocument, Problem
+from engine.core.ids import Instant
+from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND, Calendar, is_expiring, iso_date
 from engine.model.calendar_document import calendar_document, parse_calendar
 from engine.model.jobs.job import Document
-
-YEARS_BEHIND = 1
-YEARS_AHEAD = 10
 
 router = ApiRouter(
     prefix="/api/v1/calendars",
@@ -48,7 +47,7 @@ async def list_calendars(request: Request) -> Reply[BusinessCalendars]:
     """List business calendars by name, without their closed periods."""
     services = services_of(request)
     calendars = [
-        _calendar_response(services, calendar, whole=False)
+        await _calendar_response(services, calendar, whole=False)
         for calendar in services.view.calendars()
     ]
     return fetched(request, {"calendars": calendars, "total": len(calendars)})
@@ -83,7 +82,7 @@ async def create_calendar(
     """Create a business calendar. With `dry_run`, only show its closed periods (200)."""
     calendar = await _parse_and_resolve(request, await read_object(request))
     if dry_run:
-        return answer(_calendar_response(services_of(request), calendar))
+        return answer(await _calendar_response(services_of(request), calendar))
     saved = await _save(request, calendar, 0, key)
     return answer(saved, 201, {"Location": f"/api/v1/calendars/{calendar.name}"})
 
@@ -93,7 +92,7 @@ async def read_calendar(request: Request, name: str) -> Reply[BusinessCalendar]:
     """Show a business calendar, its closed periods and the jobs that use it."""
     services = services_of(request)
     calendar = _find(services, name)
-    return fetched(request, _calendar_response(services, calendar), version=calendar.version)
+    return fetched(request, await _calendar_response(services, calendar), version=calendar.version)
 
 
 @router.put(
@@ -146,7 +145,7 @@ async def _replace(
 async def delete_calendar(request: Request, name: str, key: Key) -> Reply[BusinessCalendar]:
     """Delete a business calendar that no job uses."""
     services = services_of(request)
-    deleted = _calendar_response(services, _find(services, name))
+    deleted = await _calendar_response(services, _find(services, name))
     await services.gate.writer(CalendarWrites).delete(name, actor=actor_of(request), request_id=key)
     return answer(deleted)
 
@@ -166,7 +165,7 @@ async def _save(
     await services.gate.writer(CalendarWrites).save(
         calendar, if_version=version, actor=actor_of(request), request_id=key
     )
-    return _calendar_response(services, _find(services, calendar.name))
+    return await _calendar_response(services, _find(services, calendar.name))
 
 
 def _find(services: Services, name: str) -> Calendar:
@@ -176,10 +175,14 @@ def _find(services: Services, name: str) -> Calendar:
     return calendar
 
 
-def _calendar_response(
+async def _calendar_response(
     services: Services, calendar: Calendar, *, whole: bool = True
 ) -> BusinessCalendar:
     document = calendar_document(calendar)
+    now = services.clock.now_us()
+    document["warnings"] = [*filter(None, [calendar.expiry_warning(now)])]
+    if whole and calendar.ics.strip():
+        await run_in_threadpool(_add_event_report, document, calendar, now)
     if not whole:
         document = {name: value for name, value in document.items() if name not in _DETAIL_FIELDS}
     document["jobs"] = [
@@ -188,6 +191,27 @@ def _calendar_response(
         if job.spec.calendar == calendar.name
     ]
     return cast(BusinessCalendar, document)
+
+
+def _add_event_report(document: Document, calendar: Calendar, now: Instant) -> None:
+    """Add what the calendar's iCalendar text contains to its response, with warnings."""
+    from app.features.calendars.closures import read_events
+
+    warnings = document["warnings"]
+    try:
+        events = read_events(calendar.ics, calendar.first_year, calendar.through_year)
+    except InvalidDocument as error:  # another version of Chronos accepted the text
+        warnings.append(f"the calendar cannot be saved again as it is: {error.problems[0]}")
+        return
+    last = None if events.last_day is None else iso_date(events.last_day)
+    document["events"] = {"total": events.total, "ignored": dict(events.ignored), "last": last}
+    # A country or a recurring event hides the end of the other events from the expiry warning.
+    if not warnings and events.single_days and is_expiring(day := max(events.single_days), now):
+        warnings.append(f"the all-day events that do not recur end on {iso_date(day)}")
+    if events.ignored or not events.total:
+        reasons = ", ".join(f"{count} {reason}" for reason, count in events.ignored.items())
+        used = f"{events.total - events.ignored.total()} of {counted(events.total, 'event')}"
+        warnings.append(f"the calendar uses {used}" + (reasons and f"; ignored: {reasons}"))
 
 
 _DETAIL_FIELDS = ("ics", "closed", "spans")

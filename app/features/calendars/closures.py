@@ -9,10 +9,12 @@ from __future__ import annotations
 
 import re
 import warnings
+from collections import Counter
 from collections.abc import Iterator
-from dataclasses import replace
+from dataclasses import dataclass, field, replace
 from datetime import UTC, date, datetime
 from difflib import get_close_matches
+from functools import lru_cache
 from textwrap import dedent
 from threading import Lock
 from typing import Final, NamedTuple
@@ -23,25 +25,25 @@ import recurring_ical_events
 from holidays.registry import COUNTRIES
 from icalendar.timezone import tzp
 
+from app.features.calendars.recurrence import PER_DAY_MAX, can_match, per_day, rules_of, steps_of
 from app.formats.text import lines
-from engine.core.clock import SystemClock, from_datetime
+from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
 from engine.model.validation.reader import one_of
 
 ENTRIES_MAX: Final = 20_000
-EXPANSION_TIMEOUT_US: Final = 10_000_000
-"""Time limit for expanding one calendar's events. A rule that never matches is slow."""
+STEPS_MAX: Final = 2_000_000
+"""Limit on the work of expanding one calendar's events. A step is one period of a rule."""
 
+_STEPS_PER_OCCURRENCE: Final = 20
 _PROBLEMS_MAX: Final = 20
 _YEAR_FIRST: Final = 1970
 _LABEL_MAX: Final = 200
 _LANGUAGE: Final = "en_US"
-_PER_DAY_MAX: Final = 24
 _EPOCH: Final = date(1970, 1, 1)
 _MOMENTS: Final = ("DTSTART", "DTEND", "RECURRENCE-ID")
 _COUNTRY_ALIASES: Final = {"UK": "GB", "EL": "GR"}  # the codes that the European Union uses
-_TIMES: Final = ("BYHOUR", "BYMINUTE", "BYSECOND")
 _BLANK_ENDS: Final = re.compile(r"[ \t]+(?=\r\n(?![ \t])|\Z)")
 _PARSE_LOCK: Final = Lock()  # icalendar stores a file's time zones in process-wide state
 
@@ -52,6 +54,38 @@ class Country(NamedTuple):
     code: str
     name: str
     subdivisions: tuple[str, ...]
+
+
+@dataclass
+class Events:
+    """The closures of an iCalendar file's events in a range of years.
+
+    Attributes:
+        total: the number of events. A recurring event and its overrides count once.
+        ignored: the number of events that close nothing, by reason.
+        single_days: the last day of each all-day event that does not recur.
+        steps: the work that the expansion took.
+    """
+
+    total: int
+    days: set[ClosedDay] = field(default_factory=set)
+    spans: set[ClosedSpan] = field(default_factory=set)
+    ignored: Counter[str] = field(default_factory=Counter)
+    single_days: set[int] = field(default_factory=set)
+    steps: int = 0
+
+    @property
+    def last_day(self) -> int | None:
+        """The last day that an event closes, wholly or in part."""
+        ends = [(span.until_us - 1) // DAY_US for span in self.spans]
+        return max([*ends, *(day.last_day for day in self.days)], default=None)
+
+    def count_steps(self, steps: int) -> None:
+        """Add to the work done, and raise `InvalidDocument` if it exceeds the limit."""
+        self.steps += steps
+        if self.steps > STEPS_MAX:
+            hint = "use fewer recurring events, or ones that begin later or repeat less often"
+            raise _ics_error("has too many recurrences to expand", hint)
 
 
 def countries() -> list[Country]:
@@ -74,25 +108,20 @@ def resolve(calendar: Calendar, first_year: int, last_year: int) -> Calendar:
     """
     problems: list[Problem] = []
     days: set[ClosedDay] = set()
-    spans: set[ClosedSpan] = set()
     try:
         days.update(_holidays(calendar, first_year, last_year))
     except InvalidDocument as error:
         problems += error.problems
     try:
-        for closed in _events(calendar.ics, first_year, last_year):
-            days.add(closed) if isinstance(closed, ClosedDay) else spans.add(closed)
-            if len(days) + len(spans) > ENTRIES_MAX:
-                reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
-                raise _ics_error(reason, "use fewer events, or events that repeat less often")
+        events = read_events(calendar.ics, first_year, last_year)
     except InvalidDocument as error:
         problems += error.problems
     if problems:
         raise InvalidDocument(problems)
     return replace(
         calendar,
-        closed=tuple(sorted(days)),
-        spans=tuple(sorted(spans)),
+        closed=tuple(sorted(days | events.days)),
+        spans=tuple(sorted(events.spans)),
         through_year=last_year,
     )
 
@@ -160,29 +189,56 @@ def _closest_code_hint(text: str, names: dict[str, str]) -> str:
 # ---- events -------------------------------------------------------------------------------------
 
 
-def _events(ics: str, first_year: int, last_year: int) -> Iterator[ClosedDay | ClosedSpan]:
-    """Yield the days and time ranges that an iCalendar file's events close.
+@lru_cache(maxsize=16)
+def read_events(ics: str, first_year: int, last_year: int) -> Events:
+    """Return what an iCalendar file's events close. The result is cached, so do not modify it.
 
-    An event may be yielded more than once. A floating time is read as UTC, or in the zone that
-    X-WR-TIMEZONE names. Cancelled events close nothing, and neither do timed events marked as free
-    (TRANSP). All-day events marked as free do count, because holiday calendars mark theirs that
-    way.
+    A floating time is read as UTC, or in the zone that X-WR-TIMEZONE names.
+
+    Raises:
+        InvalidDocument: the file is invalid, or exceeds a limit.
     """
-    if not ics.strip():
-        return
-    clock = SystemClock()
-    until = clock.monotonic_us() + EXPANSION_TIMEOUT_US
-    for series in _series(ics):
-        for year in range(first_year, last_year + 1):
-            if clock.monotonic_us() > until:
-                raise _ics_error(
-                    "takes too long to expand",
-                    "use fewer events, or remove recurrence rules that never match",
-                )
-            for event in _occurrences(series, year):
-                closed = _closure_of(event)
-                if closed is not None and _overlaps_years(closed, first_year, last_year):
-                    yield closed
+    all_series = _series(ics) if ics.strip() else []
+    events = Events(len(all_series))
+    years = range(first_year, last_year + 1)
+    for event in (event for series in all_series for event in series.walk("VEVENT")):
+        start = event.decoded("DTSTART")
+        events.count_steps(sum(steps_of(rule, start, last_year) for rule in rules_of(event)))
+    for series in all_series:
+        is_recurring = _keep_matching_rules(series, last_year)
+        reason, closes = f"outside the years {first_year} to {last_year}", False
+        for occurrence in _occurrences(series, years, is_recurring):
+            events.count_steps(_STEPS_PER_OCCURRENCE)
+            closed = _closure_of(occurrence)
+            if isinstance(closed, str):
+                reason = closed
+            elif isinstance(closed, ClosedSpan):
+                closes = True
+                events.spans.add(closed)
+            elif _overlaps_years(closed, first_year, last_year):
+                closes = True
+                events.days.add(closed)
+                if not is_recurring:
+                    events.single_days.add(closed.last_day)
+            if len(events.days) + len(events.spans) > ENTRIES_MAX:
+                reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
+                raise _ics_error(reason, "use fewer events, or events that repeat less often")
+        if not closes:
+            events.ignored[reason] += 1
+    return events
+
+
+def _keep_matching_rules(series: icalendar.Calendar, last_year: int) -> bool:
+    """Remove the recurrence rules that never match from a series, and return if any remain."""
+    is_recurring = False
+    for event in series.walk("VEVENT"):
+        start, rules = event.decoded("DTSTART"), rules_of(event)
+        event.pop("RRULE", None)
+        for rule in rules:
+            if can_match(rule, start, last_year):
+                event.add("RRULE", rule)
+                is_recurring = True
+    return is_recurring
 
 
 def _series(ics: str) -> list[icalendar.Calendar]:
@@ -245,48 +301,46 @@ def _event_errors(event: icalendar.Component) -> Iterator[str]:
         yield f"begins before {_YEAR_FIRST}, the earliest year from which events can be repeated"
     if "DTEND" in moments and _moment(moments["DTEND"]) < _moment(moments["DTSTART"]):
         yield "ends before it begins"
-    rules = event.get("RRULE", [])
-    if any(
-        _per_day(rule) > _PER_DAY_MAX for rule in (rules if isinstance(rules, list) else [rules])
-    ):
+    if any(per_day(rule) > PER_DAY_MAX for rule in rules_of(event)):
         yield "recurs more often than once an hour"
 
 
-def _per_day(rule: icalendar.vRecur) -> int:
-    """Return the maximum number of times that a recurrence rule can match in a day."""
-    frequency = str(rule.get("FREQ", [""])[0])
-    if frequency in ("SECONDLY", "MINUTELY"):
-        return _PER_DAY_MAX + 1
-    hours, minutes, seconds = (len(rule.get(name, [0])) for name in _TIMES)
-    return (24 if frequency == "HOURLY" else hours) * minutes * seconds
+def _occurrences(
+    series: icalendar.Calendar, years: range, is_recurring: bool
+) -> Iterator[icalendar.Event]:
+    """Yield a series' occurrences, some of them twice.
 
-
-def _occurrences(series: icalendar.Calendar, year: int) -> list[icalendar.Event]:
+    A recurring series is expanded year by year, so that the caller can stop at a limit.
+    """
+    step = 1 if is_recurring else len(years)
     try:
         query = recurring_ical_events.of(series)
-        events: list[icalendar.Event] = query.between(date(year, 1, 1), date(year + 1, 1, 1))
+        for year in years[::step]:
+            yield from query.between(date(year, 1, 1), date(year + step, 1, 1))
     except (ValueError, KeyError, TypeError, OverflowError, AttributeError) as error:
         event = series.walk("VEVENT")[0]
         raise InvalidDocument([_event_problem(event, 0, str(error).strip("'\""))]) from None
-    return events
 
 
-def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | None:
+def _closure_of(event: icalendar.Event) -> ClosedDay | ClosedSpan | str:
+    """Return what an occurrence closes, or the reason why it closes nothing.
+
+    All-day events count even if they are marked as free, because holiday calendars mark theirs so.
+    """
     if str(event.get("STATUS", "")).upper() == "CANCELLED":
-        return None
+        return "cancelled"
     start, end = event.start, event.end
     label = _label(event)
     if not isinstance(start, datetime):
         first, last = (start - _EPOCH).days, (_day(end) - _EPOCH).days - 1
         return ClosedDay(first, max(first, last), label)
-    is_free = str(event.get("TRANSP", "")).upper() == "TRANSPARENT"
+    if str(event.get("TRANSP", "")).upper() == "TRANSPARENT":
+        return "marked as free"
     since, until = _moment(start), _moment(end)
-    return None if is_free or since >= until else ClosedSpan(since, until, label)
+    return ClosedSpan(since, until, label) if since < until else "without a duration"
 
 
-def _overlaps_years(closed: ClosedDay | ClosedSpan, first_year: int, last_year: int) -> bool:
-    if isinstance(closed, ClosedSpan):
-        return True
+def _overlaps_years(closed: ClosedDay, first_year: int, last_year: int) -> bool:
     first, after = ((date(year, 1, 1) - _EPOCH).days for year in (first_year, last_year + 1))
     return closed.last_day >= first and closed.first_day < after
 

@@ -51,12 +51,27 @@ class ClosedSpan(ResponseModel, _ClosedSpanFrom):
     label: str
 
 
+class CalendarEvents(ResponseModel):
+    """What a calendar's iCalendar text contains. A recurring event counts once."""
+
+    total: int
+    ignored: dict[str, int]
+    """The number of events that close nothing, by reason."""
+    last: str | None
+    """The last day that an event closes."""
+
+
 class BusinessCalendar(CalendarRequest):
     """A business calendar, with its closures for a year and the jobs that use it."""
 
     closed: NotRequired[Annotated[list[ClosedDay], Field(default=[])]]
     spans: NotRequired[Annotated[list[ClosedSpan], Field(default=[])]]
     through: int | None
+    """The last year for which the calendar's holidays are known."""
+    events: NotRequired[CalendarEvents]
+    """Absent from lists, and if the calendar has no iCalendar text."""
+    warnings: NotRequired[list[str]]
+    """Sentences about holidays that run out and events that are ignored."""
     version: int
     updated_at: str | None
     updated_by: str

@@ -12,7 +12,6 @@ from analytics.demo.generator import company_history
 from app.api.deps import actor_of, services_of
 from app.api.problems import Refusal
 from app.api.routing import check
-from app.features.calendars.api import YEARS_AHEAD, YEARS_BEHIND
 from app.features.calendars.closures import resolve
 from app.features.calendars.writes import CalendarWrites
 from app.features.demo.company import TEMPLATE_NAMESPACE, Company, read_company
@@ -24,6 +23,7 @@ from app.features.templates.writes import TemplateWrites
 from engine.core.clock import to_datetime
 from engine.core.errors import Problem
 from engine.core.ids import sub_request_id
+from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND
 from engine.model.demo import COMPANY_NAMESPACES, TAGS, is_demo_job, is_demo_resource
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS

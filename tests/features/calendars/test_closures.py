@@ -8,7 +8,7 @@ from textwrap import indent
 import pytest
 
 from app.features.calendars import closures
-from app.features.calendars.closures import countries, resolve
+from app.features.calendars.closures import countries, read_events, resolve
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, day_of
 
@@ -209,9 +209,28 @@ def test_too_many_closures_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None
     assert "closes more than 100 times" in ics_error(daily)
 
 
-def test_rules_that_take_too_long_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(closures, "EXPANSION_TIMEOUT_US", -1)
-    assert ics_error(events("UID:1\nDTSTART;VALUE=DATE:20260101")) == "takes too long to expand"
+def test_the_work_of_rules_is_counted_before_they_are_expanded() -> None:
+    rule = "DTSTART:19700101T000000Z\nRRULE:FREQ=HOURLY;BYMONTH=1"
+    many = events(*(f"UID:{number}\n{rule}" for number in range(5)))
+    assert ics_error(many) == "has too many recurrences to expand"
+
+
+def test_a_single_event_is_expanded_once() -> None:
+    single = events("UID:1\nDTSTART;VALUE=DATE:20261231\nDURATION:P800D")
+    assert read_events(single, 2025, 2036).steps == read_events(single, 2026, 2026).steps
+
+
+@pytest.mark.parametrize("frequency", ["YEARLY", "DAILY", "HOURLY"])
+def test_a_rule_that_never_matches_leaves_only_the_first_occurrence(frequency: str) -> None:
+    rule = f"RRULE:FREQ={frequency};BYMONTH=2;BYMONTHDAY=30"
+    never = events(f"UID:1\nDTSTART;VALUE=DATE:20260105\n{rule}")
+    assert closed(never) == ["2026-01-05..2026-01-05 1"]
+
+
+def test_a_rule_that_rarely_matches_is_kept() -> None:
+    rule = "RRULE:FREQ=YEARLY;INTERVAL=2;BYMONTH=2;BYMONTHDAY=29;BYDAY=SU"
+    rare = events(f"UID:1\nDTSTART;VALUE=DATE:20060105\n{rule}")
+    assert closed(rare, 2025, 2036) == ["2032-02-29..2032-02-29 1"]
 
 
 def test_trailing_whitespace_is_kept_only_in_folded_lines() -> None:
