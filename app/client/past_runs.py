@@ -55,6 +55,7 @@ _TRIGGER_WORDS: Final = {
     **dict.fromkeys(("workflow", "upstream", "parent"), "workflow"),
 }
 _EXIT: Final = re.compile(r"([0-9]+):[0-9]+")  # Slurm's format: the exit code and the signal
+_SLURM_STEP: Final = re.compile(r"[0-9][0-9_+]*\.(?:batch|extern|interactive|[0-9+]+)")
 _ROUNDED: Final = re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 _WHOLE: Final = re.compile(r"\d+\.0")
 _FLAGS: Final = frozenset({"success", "succeeded", "successful", "is_success"})
@@ -67,12 +68,14 @@ class Reading:
 
     Attributes:
         zone: the time zone of timestamps that do not include one.
-        job: the job name for every row, if no column contains it.
+        job: the job name of rows that have none.
         namespace: the namespace of jobs that are named without one.
         dates: the order of day and month in dates such as 03/04/2026; "" if unknown.
         decimal: the decimal separator; "" if unknown.
         commas: whether other parts of the file suggest that the decimal separator is a comma.
         words: the user's own status words, each with the status that it means.
+        only_namespace: the only namespace whose jobs the node may match.
+        job_mapping: the job that the user chose for a job name in the file.
         seen: counts each pair of status word and the status that it was read as.
     """
 
@@ -84,6 +87,8 @@ class Reading:
     commas: bool = False
     words: Mapping[str, str] = field(default_factory=dict)
     seen: Counter[tuple[str, str]] = field(default_factory=Counter, compare=False)
+    only_namespace: str = ""
+    job_mapping: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def spelling(self) -> Spelling:
@@ -168,6 +173,7 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
     """
     row = _Row(values, plan, reading)
     scheduled, started, completed = RunTimes(row, plan, row.spelling).read()
+    scheduled = row.due_time(scheduled, started or completed)
     status = row.status()
     if completed is None and not row.problems:
         row.refuse(
@@ -176,9 +182,6 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
             "provide the run's end time, or its start time and duration",
         )
     document = {
-        "job_id": row.text("job_id"),
-        "job_name": row.text("job_name") or reading.job,
-        "namespace": row.text("namespace") or reading.namespace,
         "scheduled_time": _iso(scheduled),
         "started_at": _iso(started),
         "completed_at": _iso(completed),
@@ -191,7 +194,31 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
     }
     if row.problems:
         raise InvalidDocument(row.problems)
-    return {key: value for key, value in document.items() if value not in ("", None)}
+    present = {key: value for key, value in document.items() if value not in ("", None)}
+    return job_fields(values, plan, reading) | present
+
+
+def job_fields(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict[str, str]:
+    """Return the fields of a row's run document that name its job."""
+    row = RowValues(values, plan.columns)
+    name = row.text("job_name") or reading.job
+    fields = {
+        "job_id": row.text("job_id"),
+        "job_name": name,
+        "namespace": row.text("namespace") or ("" if "/" in name else reading.namespace),
+    }
+    group = {"job_group": row.text("job_group")} if "job_group" in plan.columns else {}
+    return {key: value for key, value in fields.items() if value} | group
+
+
+def is_slurm_step(values: Mapping[str, Any]) -> bool:
+    """Return whether a row of Slurm's `sacct` is a step of a job, which has a row of its own."""
+    if "JobName" not in values:
+        return False
+    if job_id := values.get("JobID") or values.get("JobIDRaw"):
+        return bool(_SLURM_STEP.fullmatch(str(job_id)))
+    is_slurm = bool(_EXIT.fullmatch(str(values.get("ExitCode"))))
+    return is_slurm and values["JobName"] in ("batch", "extern", "interactive")
 
 
 def own_words(given: Iterable[str]) -> dict[str, str]:
@@ -239,6 +266,20 @@ class _Row(RowValues):
         super().__init__(values, plan.columns)
         self._reading = reading
         self.spelling = reading.spelling
+
+    def due_time(self, scheduled: datetime | None, started: datetime | None) -> datetime | None:
+        """Return the end of an Airflow run's data interval if the run waited for it.
+
+        The interval of a manual run ends before its logical date, which then stays its due time.
+        """
+        if (value := self.quantity("interval_end")) is None or started is None:
+            return scheduled
+        try:
+            end = moment(value, self.spelling)
+        except Unreadable as error:
+            self.refuse("interval_end", str(error), error.hint)
+            return scheduled
+        return max(end, scheduled or end) if end <= started else scheduled
 
     def run_id(self) -> str:
         """Return the source system's run ID, or "" if a spreadsheet has rounded it.

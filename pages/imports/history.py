@@ -11,8 +11,8 @@ import streamlit as st
 
 from app.client.columns import IGNORED, Plan, make_plan
 from app.client.errors import ApiError, Unreachable
-from app.client.history_import import Account, import_lines, label_of
-from app.client.past_runs import Reading, own_words, settled, to_document, zone_note, zone_of
+from app.client.history_import import Account, import_lines, job_mapping_of, label_of, plan_import
+from app.client.past_runs import Reading, own_words, to_document, zone_note, zone_of
 from app.client.sheets import Sheet, form_of
 from app.console.session import Console, show_error
 from app.console.widgets.format import clock, plain
@@ -31,6 +31,7 @@ WORDS_SHOWN: Final = 20
 FIELDS: Final = {
     "job_name": "Job",
     "scheduled_time": "Scheduled time",
+    "interval_end": "End of the data interval",
     "started_at": "Started",
     "completed_at": "Ended",
     "scheduled_date": "Scheduled date, if separate",
@@ -51,10 +52,18 @@ FIELDS: Final = {
     "attempts": "Attempts",
     "trigger": "Trigger",
     "namespace": "Namespace",
+    "job_group": "Job group",
     "job_id": "Job ID",
     "run_id": "Run ID",
 }
 """The labels of the fields that a column can map to, in the order users expect them."""
+MATCHES: Final = {
+    "name": "by name",
+    "origin": "by the job's origin",
+    "mapping": "by your mapping",
+    "unknown": "no job found",
+    "ambiguous": "several jobs found",
+}
 NOT_READ: Final = "not read"
 DATES: Final[dict[Order, str]] = {
     "": "detect from the file",
@@ -94,10 +103,7 @@ def import_history(console: Console, file: UploadedFile, options_place: Any) -> 
         with options_place, card("Options", key="import_options"):
             reading, label, encoding = _options(console, file.name, identity)
         sheet = Sheet(file, form_of(file.name, file), encoding)
-        reading = replace(reading, commas=sheet.has_commas)
-        mapping = _mapping(sheet, identity)
-        plan = make_plan(sheet.columns, mapping, job=reading.job, sample=sheet.sample())
-        reading = settled((line.values for line in sheet.lines()), plan, reading)
+        plan, reading = plan_import(sheet, _mapping(sheet, identity), reading)
     except InvalidDocument as error:
         show_file_problems(error)
         return
@@ -127,14 +133,15 @@ def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, 
             "Job for all rows",
             key="import_job",
             bind="query-params",
-            placeholder="if there is no job column",
+            placeholder="from the file",
             width=170,
         )
         namespace = st.text_input(
             "Namespace",
             key="import_namespace",
             bind="query-params",
-            placeholder=default_namespace,
+            placeholder="from the file",
+            help="Match only the jobs in this namespace, also if the file names another.",
             width=170,
         )
         zone = st.text_input(
@@ -144,6 +151,13 @@ def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, 
             bind="query-params",
             help="The time zone of times in the file that have none.",
             width=170,
+        )
+    with st.expander("Job mapping", icon=":material/link:"):
+        job_mapping = st.text_area(
+            "Jobs for names in the file",
+            key=f"import_jobs_{identity}",
+            placeholder="Nightly build=default/nightly",
+            help="One NAME=JOB on each line. A dry run lists the names that have no job.",
         )
     with st.expander("Value formats", icon=":material/spellcheck:"):
         row = [*st.columns(2), *st.columns(2)]
@@ -173,7 +187,9 @@ def _options(console: Console, file_name: str, identity: str) -> tuple[Reading, 
     reading = Reading(
         zone=zone_of(zone.strip() or "UTC"),
         job=job,
-        namespace=namespace or default_namespace,
+        namespace=namespace or ("" if default_namespace == "default" else default_namespace),
+        only_namespace=namespace,
+        job_mapping=job_mapping_of(filter(str.strip, job_mapping.splitlines())),
         dates=dates,
         decimal=decimal,
         words=own_words(filter(str.strip, status_words.split(","))),
@@ -312,8 +328,12 @@ def _result(console: Console, chosen: ImportSelection) -> None:
                 for entry in status_words
             ]
             st.caption(f"Read {', '.join(descriptions[:WORDS_SHOWN])}")
+        for warning in account.warnings(label, dry_run=was_dry):
+            st.warning(plain(warning), icon=":material/warning:")
         if account.refusals:
             _refusals(account)
+        if account.jobs:
+            _jobs(account)
         if not was_dry and account.imported:
             console.link("Runs", "executions")
 
@@ -329,7 +349,22 @@ def _console_hint(hint: str) -> str:
     advice, _, option = hint.partition(" with --")
     if option.startswith("timezone"):
         return advice.removesuffix(", for example")
+    if option.startswith("map-job"):
+        return f"{advice} under Job mapping"
     return f"{advice} under Value formats" if option else hint
+
+
+def _jobs(account: Account) -> None:
+    rows = [
+        (job["source"], job["job"] or "", MATCHES[job["match"]], job["rows"])
+        for job in account.job_report()
+    ]
+    st.dataframe(
+        pd.DataFrame(rows, columns=["name in the file", "job", "match", "rows"]),
+        hide_index=True,
+        key="import_job_matches",
+        alt=f"The jobs for {counted(len(rows), 'name')} in the file",
+    )
 
 
 def _refusals(account: Account) -> None:

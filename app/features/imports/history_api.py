@@ -2,30 +2,29 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, services_of
+from app.api.deps import Key, actor_of, node_of, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
-from app.features.imports.history_schemas import HistoryImport, HistoryImported, RefusedRow
+from app.features.imports.history_batch import HistoryBatch
+from app.features.imports.history_jobs import JobResolver
+from app.features.imports.history_schemas import HistoryImport, HistoryImported
 from app.features.imports.writes import Imported, ImportWrites
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.job import Document
-from engine.model.runs.finished_run import FinishedRun, parse_finished
+from engine.guard.caller import access_of
+from engine.model.jobs.job import Document, Job
+from engine.model.validation.reader import NAME
 from engine.state.rules.imports import IMPORT_ROWS_MAX
-
-if TYPE_CHECKING:
-    from app.node.services import Services
 
 router = ApiRouter(prefix="/api/v1/history", needs="execution:create", tags=["history"])
 
-_FIELDS = ("label", "executions", "dry_run")
+_FIELDS = ("label", "executions", "dry_run", "namespace", "job_mapping")
 
 
 @router.post(
@@ -37,26 +36,43 @@ async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
     A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label. `completed_at`
-    is required, and `refusals` lists the invalid rows. A 409 means that another import with the
-    same label is in progress: retry.
+    is required, and `refusals` lists the invalid rows. `jobs` lists the job that each name was
+    matched to. A 409 means that another import with the same label is in progress: retry.
     """
     services = services_of(request)
     body = await read_object(request)
     label, rows, dry_run = _read_batch(body)
-    runs, row_indexes, refusals = await run_in_threadpool(_parse_rows, services, rows)
+    node, jobs = node_of(request), services.view.jobs()
+    writable = access_of(actor_of(request)).namespaces_with("execution:create")
+
+    def lookup(reference: str) -> Job | None:
+        """Return a job that the caller may see, or may import runs into."""
+        job = node.view.job(reference)
+        return job if job and job.namespace in writable else services.view.job(reference)
+
+    resolver = await run_in_threadpool(JobResolver, jobs, lookup, *_read_matching(body))
+    now = services.clock.now_us()
+    batch = await run_in_threadpool(HistoryBatch, label, resolver, writable, rows, now)
     done = Imported(0, ())
-    if runs:
+    if batch.rows:
         done = await services.gate.writer(ImportWrites).take(
-            label, runs, actor=actor_of(request), request_id=key, dry_run=dry_run
+            label,
+            [row.run for row in batch.rows],
+            actor=actor_of(request),
+            request_id=key,
+            dry_run=dry_run,
+            owners=[row.owner for row in batch.rows],
         )
+    duplicates = [batch.rows[index] for index in done.repeated]
     return answer(
         {
             "label": label,
             "imported": done.imported,
-            "duplicates": len(done.repeated),
-            "refused": len(rows) - len(runs),
-            "duplicate_rows": [row_indexes[index] for index in done.repeated],
-            "refusals": refusals,
+            "duplicates": len(duplicates),
+            "refused": len(rows) - len(batch.rows),
+            "duplicate_rows": [row.position for row in duplicates],
+            "refusals": batch.refusals,
+            "jobs": await run_in_threadpool(batch.report, node.history, duplicates),
             "dry_run": dry_run,
         }
     )
@@ -87,33 +103,13 @@ def _read_batch(body: Document) -> tuple[str, list[Any], bool]:
     return label, rows, bool(dry_run)
 
 
-def _parse_rows(
-    services: Services, rows: list[Any]
-) -> tuple[list[FinishedRun], list[int], list[RefusedRow]]:
-    """Parse imported rows into valid runs, their row indexes, and the other rows' problems."""
-    now = services.clock.now_us()
-    runs: list[FinishedRun] = []
-    row_indexes: list[int] = []
-    refusals: list[RefusedRow] = []
-    for index, document in enumerate(rows):
-        try:
-            runs.append(_resolve_job_name(services, parse_finished(document, now)))
-        except InvalidDocument as error:
-            refusals += [
-                {"row": index, "field": p.field, "reason": p.reason, "hint": p.hint}
-                for p in error.problems
-            ]
-        else:
-            row_indexes.append(index)
-    return runs, row_indexes, refusals
-
-
-def _resolve_job_name(services: Services, run: FinishedRun) -> FinishedRun:
-    """Fill in the namespace and name of an imported run that refers to its job by ID."""
-    if not run.job_id:
-        return run
-    job = services.view.job(run.job_id)
-    if job is None:
-        problem = Problem("job_id", f"there is no job {run.job_id[:80]!r}", "or use job_name")
-        raise InvalidDocument([problem])
-    return replace(run, namespace=job.namespace, name=job.name)
+def _read_matching(body: Document) -> tuple[str, dict[str, str]]:
+    namespace, mapping = body.get("namespace", ""), body.get("job_mapping", {})
+    if not isinstance(namespace, str) or (namespace and not NAME.fullmatch(namespace)):
+        raise InvalidDocument([Problem("namespace", "is not a name", "such as billing")])
+    if not isinstance(mapping, dict) or not all(
+        job and isinstance(job, str) for job in mapping.values()
+    ):
+        hint = 'such as {"Nightly build": "default/nightly"}'
+        raise InvalidDocument([Problem("job_mapping", "does not map names to jobs", hint)])
+    return namespace, mapping

@@ -14,10 +14,18 @@ from app.cli.files import encoding, opened
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import REFUSED as EXIT_REFUSED
 from app.cli.session import connected, print_notice
-from app.client.columns import Plan, make_plan
-from app.client.history_import import REFUSALS_MAX, Account, import_lines, label_of
-from app.client.past_runs import Reading, own_words, settled, zone_note, zone_of
+from app.client.columns import Plan
+from app.client.history_import import (
+    REFUSALS_MAX,
+    Account,
+    import_lines,
+    job_mapping_of,
+    label_of,
+    plan_import,
+)
+from app.client.past_runs import Reading, own_words, zone_note, zone_of
 from app.client.sheets import Sheet, form_named, form_of
+from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 
 PROGRESS_LINES: Final = 20_000
@@ -72,10 +80,22 @@ def history(
         ),
     ] = "",
     job: Annotated[
-        str, typer.Option(help="The job that all rows belong to, if no column identifies it.")
+        str,
+        typer.Option(help="The job that all rows belong to. Refused if the file names several."),
     ] = "",
+    job_mapping: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--map-job",
+            metavar="NAME=JOB",
+            help="Import the rows with this job name into an existing job. Can be repeated.",
+        ),
+    ] = None,
     namespace: Annotated[
-        str, typer.Option("--namespace", "-n", help="Namespace for jobs that specify none.")
+        str,
+        typer.Option(
+            "--namespace", "-n", help="Namespace of the jobs, also if the file names another."
+        ),
     ] = "",
     timezone: Annotated[str, typer.Option(help="Time zone for times that specify none.")] = "UTC",
     dates: Annotated[
@@ -103,26 +123,26 @@ def history(
 ) -> None:
     """Import runs that finished in another system into the history.
 
-    Every invalid row is reported with its line number. Exits with code 1 if a row was refused.
+    The report lists the job that each name was matched to, and every invalid row with its line
+    number. Exits with code 1 if a row was refused.
     """
     with connected(context, patience_s=60) as client, opened(file) as stream:
         form = form_named(form) if form else form_of(file.name, stream)
         sheet = Sheet(stream, form, encoding())
-        sample = sheet.sample()
-        plan = make_plan(sheet.columns, _mapping(mapping or []), job=job, sample=sample)
         reading = Reading(
             zone=zone_of(timezone),
             job=job,
             namespace=namespace,
             dates=dates.value if dates else "",
             decimal=decimal.value if decimal else "",
-            commas=sheet.has_commas,
+            only_namespace=namespace,
+            job_mapping=job_mapping_of(job_mapping or []),
             words=own_words(status or []),
         )
-        reading = settled((line.values for line in sheet.lines()), plan, reading)
+        plan, reading = plan_import(sheet, _mapping(mapping or []), reading)
         label = label or label_of(file.name)
         _print_plan(plan, reading)
-        if note := zone_note(sample, plan, reading):
+        if note := zone_note(sheet.sample(), plan, reading):
             print_notice(f"  {note} (--timezone)")
         account, reported = Account(), 0
         for account in import_lines(client, label, sheet.lines(), plan, reading, dry_run=dry_run):
@@ -131,14 +151,20 @@ def history(
                 print_notice(f"{reported} rows read")
     for entry in account.told_words():
         print_notice(f"  {entry['word']!r} is read as {entry['status']} ({entry['rows']} rows)")
+    _print_jobs(account)
+    warnings = account.warnings(label, dry_run=dry_run)
     report = {
         "label": label,
         "dry_run": dry_run,
         "columns": plan.columns,
         **asdict(replace(account, words=Counter())),
         "words": account.told_words(),
+        "jobs": account.job_report(),
+        "warnings": warnings,
     }
     show(report, output, _refusal_lines(account))
+    for warning in warnings:
+        print_notice(warning)
     verb = "would be imported" if dry_run else "imported"
     counts = f"{account.duplicates} already imported, {account.refused} refused"
     print_notice(
@@ -172,6 +198,17 @@ def _print_plan(plan: Plan, reading: Reading) -> None:
     if reading.dates:
         first = "day" if reading.dates == "dmy" else "month"
         print_notice(f"  in dates such as 03/04/2026 the {first} comes first")
+
+
+def _print_jobs(account: Account) -> None:
+    """Print every name that has no job, and the first of the others."""
+    jobs = account.job_report()
+    shown = sum(not entry["job"] for entry in jobs) + SHOWN
+    for entry in jobs[:shown]:
+        found = f"{entry['job']}, by {entry['match']}" if entry["job"] else entry["match"]
+        print_notice(f"  job {entry['source']!r}: {found} ({counted(entry['rows'], 'row')})")
+    if jobs[shown:]:
+        print_notice(f"  and {len(jobs) - shown} more matched jobs, which -o json lists")
 
 
 def _refusal_lines(account: Account) -> list[str]:

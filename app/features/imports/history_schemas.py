@@ -12,12 +12,14 @@ from app.api.envelope import ApiModel, ResponseModel
 class FinishedExecution(ApiModel):
     """A run that finished in another system, to be imported into the history.
 
-    Identify its job by `job_id`, or by name and namespace.
+    Identify its job by `job_id`, or by the name and namespace that it has here or had in the system
+    from which it was imported.
     """
 
     job_id: str = ""
     job_name: str = ""
     namespace: str = "default"
+    job_group: str | None = Field(None, description="The job's group in Rundeck.")
     scheduled_time: str | None = None
     started_at: str | None = None
     completed_at: str
@@ -37,6 +39,12 @@ class HistoryImport(ApiModel):
     label: str
     executions: list[FinishedExecution] = Field(min_length=1, max_length=5000)
     dry_run: bool = False
+    namespace: str = Field(
+        "", description="Match only jobs in this namespace, and store unknown jobs' runs in it."
+    )
+    job_mapping: dict[str, str] = Field(
+        {}, description="The job, as `namespace/name`, for each job name in the runs."
+    )
 
 
 class RefusedRow(ResponseModel):
@@ -48,6 +56,18 @@ class RefusedRow(ResponseModel):
     hint: str
 
 
+class HistoryJob(ResponseModel):
+    """A job name in a batch of past runs, and the job that it was matched to."""
+
+    source: str
+    job: str | None
+    """The job's `namespace/name`."""
+    match: Literal["name", "origin", "mapping", "unknown", "ambiguous"]
+    rows: int
+    stored_elsewhere: int
+    """How many of the rows were imported earlier under this label, but not into this job."""
+
+
 class HistoryImported(ResponseModel):
     """The result of importing a batch of past runs. `duplicate_rows` count from 0."""
 
@@ -57,4 +77,5 @@ class HistoryImported(ResponseModel):
     refused: int
     duplicate_rows: list[int]
     refusals: list[RefusedRow]
+    jobs: list[HistoryJob]
     dry_run: bool

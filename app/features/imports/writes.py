@@ -13,6 +13,7 @@ from app.writes.gate import Gate
 from app.writes.refused import Refused, refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, imported_execution_id, imported_job_id
+from engine.model.jobs.job import Job
 from engine.model.runs.finished_run import FinishedRun
 from engine.state.messages import Accepted
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
@@ -50,8 +51,12 @@ class ImportWrites:
         actor: str,
         request_id: str,
         dry_run: bool = False,
+        owners: Sequence[ImportedJob] = (),
     ) -> Imported:
         """Import finished runs into the history, skipping those already imported under the label.
+
+        `owners` has the job of each run, by default the one with the run's name. A run is
+        identified by its own name, so that renaming its job does not cause duplicates.
 
         Raises:
             InvalidDocument: the label is invalid, or the batch is empty or too large.
@@ -59,12 +64,15 @@ class ImportWrites:
             NotReady: this node's history is too far behind to detect duplicates.
         """
         _check(label, runs)
+        owners = owners or [
+            owner_of(label, run, self._view.job(f"{run.namespace}/{run.name}")) for run in runs
+        ]
         # Check permissions first, because even a dry run reveals which runs exist.
-        namespaces = dict.fromkeys(run.namespace for run in runs)
+        namespaces = dict.fromkeys(owner.namespace for owner in owners)
         jobs = tuple(ImportedJob("", namespace, "", {}) for namespace in namespaces)
         asked_for = ImportExecutions(label=label, known_upto=0, jobs=jobs, runs=())
         self._proposer.check(asked_for, actor)
-        names = [_candidate_ids(label, run) for run in runs]
+        names = [candidate_ids(label, run) for run in runs]
         candidates = list({run_id for known_as in names for run_id in known_as})
         text = "".join(run_id for known_as in names for run_id in known_as)
         batch = hashlib.blake2b(text.encode(), digest_size=8).hexdigest()
@@ -76,10 +84,9 @@ class ImportWrites:
             fresh = len(runs) - len(repeated)
             if dry_run or not fresh:
                 return Imported(fresh, repeated)
-            chosen = [
-                (run_id, run) for run_id, run in zip(ids, runs, strict=True) if run_id is not None
-            ]
-            command = self._command(label, upto, chosen)
+            rows = zip(ids, runs, owners, strict=True)
+            chosen = [(run_id, run, owner) for run_id, run, owner in rows if run_id is not None]
+            command = _command(label, upto, chosen)
             # Results are cached by request ID. Each try therefore needs its own ID, and so does a
             # different batch that is sent under the same key.
             result = await self._proposer.send(command, actor, f"{request_id}:{batch}:{number}")
@@ -91,36 +98,36 @@ class ImportWrites:
             "CONFLICT", f"other imports under the label {label} are in progress; try again"
         )
 
-    def _command(
-        self, label: str, upto: int, chosen: Sequence[tuple[str, FinishedRun]]
-    ) -> ImportExecutions:
-        """Build the import command. A job that does not exist here gets an import-specific ID."""
-        job_indexes: dict[tuple[str, str], int] = {}
-        jobs: list[ImportedJob] = []
-        rows: list[ImportedRun] = []
-        for identity, run in chosen:
-            key = (run.namespace, run.name)
-            job_index = job_indexes.get(key)
-            if job_index is None:
-                job_index = job_indexes[key] = len(jobs)
-                job = self._view.job(f"{run.namespace}/{run.name}")
-                job_id = job.id if job else imported_job_id(label, *key)
-                jobs.append(ImportedJob(job_id, *key, dict(job.spec.tags) if job else {}))
-            rows.append(
-                ImportedRun(
-                    identity,
-                    job_index,
-                    run.scheduled_us,
-                    run.started_us,
-                    run.completed_us,
-                    run.status,
-                    run.trigger,
-                    run.attempts,
-                    run.status_code,
-                    run.error,
-                )
-            )
-        return ImportExecutions(label=label, known_upto=upto, jobs=tuple(jobs), runs=tuple(rows))
+
+def owner_of(label: str, run: FinishedRun, job: Job | None) -> ImportedJob:
+    """Return the job under which a run is stored. An unknown job gets an import-specific ID."""
+    if job is None:
+        job_id = imported_job_id(label, run.namespace, run.name)
+        return ImportedJob(job_id, run.namespace, run.name, {})
+    return ImportedJob(job.id, job.namespace, job.name, dict(job.spec.tags))
+
+
+def _command(
+    label: str, upto: int, chosen: Sequence[tuple[str, FinishedRun, ImportedJob]]
+) -> ImportExecutions:
+    jobs = {owner.id: owner for _, _, owner in chosen}
+    indexes = {job_id: index for index, job_id in enumerate(jobs)}
+    rows = tuple(
+        ImportedRun(
+            identity,
+            indexes[owner.id],
+            run.scheduled_us,
+            run.started_us,
+            run.completed_us,
+            run.status,
+            run.trigger,
+            run.attempts,
+            run.status_code,
+            run.error,
+        )
+        for identity, run, owner in chosen
+    )
+    return ImportExecutions(label=label, known_upto=upto, jobs=tuple(jobs.values()), runs=rows)
 
 
 def _check(label: str, runs: Sequence[FinishedRun]) -> None:
@@ -146,7 +153,7 @@ def _check(label: str, runs: Sequence[FinishedRun]) -> None:
         )
 
 
-def _candidate_ids(label: str, run: FinishedRun) -> tuple[str, ...]:
+def candidate_ids(label: str, run: FinishedRun) -> tuple[str, ...]:
     """Return an imported run's possible IDs: by time, by end time, and by its original ID.
 
     A fire time has only one run, even if its end time has changed. A start time may have several.

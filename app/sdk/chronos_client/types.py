@@ -1144,6 +1144,11 @@ class BusinessCalendar(TypedDict):
     closed: NotRequired[list[ClosedDay]]
     spans: NotRequired[list[ClosedSpan]]
     through: int | None
+    """The last year for which the calendar's holidays are known."""
+    events: NotRequired[CalendarEvents]
+    """Absent from lists, and if the calendar has no iCalendar text."""
+    warnings: NotRequired[list[str]]
+    """Sentences about holidays that run out and events that are ignored."""
     version: int
     updated_at: str | None
     updated_by: str
@@ -1170,6 +1175,16 @@ class Calendar(TypedDict):
     skipped: int
     days: list[dict[str, Any]]
     hours: list[dict[str, Any]]
+
+
+class CalendarEvents(TypedDict):
+    """What a calendar's iCalendar text contains. A recurring event counts once."""
+
+    total: int
+    ignored: dict[str, int]
+    """The number of events that close nothing, by reason."""
+    last: str | None
+    """The last day that an event closes."""
 
 
 class CalendarRequest(TypedDict):
@@ -3663,12 +3678,15 @@ class Findings(TypedDict):
 class FinishedExecution(TypedDict):
     """A run that finished in another system, to be imported into the history.
 
-    Identify its job by `job_id`, or by name and namespace.
+    Identify its job by `job_id`, or by the name and namespace that it has here or had in the
+    system from which it was imported.
     """
 
     job_id: NotRequired[str]
     job_name: NotRequired[str]
     namespace: NotRequired[str]
+    job_group: NotRequired[str | None]
+    """The job's group in Rundeck."""
     scheduled_time: NotRequired[str | None]
     started_at: NotRequired[str | None]
     completed_at: str
@@ -3940,6 +3958,10 @@ class HistoryImport(TypedDict):
     label: str
     executions: list[FinishedExecution]
     dry_run: NotRequired[bool]
+    namespace: NotRequired[str]
+    """Match only jobs in this namespace, and store unknown jobs' runs in it."""
+    job_mapping: NotRequired[dict[str, str]]
+    """The job, as `namespace/name`, for each job name in the runs."""
 
 
 class HistoryImported(TypedDict):
@@ -3951,7 +3973,20 @@ class HistoryImported(TypedDict):
     refused: int
     duplicate_rows: list[int]
     refusals: list[RefusedRow]
+    jobs: list[HistoryJob]
     dry_run: bool
+
+
+class HistoryJob(TypedDict):
+    """A job name in a batch of past runs, and the job that it was matched to."""
+
+    source: str
+    job: str | None
+    """The job's `namespace/name`."""
+    match: Literal["name", "origin", "mapping", "unknown", "ambiguous"]
+    rows: int
+    stored_elsewhere: int
+    """How many of the rows were imported earlier under this label, but not into this job."""
 
 
 class HistoryPruned(TypedDict):
@@ -4078,6 +4113,18 @@ class ImportDeleted(TypedDict):
     """Once finished, the runs that stay until their legal hold is deleted."""
 
 
+class ImportNote(TypedDict):
+    """A crontab variable, or a file that is skipped."""
+
+    name: str
+    file: str
+    line: int
+    """The variable's line, or 0 for a whole file."""
+    reason: str
+    """The variable's effect, or why the file does not become a job."""
+    hint: str
+
+
 class ImportReport(TypedDict):
     """The result of an import, for each item in the file."""
 
@@ -4090,6 +4137,8 @@ class ImportReport(TypedDict):
     remarks: list[str]
     """Notes that apply to all imported items."""
     items: list[ImportedItem]
+    notes: NotRequired[list[ImportNote]]
+    """The parts of the export that do not become jobs."""
     missing_connections: NotRequired[list[MissingConnection]]
     """The connections to create before the import."""
     command_jobs: NotRequired[int]
@@ -4151,6 +4200,16 @@ class ImportedItem(TypedDict):
     """The next fire times of the original item, by the rules of its scheduler. Empty if the
     importer does not compute them.
     """
+    file: NotRequired[str]
+    """The crontab that the item was read from."""
+    line: NotRequired[int]
+    """The item's line in that crontab, or 0 if the item is the whole file."""
+    location: NotRequired[str]
+    """Where the job's command runs. Empty if the job is not a command."""
+    runs_as: NotRequired[str]
+    """The user that the job's command runs as."""
+    job_id: NotRequired[str | None]
+    """The ID of the job. Null if it does not exist, as in a dry run."""
 
 
 class Incident(TypedDict):

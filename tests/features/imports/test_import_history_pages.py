@@ -81,6 +81,7 @@ def test_an_upload_is_previewed_tried_and_imported(page: AppTest, module_pages: 
     assert counts(at) == ["1", "0", "1"]
     assert at.dataframe[1].value["line"].tolist() == [3]
     assert "nothing was written" in page_text(at)
+    assert at.dataframe[2].value.to_numpy().tolist() == [["orders", "", "no job found", 1]]
 
     press(at, "Import")
     assert counts(at) == ["1", "0", "1"], "the row is not a duplicate, so it was not written before"
@@ -166,6 +167,6 @@ def test_status_mappings_and_hints_use_the_terms_of_the_page(page: AppTest) -> N
     rows = "orders,2026-01-31T09:00:00Z,2026-01-31T09:00:05Z,UNSTABLE\na,1,03/04/2026,Yellow\n"
     at = press(upload(page, f"task,start,end,state\n{rows}", "words.csv"), "Dry run")
     assert "UNSTABLE as failed (1)" in page_text(at)
-    hints = at.dataframe[-1].value["hint"].tolist()
+    hints = at.dataframe[1].value["hint"].tolist()
     assert "specify the order of day and month under Value formats" in hints
     assert "map it under Value formats" in hints

@@ -1,0 +1,112 @@
+"""Parses a batch of past runs, and reports the job that each name in it was matched to."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from app.client.source_names import SourceName
+from app.features.imports.history_jobs import JobMatch, JobResolver
+from app.features.imports.history_schemas import HistoryJob, RefusedRow
+from app.features.imports.writes import candidate_ids, owner_of
+from engine.core.errors import InvalidDocument
+from engine.core.ids import Instant
+from engine.guard.namespace_set import NamespaceSet
+from engine.model.runs.finished_run import FinishedRun, parse_finished
+from engine.state.messages.imports import ImportedJob
+
+if TYPE_CHECKING:
+    from engine.history.store import History
+
+
+class ValidRow(NamedTuple):
+    """A run that can be imported, with its position in the batch."""
+
+    position: int
+    source: SourceName
+    run: FinishedRun
+    owner: ImportedJob
+
+
+class HistoryBatch:
+    """The valid and the refused rows of one request.
+
+    `writable` has the namespaces into which the caller may import runs.
+    """
+
+    def __init__(
+        self,
+        label: str,
+        resolver: JobResolver,
+        writable: NamespaceSet,
+        documents: Sequence[Any],
+        now: Instant,
+    ):
+        self._label, self._resolver, self._writable = label, resolver, writable
+        self._matches: dict[SourceName, JobMatch] = {}
+        self._counts = Counter[SourceName]()
+        self.rows: list[ValidRow] = []
+        self.refusals: list[RefusedRow] = []
+        for position, document in enumerate(documents):
+            try:
+                self.rows.append(self._parse(position, document, now))
+            except InvalidDocument as error:
+                self.refusals += [
+                    {"row": position, "field": p.field, "reason": p.reason, "hint": p.hint}
+                    for p in error.problems
+                ]
+
+    def _parse(self, position: int, document: Any, now: Instant) -> ValidRow:
+        source = SourceName("", "")
+        if isinstance(document, Mapping):
+            source = SourceName.of(document)
+            document = {name: value for name, value in document.items() if name != "job_group"}
+        found = self._matches.get(source) or self._resolver.resolve(source)
+        namespace, name = source.qualified[:2]
+        if (found.job or found.problem) and "/" in name:
+            # The name is only needed to identify the run, so it does not have to be a valid one.
+            document |= {"namespace": namespace, "job_name": name.replace("/", "-")}
+        run = parse_finished(document, now)
+        self._matches[source] = found
+        self._counts[source] += 1
+        if found.problem:
+            raise InvalidDocument([found.problem])
+        if found.job and source.is_id:
+            run = replace(run, namespace=found.job.namespace, name=found.job.name)
+        elif not namespace:
+            run = replace(run, namespace=self._resolver.namespace or run.namespace)
+        stored = replace(run, namespace=self._resolver.namespace or run.namespace)
+        owner = owner_of(self._label, stored, found.job)
+        if run.namespace not in self._writable:
+            # The run's ID must not reveal, or collide with, the runs of that namespace.
+            run = replace(run, namespace=owner.namespace, name=f"{run.namespace}/{run.name}")
+        return ValidRow(position, source, run, owner)
+
+    def report(self, history: History, duplicates: Sequence[ValidRow]) -> list[HistoryJob]:
+        """Return each job name with its job, and how many duplicates are stored under another."""
+        rows = {
+            run_id: row
+            for row in duplicates
+            if self._matches[row.source].job
+            for run_id in candidate_ids(self._label, row.run)
+        }
+        stored = []
+        if rows:
+            with history.cursor() as db:
+                query = "SELECT id, job_id FROM executions WHERE id IN (SELECT unnest(?))"
+                stored = db.execute(query, [list(rows)]).fetchall()
+        elsewhere = Counter(
+            rows[run_id].source for run_id, job_id in stored if job_id != rows[run_id].owner.id
+        )
+        return [
+            {
+                "source": str(source),
+                "job": f"{job.namespace}/{job.name}" if job else None,
+                "match": match,
+                "rows": self._counts[source],
+                "stored_elsewhere": elsewhere[source],
+            }
+            for source, (job, match, _) in self._matches.items()
+        ]
