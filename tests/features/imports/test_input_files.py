@@ -97,3 +97,10 @@ def test_a_crontab_that_cron_ignores_is_reported() -> None:
     line = "0 3 * * * root /srv/a.sh\n"
     items = plan("crontab", archive({"a": line, "b.cron": line, ".placeholder": "# empty\n"}))
     assert [(item.source_job.name, item.outcome) for item in items][1:] == [("b.cron", "refused")]
+
+
+def test_a_cronjob_with_an_unrendered_variable_is_refused() -> None:
+    text = "kind: CronJob\nmetadata:\n  name: a\n  namespace: ${NAMESPACE}\nspec: {}\n"
+    (item,) = plan("kubernetes", text)
+    assert "${NAMESPACE} has no value" in item.source_job.reason
+    assert "render it first" in item.source_job.hint

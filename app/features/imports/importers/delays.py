@@ -29,6 +29,8 @@ def window_of(timing: Timing, delay_us: Instant) -> StartWindow:
     if shortest is None or delay_us < shortest:
         return StartWindow(delay)
     window = format_duration(shortest - SECOND_US)
+    if delay_us == shortest:  # the original also starts before its next fire time
+        return StartWindow(window)
     return StartWindow(
         window, (f"starts up to {window} late, whereas the original starts up to {delay} late",)
     )

@@ -20,6 +20,9 @@ HELM_EXPRESSION: Final = re.compile(
 HELM_HINT: Final = (
     "render the chart, and import the result: helm template RELEASE CHART > cronjobs.yaml"
 )
+PLACEHOLDER: Final = re.compile(r"\$\{[^}]*\}|\$\(?\w+\)?|\{\{.*?\}\}")
+"""A variable of a templating tool, in a field in which Kubernetes expands none."""
+PLACEHOLDER_HINT: Final = "render it first, for example with envsubst, and import the result"
 _KUSTOMIZATIONS: Final = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 _AIRFLOW_IMPORT: Final = re.compile(r"^(?:from|import) airflow\b", re.MULTILINE)
 

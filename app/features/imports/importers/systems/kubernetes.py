@@ -20,7 +20,12 @@ from app.features.imports.importers.importer import (
 from app.features.imports.importers.literals import literal
 from app.features.imports.importers.secrets import ExtractedSecrets
 from app.features.imports.importers.source_fields import SourceFields
-from app.features.imports.importers.unrendered import HELM_EXPRESSION, HELM_HINT
+from app.features.imports.importers.unrendered import (
+    HELM_EXPRESSION,
+    HELM_HINT,
+    PLACEHOLDER,
+    PLACEHOLDER_HINT,
+)
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.references import unescape
@@ -87,6 +92,9 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
     schedule, timezone = str(spec.get("schedule", "")), spec.get("timeZone") or options.timezone
     if "uid" not in metadata and HELM_EXPRESSION.search(json.dumps(item, default=str)):
         return refused_job(name, "is a Helm template, which has no values yet", HELM_HINT, schedule)
+    if variable := PLACEHOLDER.search(f"{name} {schedule} {timezone}"):
+        reason = f"is a template, in which {variable[0][:60]} has no value yet"
+        return refused_job(name, reason, PLACEHOLDER_HINT, schedule)
     text = schedule
     if prefixed := _ZONE.fullmatch(schedule):
         timezone, text = prefixed.groups()
