@@ -18,7 +18,7 @@ import typer
 from app.cli.files import encoding
 from app.cli.output import Output, OutputOption, show
 from app.cli.session import REFUSED as EXIT_REFUSED
-from app.cli.session import connected, print_notice
+from app.cli.session import connected, manual_hint, print_notice
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
 from app.features.imports.calls import import_jobs, ssh_users
@@ -217,8 +217,9 @@ def crontab(
     total = ", ".join(f"{count} {outcome}" for outcome, count in sorted(counts.items()))
     print_notice(f"{total or 'no lines'}{' (dry run: nothing was created)' if dry_run else ''}")
     if not enable and counts[IMPORTED] and not dry_run:
+        print_notice("the jobs are disabled, so that nothing runs in both cron and Chronos")
         print_notice(
-            "the jobs are disabled: see chronosctl docs migrate-from-crontab to switch over"
+            manual_hint("getting-started/migrate-from-crontab#switch-from-cron-to-chronos")
         )
     if counts[REFUSED]:
         raise typer.Exit(EXIT_REFUSED)

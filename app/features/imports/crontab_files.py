@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import os
+import re
 import tarfile
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -11,11 +12,12 @@ from pathlib import Path
 from typing import Final
 
 from app.features.imports.importers.crontab.file_kinds import PERIODIC, SPOOLS
+from app.features.imports.importers.crontab.ignored_files import PASSWD
 from app.features.imports.importers.files import BYTES_MAX
 from app.formats.text import STDIN, read_bytes
 from engine.core.errors import InvalidDocument, Problem
 
-_FILES: Final = ("etc/crontab", "etc/anacrontab")
+_FILES: Final = ("etc/crontab", "etc/anacrontab", PASSWD)
 _FOLDERS: Final = ("etc/cron.d", *(f"etc/{name}" for name in PERIODIC), *SPOOLS)
 
 
@@ -86,9 +88,12 @@ def _add(archive: tarfile.TarFile, file: Path, root: Path) -> None:
     """Add a file under its absolute path. Of a periodic script, only the mode is needed."""
     target = _link_target(file, root)
     member = tarfile.TarInfo(os.path.abspath(file))
-    member.mode = target.stat().st_mode & 0o777
+    status = target.stat()
+    member.mode, member.uid = status.st_mode & 0o777, status.st_uid
     is_read = target.is_file() and file.parent.name not in PERIODIC
     data = read_bytes(target, BYTES_MAX) if is_read else b""
+    if file == root / PASSWD:  # only names and IDs leave the machine
+        data = re.sub(rb"(?m)^([^:\n]*):[^:\n]*:([0-9]*).*", rb"\1::\2", data)
     member.size = len(data)
     archive.addfile(member, io.BytesIO(data))
 

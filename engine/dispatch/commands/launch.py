@@ -21,7 +21,8 @@ SHELL: Final = "/bin/sh"
 PATH: Final = "/usr/bin:/bin"
 """The default PATH, which is the same as in Debian's cron."""
 _SYSTEM_ENV_FILES: Final = ("/etc/environment", "/etc/default/locale")
-_SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=(.*?)\s*")
+_SETTING: Final = re.compile(r"\s*(?:export\s+)?([A-Za-z_][A-Za-z0-9_]*)=([^#]*).*")
+"""Matches a variable as pam_env reads it for cron: a `#` starts a comment, even within quotes."""
 _NEEDS_DESCRIPTOR: Final = re.compile(
     r"[/ ](?:(?:a|ba|da|k|z)?sh|setpriv|runuser|gosu|su-exec)(?: |$)"
 )
@@ -180,9 +181,9 @@ def _system_environment() -> dict[str, str]:
 
 def _read_env_file(path: Path) -> Iterator[tuple[str, str]]:
     try:
-        lines = path.read_text(errors="replace").splitlines()
+        lines = path.read_text(errors="replace").replace("\\\n", "").splitlines()
     except OSError:
         return
     for line in lines:
         if match := _SETTING.fullmatch(line):
-            yield match[1], match[2].strip("\"'")
+            yield match[1], re.sub(r"""^["'](.*?)["']?$""", r"\1", match[2])

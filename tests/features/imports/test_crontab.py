@@ -75,7 +75,7 @@ def test_every_line_of_debians_packages_is_accounted_for() -> None:
     assert outcomes(rows) == {IMPORTED: 18, REFUSED: 0, NOTED: 4}
     (reboot,) = [row for row in rows if row.text.startswith("@reboot")]
     assert reboot.document["schedule"] == "@reboot"
-    assert "when Chronos starts" in reboot.notes[-1]
+    assert "when Chronos starts" in " ".join(reboot.notes)
     for row in rows:
         if row.document is not None:
             parse_job(row.document)

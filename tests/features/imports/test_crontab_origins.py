@@ -99,6 +99,15 @@ def test_moved_and_repeated_lines_keep_their_jobs(run: Run) -> None:
     assert [row["job"] for row in rows if row["outcome"] == "known"] == names
 
 
+def test_edited_lines_with_one_schedule_and_program_are_never_swapped(run, tmp_path) -> None:
+    text = "".join(f"0 3 * * * /srv/backup.sh --db d{number}\n" for number in range(12))
+    before = imported(run, write(tmp_path / "a.tab", text), "--here")
+    after = imported(run, write(tmp_path / "a.tab", text.replace("--db", "-d")), "--here")
+    assert [(row["job"], "changed") for row in before] == [(r["job"], r["outcome"]) for r in after]
+    fewer = write(tmp_path / "a.tab", text.partition("\n")[2])
+    assert set(outcomes(run, fewer, "--here", "--dry-run")) == {"imported"}
+
+
 def test_each_value_of_a_variable_gets_its_own_secret(run: Run) -> None:
     line = "DATABASE_URL=postgres://app:{0}@{0}.invalid/shop\n0 1 * * * /srv/{0}.sh\n"
     imported(run, "-", "--here", "-n", "team", stdin=line.format("live") + line.format("test"))
@@ -122,9 +131,15 @@ def test_the_api_recognizes_what_the_command_imported(run: Run, served, tmp_path
 def released_job(run: Run, name: str, description: str, target: dict[str, Any]) -> None:
     """Create a job as release 0.1.2 imported it."""
     document = {
-        "name": name, "description": description, "schedule": "0 3 * * *", "timeout": "24h",
-        "concurrency": "allow", "missed_run_policy": "ignore", "enabled": False,
-        "retry_policy": {"max_attempts": 1}, "tags": {"source": "crontab"},
+        "name": name,
+        "description": description,
+        "schedule": "0 3 * * *",
+        "timeout": "24h",
+        "concurrency": "allow",
+        "missed_run_policy": "ignore",
+        "enabled": False,
+        "retry_policy": {"max_attempts": 1},
+        "tags": {"source": "crontab"},
         **(
             target
             if "webhook" in target

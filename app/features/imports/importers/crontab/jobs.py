@@ -13,6 +13,7 @@ from app.features.imports.importers.crontab.file_kinds import may_name_user
 from app.features.imports.importers.crontab.http_commands import HttpCall, parse_http_command
 from app.features.imports.importers.crontab.job_names import job_name
 from app.features.imports.importers.crontab.lines import (
+    DEBIAN_BYTES_MAX,
     Entry,
     InvalidLine,
     Line,
@@ -28,10 +29,13 @@ from app.features.imports.importers.scripts import environment_of
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Document
-from engine.model.targets.shell_command import holds_secret
+from engine.model.targets.shell_command import NAMES_MAX, holds_secret
 from engine.timing.parse import is_reboot, parse_schedule
 
 _VARIABLE_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
+_RESERVED_VARIABLE: Final = re.compile(
+    r"CHRONOS_(?:EXECUTION_ID|JOB|JOB_ID|ATTEMPT|SCHEDULED_TIME)|TRACEPARENT|OLDPWD"
+)
 _HOURLY: Final = re.compile(r"\S+(?: \*){4}|@hourly", re.IGNORECASE)
 """Matches schedules that fire at least hourly, and so mean the same in nearly every time zone."""
 _LOOPBACK: Final = re.compile(r"localhost|127\..*|::1|0\.0\.0\.0")
@@ -61,8 +65,10 @@ _OUTPUT_REMARK: Final = (
 )
 _COMMAND_REMARKS: Final = (
     _OUTPUT_REMARK,
-    "commands also get TRACEPARENT and the CHRONOS_ variables, have the resource limits of the "
-    "node or worker, and start in / if their home directory does not exist",
+    "commands also get TRACEPARENT and the CHRONOS_ variables, and start in / if their home "
+    "directory does not exist",
+    "commands have the resource limits of the node or worker, and its groups if they run as its "
+    "user",
 )
 _SSH_REMARKS: Final = (
     _OUTPUT_REMARK,
@@ -171,6 +177,7 @@ class Converter:
         elif self._runs_commands:
             target = self._command_target(entry)
             remarks += _SSH_REMARKS if self.options.place.connection else _COMMAND_REMARKS
+            differs += self._variable_differences()
             if without_secrets(entry.command) != entry.command:
                 notes.append("may contain a secret, which everyone who can read the job can see")
         else:
@@ -214,8 +221,14 @@ class Converter:
                 f"{place.user}",
                 "import it with a connection that logs in as that user",
             )
+        if len(variables) > NAMES_MAX:
+            reason = f"has more than {NAMES_MAX} variables above it"
+            raise _Refusal(reason, "move them to a file that the command reads")
+        if not variables.get("SHELL", "/").startswith("/"):
+            raise _Refusal("the SHELL above it is not an absolute path", "write it as /bin/bash")
         passed = {name: variables[name] for name in variables if name not in ("SHELL", "LOGNAME")}
-        stdin = entry.stdin and entry.stdin.removesuffix("\n") + "\n"
+        stdin = entry.stdin or ""
+        stdin += "" if stdin.rstrip("\\")[-1:] in ("", "\n") else "\n"
         options = {
             "user": user,
             "env": environment_of(passed, self.options.secrets),
@@ -272,6 +285,15 @@ class Converter:
             yield "keeps one random time for its ~, which Debian's cron does not support"
         if ":" in entry.user:
             yield "runs with the user's own group"
+
+    def _variable_differences(self) -> Iterator[str]:
+        for name, value in self._variables.items():
+            if _RESERVED_VARIABLE.fullmatch(name):
+                yield f"does not receive the crontab's {name}, which Chronos or the shell sets"
+            elif len(f"{name}={value}".encode()) > DEBIAN_BYTES_MAX:
+                yield f"receives all of {name}, which Debian's cron cuts short"
+            elif name == "HOME" and not value.startswith("/"):
+                yield "may start in another directory, because HOME is a relative path"
 
     def _request_differences(self, call: HttpCall) -> Iterator[str]:
         if call.retries:

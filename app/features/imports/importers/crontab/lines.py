@@ -17,7 +17,8 @@ from engine.timing.parse import parse_schedule
 
 USER: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]*\$?(?::[A-Za-z0-9_.-]+)?")
 _LINE_MAX: Final = 131_072  # cronie's limit
-_DEBIAN_BYTES_MAX: Final = 998
+DEBIAN_BYTES_MAX: Final = 998
+"""The longest command that Debian's cron accepts. It cuts a longer variable short."""
 _SHOWN_MAX: Final = 1_500
 _COMMENT_MAX: Final = 1_000
 _VARIABLE: Final = re.compile(r"""\s*(["']?)(?P<name>[^\s="']+)\1\s*=(?P<value>.*)""", re.DOTALL)
@@ -165,7 +166,7 @@ def _variable(number: int, text: str) -> Variable | None:
         text=text,
         name=match["name"],
         value=value,
-        fails_in_debian=not written or len(text.encode()) > _DEBIAN_BYTES_MAX,
+        fails_in_debian=not written,
     )
 
 
@@ -205,11 +206,11 @@ def _entry(number: int, text: str, comment: str, has_users: bool) -> Entry:
         text=text,
         schedule=_schedule(written),
         user=user,
-        command=command if command.rstrip().endswith("\\") else command.rstrip(" \t"),
+        command=command,
         stdin=stdin,
         comment=comment,
         fails_in_debian=(
-            len(rest.encode()) > _DEBIAN_BYTES_MAX or bool(_NOT_IN_DEBIAN.search(written))
+            len(rest.encode()) > DEBIAN_BYTES_MAX or bool(_NOT_IN_DEBIAN.search(written))
         ),
     )
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 from typing import Final
 from urllib.parse import urlsplit
@@ -28,7 +28,9 @@ _TAGS: Final = ("origin-host", "origin-user", ORIGIN)
 """The tags that store the fields of an `Origin`."""
 _UNNAMED: Final = (STDIN, "file", "crontab")
 _LINE_BYTES_MAX: Final = 1_500
-_DESCRIPTION: Final = re.compile(r"(?:(?P<comment>.*)\n\n)?(?P<file>.*?):[0-9]+: (?P<line>.+)")
+_DESCRIPTION: Final = re.compile(
+    r"(?:(?P<comment>.*)\n\n)?(?P<file>.*?):(?P<number>[0-9]+): (?P<line>.+)"
+)
 _ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
 """Variables that releases up to 0.1.2 did not pass to commands."""
 
@@ -79,6 +81,7 @@ class _Line:
     """What identifies a line, whether it was just read or was imported earlier."""
 
     origin: Origin
+    number: int
     text: str
     job: Document
 
@@ -116,7 +119,7 @@ def _imported_line(job: Document) -> _Line | None:
         origin = Origin(*(job["tags"].get(name, "") for name in _TAGS))
     else:
         origin = Origin(host_of(job), _command_options(job).get("user", ""), match["file"])
-    return _Line(origin, normalized(match["line"]), job)
+    return _Line(origin, int(match["number"]), normalized(match["line"]), job)
 
 
 def _has_same_owner(new: _Line, old: _Line) -> bool:
@@ -149,69 +152,95 @@ def _may_be_copy(new: _Line, old: _Line) -> bool:
     return new.file_name == old.file_name or bool({new.origin.file, old.origin.file} & {*_UNNAMED})
 
 
+def _may_be_edit(new: _Line, old: _Line) -> bool:
+    """Return whether a line may replace a different one."""
+    has_host = ORIGIN in old.job["tags"] or not old.job.get("webhook")
+    return bool(new.job) and has_host and _is_same_file(new, old)
+
+
+@dataclass(slots=True)
+class _Matcher:
+    """Pairs new lines, by index, with imported ones, by job ID. Paired lines are removed."""
+
+    new: dict[int, _Line]
+    old: dict[str, _Line]
+    matches: dict[int, str] = field(default_factory=dict)
+
+    def pair(
+        self, key: Callable[[_Line], Hashable], accepts: Callable[[_Line, _Line], bool]
+    ) -> None:
+        """Pair the lines that have the same key and owner, in the order of their files."""
+        candidates = defaultdict[Hashable, list[str]](list)
+        for job_id, line in sorted(self.old.items(), key=lambda item: item[1].number):
+            candidates[key(line)].append(job_id)
+        groups = defaultdict[Hashable, list[int]](list)
+        for index, line in self.new.items():
+            groups[key(line), line.origin, bool(line.job)].append(index)
+        for indexes in groups.values():
+            line = self.new[indexes[0]]
+            job_ids = [
+                job_id
+                for job_id in candidates[key(line)]
+                if (old := self.old.get(job_id))
+                and _has_same_owner(line, old)
+                and accepts(line, old)
+            ]
+            if accepts is _may_be_edit and len(job_ids) != len(indexes):
+                continue  # which line replaces which is unknown
+            for index, job_id in zip(indexes, job_ids, strict=False):
+                self.matches[index] = job_id
+                del self.new[index], self.old[job_id]
+
+    def pair_all(self) -> None:
+        """Pair unchanged lines first, then those with new variables, and then edited ones."""
+        self.pair(lambda line: (line.origin.file, line.text, line.variables), lambda *_: True)
+        self.pair(lambda line: (line.file_name, line.text, line.variables), _is_same_file)
+        self.pair(lambda line: (line.file_name, line.text), _is_same_file)
+        self.pair(lambda line: (line.text, line.variables), _may_be_copy)
+        # Standard input has no name, so only its other lines show which crontab it is.
+        is_unnamed = any(line.origin.file == STDIN for line in self.new.values())
+        new, old = ({line.command for line in side.values()} for side in (self.new, self.old))
+        if not is_unnamed or self.matches or len(new & old) > 1:
+            self.pair(lambda line: (line.file_name, line.command), _may_be_edit)
+            self.pair(lambda line: (line.file_name, line.slot), _may_be_edit)
+
+
 def match_lines(source_jobs: Sequence[SourceJob], earlier: Mapping[str, Document]) -> Matches:
     """Find the job that an earlier import made from each line.
 
     An edited line is recognized only within the same file of the same user on the same host.
     """
     new = {
-        index: _Line(item.line.origin, item.name, item.document or {})
+        index: _Line(item.line.origin, item.line.number, item.name, item.document or {})
         for index, item in enumerate(source_jobs)
         if item.line
     }
     hosts = {line.origin.host for line in new.values()}
+    files = {(line.origin.user, line.file_name) for line in new.values()}
     old = {
         job_id: line
         for job_id, job in earlier.items()
         if (line := _imported_line(job))
         and (hosts & {ANY_HOST, line.origin.host} or ORIGIN not in job["tags"])
     }
-    matches: dict[int, str] = {}
-
-    def match(key: Callable[[_Line], Hashable], accepts: Callable[[_Line, _Line], bool]) -> None:
-        candidates = defaultdict[Hashable, list[str]](list)
-        for job_id, line in old.items():
-            candidates[key(line)].append(job_id)
-        for index, line in [*new.items()]:
-            same = candidates[key(line)]
-            accepted = (i for i in same if _has_same_owner(line, old[i]) and accepts(line, old[i]))
-            if found := next(accepted, None):
-                same.remove(found)
-                matches[index] = found
-                del new[index], old[found]
-
-    def is_edit(line: _Line, before: _Line) -> bool:
-        # Standard input has no name, so only its unchanged lines show which crontab it is.
-        is_known = line.origin.file != STDIN or has_unchanged_lines
-        has_host = ORIGIN in before.job["tags"] or not before.job.get("webhook")
-        return bool(line.job and is_known and has_host and _is_same_file(line, before))
-
-    origins = {(line.origin.user, line.file_name) for line in new.values()}
-    match(lambda line: (line.origin.file, line.text, line.variables), lambda *_: True)
-    match(lambda line: (line.file_name, line.text, line.variables), _is_same_file)
-    match(lambda line: (line.file_name, line.text), _is_same_file)
-    match(lambda line: (line.text, line.variables), _may_be_copy)
-    has_unchanged_lines = bool(matches)
-    match(lambda line: (line.file_name, line.command), is_edit)
-    match(lambda line: (line.file_name, line.slot), is_edit)
-
+    matcher = _Matcher(new, old)
+    matcher.pair_all()
     left = {job_id: line for job_id, line in old.items() if line.origin.host in hosts}
     similar = {key: line for line in left.values() for key in (line.slot, line.command)}
-    items: list[tuple[SourceJob, str | None]] = []
-    for index, item in enumerate(source_jobs):
-        if job_id := matches.get(index, ""):
-            items.append((_with_recorded_origin(item, earlier[job_id]), job_id))
-            continue
-        line = new.get(index)
-        if line and (other := similar.get(line.command) or similar.get(line.slot)):
-            item = replace(item, notes=(*item.notes, _describe_similar(other)))  # noqa: PLW2901
-        items.append((item, None))
+
+    def result(index: int, item: SourceJob) -> tuple[SourceJob, str | None]:
+        if job_id := matcher.matches.get(index):
+            return _with_recorded_origin(item, earlier[job_id]), job_id
+        if other := similar.get(new[index].command) or similar.get(new[index].slot):
+            return replace(item, notes=(*item.notes, _describe_similar(other))), None
+        return item, None
+
     gone = {
         job_id: line.text
         for job_id, line in left.items()
-        if len(origins) > 1 or (line.origin.user, line.file_name) in origins
+        if len(files) > 1 or (line.origin.user, line.file_name) in files
     }
-    return Matches(items, gone)
+    return Matches([result(*pair) for pair in enumerate(source_jobs)], gone)
 
 
 def _describe_similar(line: _Line) -> str:

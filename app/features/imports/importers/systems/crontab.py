@@ -16,6 +16,12 @@ from app.features.imports.importers.crontab.file_kinds import (
     kind_of_lines,
     read_path,
 )
+from app.features.imports.importers.crontab.ignored_files import (
+    Accounts,
+    is_passwd,
+    read_accounts,
+    reasons_to_ignore,
+)
 from app.features.imports.importers.crontab.jobs import Converter, Crontab
 from app.features.imports.importers.crontab.lines import Entry, lines_of, parse_lines
 from app.features.imports.importers.crontab.origins import ANY_HOST, host_of, match_lines, ssh_host
@@ -43,13 +49,13 @@ _AMBIGUOUS: Final = (
 
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     _check(files, options)
-    host, names = _host(options), set[str]()
+    host, accounts, names = _host(options), read_accounts(files), set[str]()
     scripts = [file for file in files if _periodic_folder(file.name)]
     runners: dict[str, SourceLine] = {}
     for file in files:
-        if _periodic_folder(file.name):
+        if _periodic_folder(file.name) or is_passwd(file):
             continue
-        for item in _read_file(file, files, host, options):
+        for item in _read_file(file, host, options, accounts, is_alone=len(files) == 1):
             if item.document is None or item.line is None:
                 yield item
                 continue
@@ -92,16 +98,21 @@ def _host(options: ImportOptions) -> str:
 
 
 def _read_file(
-    file: ImportFile, files: Sequence[ImportFile], host: str, options: ImportOptions
+    file: ImportFile,
+    host: str,
+    options: ImportOptions,
+    accounts: Accounts | None,
+    *,
+    is_alone: bool,
 ) -> Iterator[SourceJob]:
     """Yield the items of one file. A file that cannot be read affects no other."""
     whole = SourceLine(file.name, Origin(host, "", file.name))
-    is_in_folder = len(files) > 1 or bool(file.header and read_path(file.name).kind)
+    is_in_folder = not is_alone or bool(file.header and read_path(file.name).kind)
     try:
         if reason := _skip_reason(file, is_in_folder=is_in_folder):
             options.notes.append(Note(whole, file.name, reason))
             return
-        crontab = _parse(file, host, options)
+        crontab = _parse(file, host, options, accounts)
     except InvalidDocument as error:
         if not is_in_folder:
             raise
@@ -137,7 +148,9 @@ def _skip_reason(file: ImportFile, *, is_in_folder: bool) -> str:
     return reason
 
 
-def _parse(file: ImportFile, host: str, options: ImportOptions) -> Crontab:
+def _parse(
+    file: ImportFile, host: str, options: ImportOptions, accounts: Accounts | None
+) -> Crontab:
     """Parse a crontab, taking its kind and owner from the options or else from its path.
 
     Raises:
@@ -151,15 +164,8 @@ def _parse(file: ImportFile, host: str, options: ImportOptions) -> Crontab:
     if kind is None:
         raise InvalidDocument([Problem(file.name, *_AMBIGUOUS)])
     lines = [*parse_lines(texts, has_users=kind == "system")]
-    differs = []
-    if error := next((line.number for line in lines if line.fails_in_debian), 0):
-        cause = "does not end with a line break" if error == len(texts) else "has an error"
-        differs.append(
-            f"may never have run: Debian's cron ignores a whole file if a line {cause} "
-            f"(see line {error})"
-        )
-    if path.kind and file.header and file.header.mode & (stat.S_IWGRP | stat.S_IWOTH):
-        differs.append("may never have run: cron ignores a file that other users can write")
+    reasons = reasons_to_ignore(file, lines, len(texts), accounts)
+    differs = [f"may never have run: {reason}" for reason in reasons]
     if kind == "user" and path.owner not in ("", owner):
         differs.append(f"runs as {owner}, although its file is named after {path.owner}")
     # Without a host, only their paths tell the copies from two machines apart.
