@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from collections.abc import Mapping, Sequence
 from functools import partial
+from textwrap import shorten
 from typing import TYPE_CHECKING, Any, Final
 
 import pandas as pd
@@ -47,6 +48,7 @@ _PREVIEW: Final = "_import_preview"
 _RESULT: Final = "_import_result"
 _IMPORT: Final = "import_now"
 CELL_CHARS_MAX: Final = 50
+SUBJECTS_CHARS_MAX: Final = 200
 NOTES_VISIBLE: Final = 6
 NOTES_MAX: Final = 200
 NOTES_HEIGHT_PX: Final = 280
@@ -167,10 +169,13 @@ def _show_long_notes(rows: Sequence[Mapping[str, Any]], has_files: bool) -> None
             return str(row[SOURCE_NAME])
         return f"{row['file']}, line {row['line']}" if has_files else f"Line {row['line']}"
 
+    subjects = defaultdict[str, list[str]](list)
+    for row in rows:
+        if len(row["notes"]) > CELL_CHARS_MAX:
+            subjects[row["notes"]].append(subject(row))
     notes = [
-        f"- **{plain(subject(row))}:** {plain(row['notes'])}"
-        for row in rows
-        if len(row["notes"]) > CELL_CHARS_MAX
+        f"- **{plain(shorten('; '.join(names), SUBJECTS_CHARS_MAX))}:** {plain(note)}"
+        for note, names in subjects.items()
     ]
     if notes:
         with st.container(height=NOTES_HEIGHT_PX if len(notes) > NOTES_VISIBLE else "content"):

@@ -349,6 +349,10 @@ def test_an_error_that_makes_debian_ignore_the_file_is_a_difference(line: str) -
     assert "ignores a whole file" in read(f"0 1 * * * x\n{line}\n")[0].notes[0]
 
 
+def test_a_date_that_does_not_exist_is_no_error_for_cron() -> None:
+    assert not read("0 1 * * * x\n0 0 31 2 * off\n")[0].notes
+
+
 @pytest.mark.parametrize("command", ["tar cf /b/$(date +%F).tar /a", "date +%F", "echo '50%'"])
 def test_a_command_that_a_percent_sign_cuts_short_is_noted(command: str) -> None:
     assert "is cut short" in read(f"0 1 * * * {command}\n", **AS_COMMANDS)[0].notes[0]

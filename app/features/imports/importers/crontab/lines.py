@@ -101,6 +101,10 @@ class _LineError(Exception):
     """Raised with the reason and the hint for an invalid line."""
 
 
+class _NeverFires(_LineError):
+    """Raised for a date such as 31 February, which cron accepts."""
+
+
 def lines_of(data: bytes, encoding: str) -> list[str]:
     """Decode a crontab into lines, removing carriage returns if every line ends in one."""
     refuse_binary(data, "crontab")
@@ -132,8 +136,9 @@ def parse_lines(lines: Sequence[str], *, has_users: bool) -> Iterator[Line]:
         except _LineError as error:
             reason, hint = error.args
             shown = text[:_SHOWN_MAX].encode("utf-8", "surrogateescape").decode(errors="replace")
+            fails = not isinstance(error, _NeverFires)
             line = InvalidLine(
-                number=number, text=shown, reason=reason, hint=hint, fails_in_debian=True
+                number=number, text=shown, reason=reason, hint=hint, fails_in_debian=fails
             )
         comment = ""
         is_unterminated = number == len(lines)
@@ -229,7 +234,8 @@ def _schedule(written: str) -> str:
         parse_schedule(schedule, "UTC")
     except InvalidDocument as error:
         problem = error.problems[0]
-        raise _LineError(f"{problem.field}: {problem.reason}", problem.hint) from None
+        kind = _NeverFires if problem.reason.startswith("never fires") else _LineError
+        raise kind(f"{problem.field}: {problem.reason}", problem.hint) from None
     return schedule
 
 

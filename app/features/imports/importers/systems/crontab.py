@@ -24,7 +24,13 @@ from app.features.imports.importers.crontab.ignored_files import (
 )
 from app.features.imports.importers.crontab.jobs import Converter, Crontab
 from app.features.imports.importers.crontab.lines import Entry, lines_of, parse_lines
-from app.features.imports.importers.crontab.origins import ANY_HOST, host_of, match_lines, ssh_host
+from app.features.imports.importers.crontab.origins import (
+    ANY_HOST,
+    STDIN,
+    host_of,
+    match_lines,
+    ssh_host,
+)
 from app.features.imports.importers.files import LINK_HINT, ImportFile, describe_link
 from app.features.imports.importers.importer import (
     Importer,
@@ -162,7 +168,9 @@ def _parse(
     stated = options.crontab.kind or path.kind
     kind = stated or kind_of_lines(texts, has_owner=bool(owner))
     if kind is None:
-        raise InvalidDocument([Problem(file.name, *_AMBIGUOUS)])
+        raise InvalidDocument(
+            [Problem("the crontab" if file.name == STDIN else file.name, *_AMBIGUOUS)]
+        )
     lines = [*parse_lines(texts, has_users=kind == "system")]
     reasons = reasons_to_ignore(file, lines, len(texts), accounts)
     differs = [f"may never have run: {reason}" for reason in reasons]
