@@ -70,10 +70,10 @@ GUESSES: Final[Mapping[str, tuple[str, ...]]] = {
     "job_group": ("job_group",),
     "namespace": (*("namespace", "ns", "metadata_namespace", "project", "job_project", "queue"),),
     "scheduled_time": (
-        *("scheduled_time", "scheduled_at", "scheduled", "run_after", "logical_date"),
-        *("execution_date", "expected_start_time", "fire_time", "due", "due_at"),
+        *("scheduled_time", "scheduled_at", "scheduled", "logical_date", "execution_date"),
+        *("expected_start_time", "fire_time", "due", "due_at"),
     ),
-    "interval_end": ("data_interval_end",),
+    "due_time": ("due_time", "run_after", "data_interval_end"),
     "started_at": (
         *("started_at", "run_started_at", "start_time", "starttime", "start_date", "start"),
         *("started", "begin", "began", "begin_time", "started_on", "time_start"),
@@ -268,7 +268,7 @@ def _assumptions(chosen: Mapping[str, str]) -> list[str]:
         )
     is_airflow = plain(chosen.get("job_name", "")) == "dag_id"
     scheduled = chosen.get("scheduled_time", "")
-    if is_airflow and plain(scheduled) in _LOGICAL_DATES and "interval_end" not in chosen:
+    if is_airflow and plain(scheduled) in _LOGICAL_DATES and "due_time" not in chosen:
         notes.append(
             f"in Airflow 2, {scheduled!r} is the start of the data interval, so runs appear late "
             "by one interval; also export data_interval_end"
@@ -423,8 +423,8 @@ def _drop_needless(chosen: dict[str, str], said: Mapping[str, str]) -> list[str]
         f"{chosen.pop(target)!r} is not needed: other columns already give the duration"
         for target in needless
     ]
-    if chosen.get("scheduled_time") in said and chosen.get("interval_end") not in said:
-        chosen.pop("interval_end", None)
+    if chosen.get("scheduled_time") in said and chosen.get("due_time") not in said:
+        chosen.pop("due_time", None)
     if "job_name" in chosen and chosen.get("job_id", "") not in said and "job_id" in chosen:
         notes.append(f"{chosen.pop('job_id')!r} is ignored: jobs are matched by name")
     return notes

@@ -173,7 +173,6 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
     """
     row = _Row(values, plan, reading)
     scheduled, started, completed = RunTimes(row, plan, row.spelling).read()
-    scheduled = row.due_time(scheduled, started or completed)
     status = row.status()
     if completed is None and not row.problems:
         row.refuse(
@@ -183,6 +182,7 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
         )
     document = {
         "scheduled_time": _iso(scheduled),
+        "due_time": _iso(row.due_time(scheduled, started or completed)),
         "started_at": _iso(started),
         "completed_at": _iso(completed),
         "status": status,
@@ -268,18 +268,18 @@ class _Row(RowValues):
         self.spelling = reading.spelling
 
     def due_time(self, scheduled: datetime | None, started: datetime | None) -> datetime | None:
-        """Return the end of an Airflow run's data interval if the run waited for it.
+        """Return the later time for which a run waited, such as the end of its data interval.
 
-        The interval of a manual run ends before its logical date, which then stays its due time.
+        The interval of a manual Airflow run ends before its logical date, so it has none.
         """
-        if (value := self.quantity("interval_end")) is None or started is None:
-            return scheduled
+        if (value := self.quantity("due_time")) is None or started is None:
+            return None
         try:
             end = moment(value, self.spelling)
         except Unreadable as error:
-            self.refuse("interval_end", str(error), error.hint)
-            return scheduled
-        return max(end, scheduled or end) if end <= started else scheduled
+            self.refuse("due_time", str(error), error.hint)
+            return None
+        return end if end <= started and (scheduled is None or scheduled < end) else None
 
     def run_id(self) -> str:
         """Return the source system's run ID, or "" if a spreadsheet has rounded it.

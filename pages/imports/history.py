@@ -31,7 +31,7 @@ WORDS_SHOWN: Final = 20
 FIELDS: Final = {
     "job_name": "Job",
     "scheduled_time": "Scheduled time",
-    "interval_end": "End of the data interval",
+    "due_time": "Due time, if later",
     "started_at": "Started",
     "completed_at": "Ended",
     "scheduled_date": "Scheduled date, if separate",
@@ -242,7 +242,9 @@ def _preview(console: Console, chosen: ImportSelection) -> None:
                 if error_detail
                 else "",
                 "job": document.get("job_name") or document.get("job_id") or "",
-                "scheduled": _format_time(document.get("scheduled_time"), console.zone),
+                "scheduled": _format_time(
+                    document.get("due_time") or document.get("scheduled_time"), console.zone
+                ),
                 "started": _format_time(document.get("started_at"), console.zone),
                 "ended": _format_time(document.get("completed_at"), console.zone),
                 "status": document.get("status", ""),

@@ -21,6 +21,9 @@ class FinishedExecution(ApiModel):
     namespace: str = "default"
     job_group: str | None = Field(None, description="The job's group in Rundeck.")
     scheduled_time: str | None = None
+    due_time: str | None = Field(
+        None, description="When the run was due, if that is later than `scheduled_time`."
+    )
     started_at: str | None = None
     completed_at: str
     status: Literal["success", "failed", "skipped", "cancelled", "unknown"]

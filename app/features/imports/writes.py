@@ -116,7 +116,7 @@ def _command(
         ImportedRun(
             identity,
             indexes[owner.id],
-            run.scheduled_us,
+            run.due_us or run.scheduled_us,
             run.started_us,
             run.completed_us,
             run.status,

@@ -21,6 +21,7 @@ FIELDS: Final = (
     "job_name",
     "namespace",
     "scheduled_time",
+    "due_time",
     "started_at",
     "completed_at",
     "status",
@@ -51,6 +52,7 @@ class FinishedRun:
         run_id: the other system's identifier, which distinguishes runs with the same job and time.
         is_fire_time: whether `scheduled_us` was given explicitly. A job has only one run per fire
             time.
+        due_us: the fire time to store instead of `scheduled_us`, which still identifies the run.
     """
 
     namespace: str
@@ -66,6 +68,7 @@ class FinishedRun:
     job_id: str = ""
     run_id: str = ""
     is_fire_time: bool = False
+    due_us: Instant | None = None
 
 
 def parse_finished(document: object, now_us: Instant) -> FinishedRun:
@@ -97,6 +100,9 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
         )
     started = reader.time("started_at")
     scheduled = reader.time("scheduled_time")
+    due = reader.time("due_time")
+    if due is not None and completed is not None and due > _first(started, completed):
+        reader.add_problem("due_time", "is after the start of the run", "leave it out")
     status = reader.choice("status", STATUSES, None)
     trigger = reader.choice("trigger", TRIGGERS, Trigger.SCHEDULE.value)
     attempts = reader.number("attempts", 0 if started is None else 1)
@@ -124,6 +130,7 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
         status_code=status_code,
         run_id=run_id,
         is_fire_time=scheduled is not None,
+        due_us=due,
         error=error if len(error) <= ERROR_MAX else error[: ERROR_MAX - 1] + "…",
     )
 

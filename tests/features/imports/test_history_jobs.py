@@ -232,6 +232,14 @@ def test_airflow_runs_are_due_at_the_end_of_their_interval(served_door: Door, hi
         assert db.execute("SELECT DISTINCT lateness_ms FROM executions").fetchall() == [(0,)]
 
 
+def test_the_due_time_does_not_change_which_run_a_row_is(served_door: Door, history: Run) -> None:
+    run = {"dag_id": "a", "logical_date": "2026-01-30T09:00:00Z", "state": "success"}
+    run |= {"start_date": START, "end_date": END}
+    history([run])  # as earlier releases read the row
+    history([run | {"data_interval_end": START}])
+    assert len(stored(served_door)) == 1
+
+
 @pytest.mark.parametrize("ids", [("", "", ""), ("7", "7.batch", "7.0")])
 def test_slurm_steps_are_skipped(served_door: Door, history: Run, ids: tuple[str, ...]) -> None:
     common = {"State": "COMPLETED", "ExitCode": "0:0", "End": END}
