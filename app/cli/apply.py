@@ -1,16 +1,18 @@
-"""Applies files with many jobs: compares them with the cluster and writes them in batches."""
+"""The one way in which `chronosctl` applies documents: validate all of them, then write."""
 
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+import re
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, cast
 
-from app.cli.documents import reference
-from app.cli.session import print_notice
+import typer
+
+from app.cli.documents import FileDocument, reject_duplicate_jobs
+from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice
 from app.client.api import ApiClient
-from app.client.errors import ApiError
-from engine.core.errors import InvalidDocument, Problem
+from app.client.errors import ApiError, Unreachable
 from engine.core.ids import new_request_id
 
 if TYPE_CHECKING:
@@ -21,113 +23,183 @@ BATCH_BYTES: Final = 8 << 20
 APPLY_TIMEOUT_S: Final = 60.0
 _FETCH_SINGLY_MAX: Final = 20
 _PAGE: Final = 1_000
-_UNSUPPORTED_STATUSES: Final = (404, 405)
+_DOCUMENT_INDEX: Final = re.compile(r"documents\[(\d+)\](\.?)")
 
 
-def reject_duplicate_jobs(documents: Sequence[Mapping[str, Any]]) -> None:
-    """Reject a file that defines the same job twice.
-
-    Raises:
-        InvalidDocument: two documents have the same namespace and name.
-    """
-    seen: set[str] = set()
-    for document in documents:
-        name = reference(document)
-        if name in seen:
-            problem = Problem("name", f"{name} appears twice in the file", "keep one of them")
-            raise InvalidDocument([problem])
-        seen.add(name)
+def is_job(document: Mapping[str, Any]) -> bool:
+    """Return whether a document, or the result of applying it, is that of a job or workflow."""
+    return document.get("kind", "job") in ("job", "workflow")
 
 
-def plan(
-    client: ApiClient, documents: Sequence[Mapping[str, Any]], *, detail: bool = False
-) -> Iterator[types.AppliedJob]:
-    """Yield what applying each job document would do, in order.
+def apply_all(
+    client: ApiClient,
+    entries: Sequence[FileDocument],
+    *,
+    dry_run: bool = False,
+    detail: bool = False,
+) -> list[types.AppliedDocument]:
+    """Validate all documents, write those that differ, and return the results in their order.
 
     The node does the comparison, because only it knows the secrets that both sides show as `***`.
 
     Raises:
-        ApiError: a document is invalid.
+        ApiError: a document is invalid, and nothing was written. Or the cluster refused a write,
+            and a notice says how far the command got.
     """
-    for batch in _batches(documents, "checked"):
-        yield from _apply(client, batch, dry_run=True, detail=detail)
+    results: dict[int, types.AppliedDocument] = {}
+    for batch in _batches(entries, "checked"):
+        checked = _check(client, [entries[index] for index in batch], results.values(), detail)
+        results |= zip(batch, checked, strict=True)
+    changed = [index for index in sorted(results) if results[index]["result"] != "unchanged"]
+    if not dry_run:
+        written = _write(client, [entries[index] for index in changed])
+        results |= {changed[position]: result for position, result in written.items()}
+    return [results[index] for index in sorted(results)]
 
 
-def write_changes(
-    client: ApiClient, documents: Sequence[Mapping[str, Any]], plans: Sequence[Mapping[str, Any]]
+def outcome(result: types.AppliedDocument, *, dry_run: bool) -> str:
+    """Return the result of applying a document in words, such as `would be created`."""
+    is_planned = dry_run and result["result"] != "unchanged"
+    return f"would be {result['result']}" if is_planned else result["result"]
+
+
+def exit_if_changed(
+    context: typer.Context, results: Iterable[types.AppliedDocument], usual: int = DONE
 ) -> None:
-    """Apply only the job documents that would change something."""
-    from engine.model.jobs.job_references import creation_order  # slow to import
-
-    changed = [
-        document
-        for document, planned in zip(documents, plans, strict=True)
-        if planned["result"] != "unchanged"
-    ]
-    ordered = [changed[index] for index in creation_order(changed)]
-    for batch in _batches(ordered, "written"):
-        _apply(client, batch, key=new_request_id())
+    """End a diff or a dry run that found changes, with the command's `usual` exit code."""
+    if any(result["result"] != "unchanged" for result in results):
+        raise typer.Exit(exit_code(context, WOULD_CHANGE, usual))
 
 
-def _apply(
+def _check(
     client: ApiClient,
-    batch: Sequence[Mapping[str, Any]],
-    *,
-    key: str | None = None,
-    dry_run: bool | None = None,
-    detail: bool = False,
-) -> list[types.AppliedJob]:
-    """Apply a batch in one request, or job by job if the node runs an older release."""
-    jobs = [_as_job(document) for document in batch]
+    batch: Sequence[FileDocument],
+    earlier: Iterable[types.AppliedDocument],
+    detail: bool,
+) -> list[types.AppliedDocument]:
+    """Validate a batch, which may refer to what the `earlier` batches create."""
     try:
-        return client.jobs.apply(
-            {"jobs": jobs}, dry_run=dry_run, detail=detail or None, idempotency_key=key
-        )["jobs"]
-    except ApiError as error:
-        if error.status not in _UNSUPPORTED_STATUSES:
-            raise _with_job_names(error, batch) from None
-        return [_apply_one(client, job, dry_run=dry_run) for job in jobs]
-
-
-def _as_job(document: Mapping[str, Any]) -> types.JobDocument:
-    """Treat a document from a file as a job. The node validates it."""
-    return cast("types.JobDocument", document)
-
-
-def _apply_one(client: ApiClient, document: types.JobDocument, *, dry_run: bool | None) -> Any:
-    """Create or update one job, and return a result in the format of `jobs.apply`."""
-    live = None
-    if isinstance(document.get("name"), str):
+        return _send(client, batch, dry_run=True, detail=detail)
+    except ApiError:
+        # The names are sent only if needed: they can be many, and older nodes reject the field.
+        planned = [f"{row['kind']}/{row['name']}" for row in earlier if row["result"] == "created"]
         try:
-            live = client.jobs.read(reference(document))
+            if planned:
+                return _send(client, batch, planned, dry_run=True, detail=detail)
         except ApiError as error:
-            if error.code != "NOT_FOUND":
+            if not error.details or error.details[0].get("field") != "documents":
                 raise
-    if live is None:
-        result, after = "created", client.jobs.create(document, dry_run=dry_run)
-    else:
-        version = live["version"]
-        after = client.jobs.update(live["id"], document, if_match=version, dry_run=dry_run)
-        result = "unchanged" if after["version"] == version else "updated"
-    details = {"before": live, "after": after, "effect": after.get("effect")}
-    return {"job": reference(document), "result": result, **details}
+        raise
 
 
-def check_new(client: ApiClient, documents: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+def _write(client: ApiClient, entries: Sequence[FileDocument]) -> dict[int, types.AppliedDocument]:
+    results: dict[int, types.AppliedDocument] = {}
+    for batch in _batches(entries, "written"):
+        try:
+            documents = [entries[index] for index in batch]
+            written = _send(client, documents, idempotency_key=new_request_id())
+        except (ApiError, Unreachable):
+            print_notice(
+                f"writing stopped after {len(results)} of {len(entries)} changes, and some of the "
+                f"next {len(batch)} may be written too; to see what is left, run: chronosctl diff"
+            )
+            raise
+        results |= zip(batch, written, strict=True)
+    return results
+
+
+def _send(
+    client: ApiClient, batch: Sequence[FileDocument], planned: Sequence[str] = (), **options: Any
+) -> list[types.AppliedDocument]:
+    """Send one request, and replace the indexes in its error with the documents' locations."""
+
+    def located(text: str) -> str:
+        return _DOCUMENT_INDEX.sub(
+            lambda match: (
+                batch[int(match[1])].location + (": " if match[2] else "")
+                if int(match[1]) < len(batch)
+                else match[0]
+            ),
+            text,
+        )
+
+    body: types.DocumentsToApply = {"documents": [entry.document for entry in batch]}
+    if planned:
+        body["planned"] = list(planned)
+    try:
+        return client.apply_documents(body, **options)["documents"]
+    except ApiError as error:
+        error.message = located(error.message)
+        for detail in error.details:
+            detail.update(
+                {key: located(detail[key]) for key in ("field", "reason") if key in detail}
+            )
+        raise
+
+
+def _batches(entries: Sequence[FileDocument], done: str) -> Iterator[list[int]]:
+    """Yield the indexes of the documents of each request, and print the progress in between.
+
+    A document comes after those that it refers to. Resources refer to each other freely, so they
+    share one request. Only legal holds need jobs to exist.
+    """
+    documents = [entry.document for entry in entries]
+    batches = list(_bounded(documents, range(len(documents))))
+    if len(batches) > 1:
+        from engine.model.jobs.job_references import creation_order  # slow to import
+
+        reject_duplicate_jobs(filter(is_job, documents))
+        jobs = [index for index, document in enumerate(documents) if is_job(document)]
+        holds = [
+            index for index, document in enumerate(documents) if document.get("kind") == "hold"
+        ]
+        others = sorted({*range(len(documents))} - {*jobs, *holds})
+        order = (jobs[position] for position in creation_order([documents[job] for job in jobs]))
+        batches = [others, *_bounded(documents, order), holds]
+    count = 0
+    for batch in filter(None, batches):
+        if count:
+            print_notice(f"{count} of {len(documents)} documents {done}")
+        yield batch
+        count += len(batch)
+
+
+def _bounded(documents: Sequence[Mapping[str, Any]], indexes: Iterable[int]) -> Iterator[list[int]]:
+    """Split the indexes of documents into batches of bounded length and size."""
+    batch: list[int] = []
+    size = 0
+    for index in indexes:
+        length = len(json.dumps(documents[index], default=str))
+        if batch and (len(batch) >= BATCH or size + length > BATCH_BYTES):
+            yield batch
+            batch, size = [], 0
+        batch.append(index)
+        size += length
+    if batch:
+        yield batch
+
+
+def preview_jobs(client: ApiClient, entries: Sequence[FileDocument]) -> Iterator[types.AppliedJob]:
+    """Yield what valid job documents would become, with the effect on fire times and costs."""
+    documents = [entry.document for entry in entries]
+    for batch in _bounded(documents, range(len(documents))):
+        jobs = cast("list[types.JobDocument]", [documents[index] for index in batch])
+        yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
+
+
+def check_new(client: ApiClient, entries: Sequence[FileDocument]) -> list[Mapping[str, Any]]:
     """Return the jobs that the documents would create, without creating them.
 
     Raises:
         ApiError: a document is invalid, or a name is already taken.
     """
-    if len(documents) == 1:
-        return [client.jobs.create(_as_job(documents[0]), dry_run=True)]
-    reject_duplicate_jobs(documents)
-    plans = list(plan(client, documents, detail=True))
-    taken_names = [planned["job"] for planned in plans if planned["result"] != "created"]
-    if taken_names:
-        details = [{"field": "name", "reason": f"{name} is taken"} for name in taken_names]
-        raise ApiError("CONFLICT", f"the name {taken_names[0]} is taken", details, 409)
-    return [job for planned in plans if (job := planned["after"])]
+    if len(entries) == 1:
+        return [client.jobs.create(cast("types.JobDocument", entries[0].document), dry_run=True)]
+    results = apply_all(client, entries, dry_run=True)
+    if taken := [result["name"] for result in results if result["result"] != "created"]:
+        details = [{"field": "name", "reason": f"{name} is taken"} for name in taken]
+        raise ApiError("CONFLICT", f"the name {taken[0]} is taken", details, 409)
+    return [job for planned in preview_jobs(client, entries) if (job := planned["after"])]
 
 
 def jobs_of(client: ApiClient, ids: Sequence[str]) -> list[types.Job | types.ListedJob]:
@@ -145,41 +217,3 @@ def jobs_of(client: ApiClient, ids: Sequence[str]) -> list[types.Job | types.Lis
         if len(jobs_by_id) == len(wanted_ids):
             break
     return [jobs_by_id[identity] for identity in ids if identity in jobs_by_id]
-
-
-def _batches(
-    documents: Sequence[Mapping[str, Any]], done: str
-) -> Iterator[list[Mapping[str, Any]]]:
-    """Split documents into batches of bounded size, printing progress between batches."""
-    batch: list[Mapping[str, Any]] = []
-    size = count = 0
-    for document in documents:
-        length = len(json.dumps(document, default=str))
-        if batch and (len(batch) >= BATCH or size + length > BATCH_BYTES):
-            yield batch
-            count += len(batch)
-            print_notice(f"{count} of {len(documents)} jobs {done}")
-            batch, size = [], 0
-        batch.append(document)
-        size += length
-    if batch:
-        yield batch
-
-
-def _with_job_names(error: ApiError, batch: Sequence[Mapping[str, Any]]) -> ApiError:
-    """Rewrite an error so that a field like `jobs[3].schedule` refers to the job by name."""
-
-    def named(text: str) -> str:
-        index, bracket, rest = text.removeprefix("jobs[").partition("]")
-        if not (text.startswith("jobs[") and bracket and index.isdigit()):
-            return text
-        return (
-            f"{rest.lstrip('.')} of {reference(batch[int(index)])}" if len(batch) > 1 else rest[1:]
-        )
-
-    details = [detail | {"field": named(detail.get("field", ""))} for detail in error.details]
-    message = error.message
-    if error.details:
-        first = error.details[0].get("field", "")
-        message = message.replace(first, named(first), 1) if first else message
-    return ApiError(error.code, message, details, error.status)

@@ -1,15 +1,82 @@
-"""Reads job documents from YAML or JSON files, reporting errors by file and line."""
+"""Reads documents from YAML or JSON files, reporting errors by file and line."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping
 from pathlib import Path
-from typing import Any
+from typing import Any, Final, NamedTuple
 
 from app.cli.files import read_text
-from app.cli.session import print_warning
+from app.cli.session import REFUSED, WRONG_USAGE, print_notice, print_warning, refuse
 from app.formats.text import file_display_name
+from app.sdk.chronos_client.values import job_ref as job_ref
 from engine.core.errors import InvalidDocument, Problem
+
+SUFFIXES: Final = (".yaml", ".yml", ".json")
+
+
+class FileDocument(NamedTuple):
+    """A document, and the file and position that it was read from."""
+
+    document: dict[str, Any]
+    location: str
+
+
+def read_files(
+    paths: Iterable[Path], namespace: str | None = None, kind: str = ""
+) -> list[FileDocument]:
+    """Read the documents in files and folders.
+
+    Args:
+        paths: the files and folders, or `-` for standard input.
+        namespace: the value of `-n`, for the documents that name no namespace.
+        kind: the kind of all documents. By default, each has its own.
+
+    Raises:
+        InvalidDocument: a file cannot be read, or a document names another namespace.
+        typer.Exit: a document has another kind.
+    """
+    entries = []
+    for path in _files(paths):
+        name, documents = file_display_name(path), read_documents(path, kind or "resource", "name:")
+        for number, document in enumerate(documents, 1):
+            location = f"{name}, document {number}" if len(documents) > 1 else name
+            if document.get("built_in") is True:
+                print_notice(f"{location}: skipped the built-in query {document.get('name')}")
+                continue
+            if kind and document.setdefault("kind", kind) != kind:
+                reason = f"{document['kind']} is not a {kind}; use: chronosctl apply -f {path}"
+                refuse(f"{location}: kind: {reason}", WRONG_USAGE if kind == "job" else REFUSED)
+            is_scoped = namespace and document.get("kind") != "calendar"
+            if is_scoped and document.setdefault("namespace", namespace) != namespace:
+                reason = f"is in the namespace {document['namespace']}, not {namespace}"
+                raise InvalidDocument([Problem(location, reason, "leave out -n")])
+            entries.append(FileDocument(document, location))
+    return entries
+
+
+def _files(paths: Iterable[Path]) -> Iterator[Path]:
+    for path in paths:
+        if not path.is_dir():
+            yield path
+            continue
+        files = sorted(_visible_documents(path))
+        if not files:
+            raise InvalidDocument([Problem(str(path), "contains no documents", "*.yaml or *.json")])
+        yield from files
+
+
+def _visible_documents(folder: Path) -> Iterator[Path]:
+    """Yield the YAML and JSON files below a folder, skipping hidden files and folders."""
+    for entry in folder.iterdir():
+        if entry.name.startswith("."):
+            continue
+        if entry.is_dir():
+            if not entry.is_symlink():  # it could form a cycle
+                yield from _visible_documents(entry)
+        elif entry.suffix.lower() in SUFFIXES:
+            yield entry
 
 
 def read_documents(
@@ -17,8 +84,8 @@ def read_documents(
 ) -> list[dict[str, Any]]:
     """Read the documents in a file (`-` for standard input), of which there must be one.
 
-    A file may hold several documents, a list of them, or `{jobs: [...]}`. A workflow's source text
-    is attached to its document, so that comments are preserved.
+    A file may hold several documents, a list of them, or the output of a list command. A workflow's
+    source text is attached to its document, so that comments are preserved.
 
     Raises:
         InvalidDocument: the file cannot be read, is not YAML, or contains something else.
@@ -32,7 +99,7 @@ def read_documents(
     documents: list[dict[str, Any]] = []
     problems: list[Problem] = []
     for number, document in enumerate(loaded, 1):
-        for item in _jobs(document):
+        for item in _items(document):
             if isinstance(item, dict):
                 documents.append(item)
             else:
@@ -46,34 +113,40 @@ def read_documents(
     return documents
 
 
-def read_jobs(path: Path) -> list[dict[str, Any]]:
-    """Read the job documents in a file, accepting `kind: job` as `chronosctl apply` does.
+def read_jobs(path: Path, namespace: str | None = None) -> list[FileDocument]:
+    """Read the job documents in a file, without their `kind`. Errors refer to them by name.
 
     Raises:
-        InvalidDocument: the file cannot be read or parsed, or contains other kinds of resources.
+        InvalidDocument: the file cannot be read, or defines a job twice.
     """
-    documents = read_documents(path)
+    documents = [entry.document for entry in read_files([path], namespace, "job")]
     for document in documents:
-        if (kind := document.pop("kind", "job")) != "job":
-            problem = Problem("kind", f"{kind} is not a job", f"chronosctl apply -f {path}")
+        del document["kind"]
+    reject_duplicate_jobs(documents)
+    return [FileDocument(document, reference(document)) for document in documents]
+
+
+def reject_duplicate_jobs(jobs: Iterable[Mapping[str, Any]]) -> None:
+    """Reject an input that defines the same job twice.
+
+    Raises:
+        InvalidDocument: two jobs have the same namespace and name.
+    """
+    for name, count in Counter(map(reference, jobs)).items():
+        if count > 1:
+            problem = Problem("name", f"{name} appears twice in the input", "keep one of them")
             raise InvalidDocument([problem])
-    return documents
 
 
-def _jobs(document: Any) -> list[Any]:
-    if isinstance(document, list):
-        return document
-    if isinstance(document, dict) and set(document) == {"jobs"}:
-        jobs = document["jobs"]
-        return jobs if isinstance(jobs, list) else [jobs]
-    return [document]
+def _items(document: Any) -> list[Any]:
+    """Return the documents in a list, in `{jobs: [...]}` or in `{PLURAL: [...], total: N}`."""
+    if isinstance(document, dict) and len(keys := document.keys() - {"total"}) == 1:
+        (plural,) = keys
+        if plural == "jobs" or ("total" in document and isinstance(document[plural], list)):
+            document = document[plural]
+    return document if isinstance(document, list) else [document]
 
 
 def reference(document: Mapping[str, Any]) -> str:
     """Return the `namespace/name` of a document."""
     return f"{document.get('namespace') or 'default'}/{document.get('name')}"
-
-
-def job_ref(ref: str) -> str:
-    """Normalize a job reference to an ID or `namespace/name`, using the default namespace."""
-    return ref if "/" in ref or ref.startswith("job_") else f"default/{ref}"

@@ -1,6 +1,7 @@
 """`chronosctl`: the command-line client of a cluster's REST API.
 
-Exit codes: 0 success, 1 refused or failed, 2 incorrect usage, 3 cluster not reachable.
+Exit codes: 0 success, 1 refused or failed, 2 incorrect usage, 3 cluster not reachable. With
+`--detailed-exit-codes`, also 5 changes found and 6 timed out.
 """
 
 from __future__ import annotations
@@ -18,9 +19,18 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
+from app.cli.conventions import with_global_options, with_namespace_option
 from app.cli.files import Encoding, remember_encoding
 from app.cli.parameters import convert_simple_values
-from app.cli.session import ApiKey, Confirmed, Linearizable, Url, refuse, store_client_options
+from app.cli.session import (
+    ApiKey,
+    Confirmed,
+    DetailedExitCodes,
+    Linearizable,
+    Url,
+    refuse,
+    store_client_options,
+)
 from app.cli.startup import import_help_formatter, import_http_libraries
 from app.cli.version import VersionOption
 from app.feature import Command, Feature, Heading, features
@@ -53,7 +63,8 @@ class FeatureCommands(TyperGroup):
 
     def resolve_command(self, ctx: Any, args: list[str]) -> Any:
         import_http_libraries()
-        return super().resolve_command(ctx, args)
+        name, command, rest = super().resolve_command(ctx, args)
+        return name, command and with_global_options(command, ctx.find_root()), rest
 
     def format_help(self, ctx: Any, formatter: Any) -> None:
         import_help_formatter()
@@ -87,7 +98,7 @@ class FeatureCommands(TyperGroup):
         if " " in cmd_name:
             return None
         if (command := self.commands.get(cmd_name) or self._find(cmd_name)) is not None:
-            return command
+            return with_namespace_option(command)
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)
         return group if isinstance(group, TyperGroup) else None
@@ -162,6 +173,7 @@ app = typer.Typer(
     help="Manage a Chronos cluster from the command line.",
     no_args_is_help=True,
     add_completion=False,
+    context_settings={"help_option_names": ["--help", "-h"]},
     pretty_exceptions_enable=False,
 )
 
@@ -174,6 +186,7 @@ def root(
     linearizable: Linearizable = False,
     confirmed: Confirmed = False,
     encoding: Encoding = "",
+    detailed_exit_codes: DetailedExitCodes = False,
     version: VersionOption = False,
 ) -> None:
     """Manage a Chronos cluster from the command line."""

@@ -19,7 +19,13 @@ RunsOfJob = Annotated[
     str | None,
     typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
 ]
-RunLimit = Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of runs to list.")]
+DocumentNamespace = Annotated[
+    str | None, typer.Option("--namespace", "-n", help="Namespace of the documents that name none.")
+]
+Wait = Annotated[
+    str | None,
+    typer.Option(help="Wait up to this long for the run to finish, such as 30s or 2h."),
+]
 DryRun = Annotated[
     bool, typer.Option("--dry-run", help="Show what would change, without changing anything.")
 ]

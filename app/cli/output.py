@@ -72,6 +72,8 @@ def _cell(item: Mapping[str, Any], column: str, is_whole: bool) -> str:
     value: Any = item
     for key in column.split("."):
         value = value.get(key) if isinstance(value, Mapping) else None
+    if isinstance(value, list) and all(isinstance(entry, str) for entry in value):
+        value = ", ".join(value)
     return _long(value) if is_whole else cell(value)
 
 

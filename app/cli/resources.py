@@ -8,10 +8,12 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.documents import read_documents
+from app.cli.apply import apply_all, exit_if_changed, outcome
+from app.cli.documents import read_files
+from app.cli.listing import InNamespace, Listing, list_command
+from app.cli.options import DocumentNamespace, DryRun
 from app.cli.output import Output, OutputOption, fields, rows, show, write
-from app.cli.session import connected
-from app.client.saving import create_or_replace
+from app.cli.session import connected, for_each
 
 File = Annotated[
     Path,
@@ -20,6 +22,7 @@ File = Annotated[
     ),
 ]
 Ref = Annotated[str, typer.Argument(help="The resource, by name or as namespace/name.")]
+Refs = Annotated[list[str], typer.Argument(help="The resources, by name or as namespace/name.")]
 _DUPLICATE_FIELDS: Final = ("error", "applied", "applied_at", "resources")
 """Status fields that tables show only under their former names, which every release returns."""
 
@@ -37,18 +40,11 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
     path = f"/api/v1/{plural}"
 
     @app.command("list")
-    def list_all(
-        context: typer.Context,
-        namespace: Annotated[
-            str | None, typer.Option("--namespace", "-n", help="Only resources in this namespace.")
-        ] = None,
-        output: OutputOption = Output.TABLE,
-    ) -> None:
+    @list_command(name="id" if name == "policy" else "")
+    def list_all(listing: Listing, namespace: InNamespace = None) -> None:
         """List the resources of this kind, sorted by namespace and name."""
-        with connected(context) as client:
-            resources = client.request("GET", path, {"namespace": namespace})[plural]
-        data = {plural: resources, "total": len(resources)}
-        show(data, output, rows(resources, ("namespace", "name", *columns)))
+        page = listing.client.request("GET", path, {"namespace": namespace})
+        listing.show(page, plural, ("namespace", "name", *columns), as_object=True)
 
     @app.command("show")
     def show_one(context: typer.Context, ref: Ref, output: OutputOption = Output.YAML) -> None:
@@ -58,23 +54,41 @@ def commands_of(name: str, plural: str, columns: Sequence[str], words: str) -> t
         show(data, output, fields(data))
 
     @app.command()
-    def apply(context: typer.Context, file: File) -> None:
-        """Create or replace the resources defined in a file."""
+    def apply(
+        context: typer.Context,
+        file: File,
+        namespace: DocumentNamespace = None,
+        dry_run: DryRun = False,
+    ) -> None:
+        """Create or replace the resources defined in a file. All are validated first."""
         with connected(context) as client:
-            for document in read_documents(file, name, "name: ..."):
-                saved = create_or_replace(client, plural, document)
-                identity = saved.get("id") or saved["name"]
-                label = f"{saved['namespace']}/{identity}" if "namespace" in saved else identity
-                write(f"{label} is at version {saved['version']}")
+            results = apply_all(client, read_files([file], namespace, name), dry_run=dry_run)
+            for result in results:
+                if dry_run:
+                    write(f"{result['name']} {outcome(result, dry_run=True)}")
+                else:
+                    saved = client.request("GET", f"{path}/{result['name']}")
+                    write(f"{result['name']} is at version {saved['version']}")
+        if dry_run:
+            exit_if_changed(context, results)
 
     @app.command()
-    def delete(context: typer.Context, ref: Ref) -> None:
-        """Delete a resource, provided that nothing else refers to it."""
-        with connected(context) as client:
-            client.request("DELETE", f"{path}/{ref}")
-        write(f"{ref} deleted")
+    def delete(context: typer.Context, refs: Refs) -> None:
+        """Delete resources, provided that nothing else refers to them."""
+        delete_all(context, plural, refs)
 
     return app
+
+
+def delete_all(context: typer.Context, plural: str, refs: Iterable[str]) -> None:
+    """Delete resources of one kind by name."""
+
+    def delete(ref: str) -> str:
+        client.request("DELETE", f"/api/v1/{plural}/{ref}")
+        return f"{ref} deleted"
+
+    with connected(context) as client:
+        for_each(refs, delete)
 
 
 def add_status(
@@ -99,7 +113,10 @@ def add_status(
     def status(
         context: typer.Context,
         name: Annotated[
-            str, typer.Argument(help="Name of the resource to show. By default, all are listed.")
+            str,
+            typer.Argument(
+                help="The resource, by name or as namespace/name. By default, all are listed."
+            ),
         ] = "",
         output: OutputOption = Output.TABLE,
     ) -> None:

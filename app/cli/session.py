@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
-from typing import TYPE_CHECKING, Annotated, Final, NoReturn
+from typing import TYPE_CHECKING, Annotated, Final, NoReturn, TypeVar
 
 import typer
 
@@ -19,10 +19,14 @@ from engine.core.errors import InvalidDocument, Problem
 if TYPE_CHECKING:
     from app.client.api import ApiClient
 
+T = TypeVar("T")
 DONE: Final = 0
 REFUSED: Final = 1
 WRONG_USAGE: Final = 2
 NOT_REACHABLE: Final = 3
+WOULD_CHANGE: Final = 5
+TIMED_OUT: Final = 6
+"""Like `WOULD_CHANGE`, this code is used only with `--detailed-exit-codes`."""
 
 Url = Annotated[
     str | None,
@@ -53,6 +57,13 @@ Linearizable = Annotated[
 ]
 Confirmed = Annotated[bool, typer.Option("--confirmed", hidden=True)]
 """The former name of `--linearizable`."""
+DetailedExitCodes = Annotated[
+    bool,
+    typer.Option(
+        "--detailed-exit-codes",
+        help="Exit with 5 if a diff or a dry run of apply finds changes, or 6 if a wait expires.",
+    ),
+]
 
 
 def store_client_options(
@@ -102,10 +113,7 @@ def connected(
     except ApiError as error:
         is_unknown = error.code == "UNAUTHENTICATED" and not api_key
         message = f"you are not logged in at {url}" if is_unknown else error.message
-        print_notice(f"{message} [{error.code}]")
-        for line in _detail_lines(error):
-            print_notice(f"  {line}")
-        _print_manual_hint(error)
+        _print_api_error(error, message)
         raise typer.Exit(REFUSED) from None
     except Unreachable as error:
         print_notice(str(error))
@@ -124,6 +132,36 @@ def connected(
         # The URL or the document is so malformed that no request can be built.
         print_notice(f"cannot send a request to {url}: {error}")
         raise typer.Exit(WRONG_USAGE) from None
+
+
+def for_each(names: Iterable[T], action: Callable[[T], str]) -> None:
+    """Call `action` with each name, and print its result. A refusal affects only that name.
+
+    Raises:
+        ApiError: the last refusal, after all names were tried. Earlier ones are printed.
+    """
+    refusal = None
+    for name in names:
+        try:
+            sys.stdout.write(f"{action(name)}\n")
+        except ApiError as error:
+            if refusal:
+                _print_api_error(refusal, refusal.message)
+            refusal = error
+    if refusal:
+        raise refusal
+
+
+def exit_code(context: typer.Context, detailed: int, usual: int = REFUSED) -> int:
+    """Return the `detailed` code if `--detailed-exit-codes` was given, or else the `usual` one."""
+    return detailed if context.find_root().params["detailed_exit_codes"] else usual
+
+
+def _print_api_error(error: ApiError, message: str) -> None:
+    print_notice(f"{message} [{error.code}]")
+    for line in _detail_lines(error):
+        print_notice(f"  {line}")
+    _print_manual_hint(error)
 
 
 def _print_manual_hint(error: ApiError | Unreachable) -> None:

@@ -1,5 +1,6 @@
 """Tests that renamed commands, options and settings also work under their former names."""
 
+from inspect import unwrap
 from unittest.mock import MagicMock
 
 import pytest
@@ -34,7 +35,7 @@ def command(words):
 def test_a_former_command_is_a_hidden_alias(former, current):
     old, new = command(former), command(current)
     assert (old.hidden, new.hidden) == (True, False)
-    assert old.callback.__wrapped__ is new.callback.__wrapped__
+    assert unwrap(old.callback) is unwrap(new.callback)
 
 
 def test_depot_is_a_hidden_alias_of_cold_storage():

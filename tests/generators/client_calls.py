@@ -278,12 +278,15 @@ def calls_text(api: Api, *, is_async: bool) -> str:
     group_names = sorted({*groups, *kinds} - {""})
     out = [
         f'"""The methods of the {title} client, grouped by resource.\n\n{GENERATED_NOTICE}\n"""\n',
+        *(["# ruff: noqa: ASYNC109\n"] if is_async else []),  # the API has a `timeout` parameter
         "from __future__ import annotations\n",
         "from collections.abc import Sequence",
+        "from datetime import timedelta",
         "from typing import TYPE_CHECKING, Any, Literal\n",
         f"from .asking import {a}Asking, {a}Asks",
         f"from .kinds import {a}Kind",
-        f"from .pages import {a}Pages\n",
+        f"from .pages import {a}Pages",
+        "from .values import job_ref\n",
         "if TYPE_CHECKING:\n    from . import types\n",
     ]
     for group in group_names:
@@ -334,11 +337,15 @@ def _method(api: Api, call: Call, prefix: str, a: str) -> str:
         kind = api.typed(schema).removesuffix(" | None")
         if parameter["in"] == "path":
             arguments.append(f"{identifier}: {kind}")
-            path = path.replace(f"{{{name}}}", f"{{{identifier}}}")
+            is_job = name == "ref" and call.group in ("jobs", "workflows")
+            value = f"job_ref({identifier})" if is_job else identifier
+            path = path.replace(f"{{{name}}}", f"{{{value}}}")
             continue
         if name == "if-match":
             options.append("if_match: int | str | None = None")
             continue
+        if name == "wait":
+            kind += " | timedelta"
         options.append(f"{identifier}: {kind} | None = None")
         query[name] = identifier
         if summary := schema.get("description") or parameter.get("description"):

@@ -25,6 +25,9 @@ def breaking_changes(old, new, path=""):
             yield from breaking_changes(value, new[key], f"{location} > ")
         elif key == "arguments" and isinstance(value, list):  # a CLI command's positional arguments
             before, after = dict(enumerate(value)), dict(enumerate(new[key]))
+            last = len(new[key]) - 1
+            if last in before and after[last].get("many"):  # the last one may take more values
+                before[last] = before[last] | {"many": True}
             yield from breaking_changes(before, after, f"{location} > ")
         elif new[key] != value:
             yield f"{location} was {value!r} and is {new[key]!r}"

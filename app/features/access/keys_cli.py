@@ -6,7 +6,9 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.listing import Listing, list_command
+from app.cli.output import write
+from app.cli.resources import delete_all
 from app.cli.session import connected, print_notice
 from engine.core.clock import SystemClock, rfc3339
 from engine.core.durations import parse_duration
@@ -21,15 +23,10 @@ Name = Annotated[str, typer.Argument(metavar="KEY", help="Name of the API key.")
 
 
 @app.command("list")
-def list_keys(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def list_keys(listing: Listing) -> None:
     """List the API keys that you may see, and when each was last used."""
-    with connected(context) as client:
-        keys = client.keys.list()
-    lines = [
-        {**key, "roles": ", ".join(key["roles"]), "namespaces": ", ".join(key["namespaces"])}
-        for key in keys
-    ]
-    show({"keys": keys, "total": len(keys)}, output, rows(lines, COLUMNS))
+    listing.show(listing.client.keys.list(), "keys", COLUMNS, as_object=True)
 
 
 @app.command()
@@ -86,11 +83,12 @@ def rotate(
 
 
 @app.command()
-def delete(context: typer.Context, name: Name) -> None:
-    """Delete an API key, which revokes it immediately."""
-    with connected(context) as client:
-        client.keys.delete(name)
-    write(f"{name} deleted")
+def delete(
+    context: typer.Context,
+    names: Annotated[list[str], typer.Argument(metavar="NAME...", help="Names of the API keys.")],
+) -> None:
+    """Delete API keys, which revokes them immediately."""
+    delete_all(context, "keys", names)
 
 
 def _print(key: types.KeySecret, outcome: str) -> None:

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 
@@ -21,18 +23,20 @@ COLUMNS: Final = ("resource", "owner", "state", "permissions")
 
 
 @app.command("list")
+@list_command(name="resource")
 def list_owned(
-    context: typer.Context,
+    listing: Listing,
     owner: Annotated[str, typer.Option(help="Only jobs and resources of this owner.")] = "",
     suspended: Annotated[
         bool, typer.Option("--suspended", help="Only suspended jobs and resources.")
     ] = False,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """List the jobs and resources that act with their owner's permissions."""
-    with connected(context) as client:
-        data = client.owners.list_owned_resources(owner=owner, suspended=suspended)
-    _show(data, output)
+    if namespace:
+        listing.keeps = lambda entry: entry["resource"].split("/")[1:2] == [namespace]
+    page = listing.client.owners.list_owned_resources(owner=owner, suspended=suspended)
+    listing.show(page, "resources", _table, as_object=True)
 
 
 @app.command()
@@ -55,16 +59,9 @@ def transfer(
         data = client.owners.transfer_ownership(
             {"to": to, "resources": resources or [], "from": previous}
         )
-    _show(data, output)
+    show(data, output, _table(data["resources"]))
 
 
-def _show(data: types.OwnedResources, output: Output) -> None:
-    lines = [
-        entry
-        | {
-            "state": entry["suspended_reason"] or "active",
-            "permissions": ", ".join(entry["permissions"]),
-        }
-        for entry in data["resources"]
-    ]
-    show(data, output, rows(lines, COLUMNS))
+def _table(resources: Sequence[types.OwnedResource]) -> list[str]:
+    states = [{**entry, "state": entry["suspended_reason"] or "active"} for entry in resources]
+    return rows(states, COLUMNS)

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from analytics.charts.units import describe_gain
+from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, print_notice
@@ -122,15 +123,17 @@ def _applied_lines(row: types.AppliedRecommendation) -> Iterator[str]:
     yield f"  measured:  {describe_gain(measured) if measured else 'not enough runs yet'}"
 
 
-def list_all(
-    context: typer.Context, namespace: JobsInNamespace = None, output: OutputOption = Output.TABLE
-) -> None:
+@list_command(name="{namespace}/{job_name}")
+def list_all(listing: Listing, namespace: JobsInNamespace = None) -> None:
     """List the recommendations for all jobs, and the results of those that were applied."""
-    with connected(context) as client:
-        ranking = client.list_recommendations(namespace=namespace, all_parts=True)
-    lines = [line for row in ranking["recommendations"] for line in _recommendation_lines(row)]
-    lines += [line for row in ranking["applied"] for line in _applied_lines(row)]
-    show(ranking, output, lines or [f"no recommendations for {ranking['analyzed']} analyzed jobs"])
+    ranking = listing.client.list_recommendations(namespace=namespace, all_parts=True)
+
+    def table(recommendations: list[Any]) -> list[str]:
+        lines = [line for row in recommendations for line in _recommendation_lines(row)]
+        lines += [line for row in ranking["applied"] for line in _applied_lines(row)]
+        return lines or [f"no recommendations for {ranking['analyzed']} analyzed jobs"]
+
+    listing.show(ranking, "recommendations", table, as_object=True)
     if ranking["truncated"]:
         print_notice("the list is incomplete; choose a namespace, or try again in a minute")
     if failed := ranking.get("failed"):

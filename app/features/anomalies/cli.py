@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
+from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import JobsInNamespace
-from app.cli.output import Output, OutputOption, columns_of, rows, show, write
+from app.cli.output import Output, OutputOption, columns_of, show, write
 from app.cli.session import connected
 from app.client.errors import ApiError
 
@@ -28,8 +29,9 @@ Note = Annotated[str, typer.Option(help="Comment to store with the anomaly.")]
 
 
 @app.command("list")
+@list_command(limit=100, name="id")
 def list_findings(
-    context: typer.Context,
+    listing: Listing,
     state: Annotated[
         str | None,
         typer.Option(
@@ -43,26 +45,23 @@ def list_findings(
         str | None,
         typer.Option("--job", help="Only anomalies of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of anomalies to list.")
-    ] = 100,
     feedback: Annotated[
         Literal["false_positive", "expected"] | None,
         typer.Option(help="Only anomalies with this feedback. They are all resolved."),
     ] = None,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """List anomalies, newest first."""
     if feedback and state == DEFAULT_STATES:
         state = "resolved"
-    with connected(context) as client:
-        listed = client.findings.list(state=state, job_id=job, feedback=feedback, limit=limit)
-        findings = listed.first()["findings"]
-        show(findings, output, rows(findings, COLUMNS))
-        with contextlib.suppress(ApiError):  # a node of an earlier release has no such route
-            analysis = client.findings.anomaly_analysis()
-            if analysis["state"] != "current":
-                typer.echo(f"The list may be incomplete. {analysis['summary']}.", err=True)
+    pages = listing.client.findings.list(
+        state=state, job_id=job, feedback=feedback, namespace=namespace, limit=listing.page_size
+    )
+    listing.show(pages, "findings", COLUMNS)
+    with contextlib.suppress(ApiError):  # a node of an earlier release has no such route
+        analysis = listing.client.findings.anomaly_analysis()
+        if analysis["state"] != "current":
+            typer.echo(f"The list may be incomplete. {analysis['summary']}.", err=True)
 
 
 @app.command("show")

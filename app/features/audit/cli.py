@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 import msgspec
 import typer
 
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.session import connected, refuse
 from app.client.api import ApiClient
@@ -78,8 +79,9 @@ def _filters(
 
 
 @app.command("list")
+@list_command(limit=50, name="id")
 def list_records(
-    context: typer.Context,
+    listing: Listing,
     user: User = "",
     action: Action = "",
     resource: Resource = "",
@@ -89,24 +91,23 @@ def list_records(
     since: Since = "",
     until: Until = "",
     words: Words = "",
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of records to list.")
-    ] = 50,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List audit records of changes, refused requests and reads, newest first."""
     filters = _filters(user, action, resource, namespace, address, refused, since, until, words)
-    with connected(context) as client:
-        page = client.audit.list(**filters, limit=limit).first()
-    table = [
+    pages = listing.client.audit.list(**filters, limit=listing.page_size)
+    listing.show(pages, "records", _table, as_object=True)
+
+
+def _table(records: list[Any]) -> list[str]:
+    lines = [
         record
         | {
             "what": record["resource_name"] or record["resource"],
             "changed": _change_summary(record),
         }
-        for record in page["records"]
+        for record in records
     ]
-    show(page, output, rows(table, COLUMNS))
+    return rows(lines, COLUMNS)
 
 
 def _change_summary(record: types.AuditRecord) -> str:

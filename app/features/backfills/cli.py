@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -60,15 +61,12 @@ def start(
 
 
 @app.command("list")
+@list_command(name="id", namespace_field="job_name")
 def list_backfills(
-    context: typer.Context,
-    job: Annotated[str, typer.Option(help="Only backfills of this job.")] = "",
-    output: OutputOption = Output.TABLE,
+    listing: Listing, job: Annotated[str, typer.Option(help="Only backfills of this job.")] = ""
 ) -> None:
     """List backfills, newest first."""
-    with connected(context) as client:
-        data = client.backfills.list(job=job)
-    show(data, output, rows(data["backfills"], COLUMNS))
+    listing.show(listing.client.backfills.list(job=job), "backfills", COLUMNS, as_object=True)
 
 
 @app.command()
@@ -87,15 +85,13 @@ def cancel(context: typer.Context, identity: Identity, output: OutputOption = Ou
     show(data, output, rows([data], COLUMNS))
 
 
+@list_command(name="execution_id", namespace_field="namespace")
 def missed(
-    context: typer.Context,
+    listing: Listing,
     since: Annotated[
         str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
     ] = "",
     job: Annotated[str, typer.Option(help="Only missed fire times of this job.")] = "",
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the fire times that the cluster missed and did not catch up on."""
-    with connected(context) as client:
-        data = client.list_missed(since=since, job=job)
-    show(data, output, rows(data["missed"], MISSED))
+    listing.show(listing.client.list_missed(since=since, job=job), "missed", MISSED, as_object=True)

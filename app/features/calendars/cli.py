@@ -5,19 +5,19 @@ They are unrelated to `chronosctl run heatmap`, which shows a year of past runs.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated, Final, cast
+from typing import Annotated, Any, Final, cast
 
 import typer
 
-from app.cli.documents import read_documents
+from app.cli.apply import apply_all, exit_if_changed
+from app.cli.documents import read_files
 from app.cli.files import read_events
+from app.cli.listing import ListFormat, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
-from app.cli.session import connected
-from app.client.errors import ApiError
-
-if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
+from app.cli.resources import delete_all
+from app.cli.session import connected, print_warning
 
 app = typer.Typer(
     help="Manage business calendars, which define when jobs must not run.", no_args_is_help=True
@@ -28,15 +28,30 @@ Name = Annotated[str, typer.Argument(metavar="CALENDAR", help="Name of the busin
 
 
 @app.command("list")
-def list_calendars(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def list_calendars(listing: Listing) -> None:
     """List business calendars and the number of jobs that use each one."""
-    with connected(context) as client:
-        data = client.calendars.list()
+    page = listing.client.calendars.list()
+    for calendar in page["calendars"]:
+        _print_warnings(calendar)
+        if listing.output in (ListFormat.JSON, ListFormat.YAML, ListFormat.ARRAY):
+            # The list omits the events, and applying a calendar without them would remove them.
+            ics = listing.client.calendars.read(calendar["name"])["ics"]
+            cast("dict[str, Any]", calendar).update(kind="calendar", ics=ics)
+    listing.show(page, "calendars", _table, as_object=True)
+
+
+def _table(calendars: list[Any]) -> list[str]:
     lines = [
         {**calendar, "weekend": " ".join(calendar["weekend"]), "jobs": len(calendar["jobs"])}
-        for calendar in data["calendars"]
+        for calendar in calendars
     ]
-    show(data, output, rows(lines, COLUMNS))
+    return rows(lines, COLUMNS)
+
+
+def _print_warnings(calendar: Mapping[str, Any]) -> None:
+    for warning in calendar.get("warnings", ()):
+        print_warning(f"calendar {calendar['name']}: {warning}")
 
 
 @app.command()
@@ -49,6 +64,7 @@ def get(
     """Show a business calendar and its closed days and times."""
     with connected(context) as client:
         data = client.calendars.read(name)
+    _print_warnings(data)
     closures = [
         {"from": day["from"], "to": day["to"], "label": day["label"]} for day in data["closed"]
     ]
@@ -82,51 +98,50 @@ def apply(
 ) -> None:
     """Create or update the business calendars defined in a file."""
     with connected(context) as client:
-        documents = read_documents(file, "calendar", "name:, weekend:, country:, dates:")
-        text = read_events(ics) if ics is not None else None
-        for document in cast("list[types.CalendarRequest]", documents):
-            if text is not None:
-                document["ics"] = text
+        entries = read_files([file], kind="calendar")
+        events = {"ics": read_events(ics)} if ics is not None else {}
+        for entry in entries:
+            entry.document.update(events)
+        results = apply_all(client, entries, dry_run=dry_run)
+        for entry, result in zip(entries, results, strict=True):
+            name, document = result["name"], cast("Any", entry.document)
             if dry_run:
-                preview = client.calendars.create(document, dry_run=True)
-                days, hours = len(preview["closed"]), len(preview["spans"])
-                write(f"{preview['name']} would close {days} date ranges and {hours} time ranges")
-                continue
-            try:
-                existing = client.calendars.read(str(document.get("name", "")) or "-")
-            except ApiError as error:
-                if error.code != "NOT_FOUND":
-                    raise
-                client.calendars.create(document)
-                write(f"{document['name']} created")
+                del document["kind"]
+                calendar = client.calendars.create(document, dry_run=True)
+                days, hours = len(calendar["closed"]), len(calendar["spans"])
+                write(f"{name} would close {days} date ranges and {hours} time ranges")
             else:
-                client.calendars.update(existing["name"], document, if_match=existing["version"])
-                write(f"{document['name']} updated; {len(existing['jobs'])} jobs observe it")
+                calendar = client.calendars.read(name)
+                users = f"; {len(calendar['jobs'])} jobs observe it" * (
+                    result["result"] == "updated"
+                )
+                write(f"{name} {result['result']}{users}")
+            _print_warnings(calendar)
+    if dry_run:
+        exit_if_changed(context, results)
 
 
 @app.command()
-def delete(context: typer.Context, name: Name) -> None:
-    """Delete a business calendar that no job uses."""
-    with connected(context) as client:
-        client.calendars.delete(name)
-    write(f"{name} deleted")
-
-
-@app.command()
-def countries(
+def delete(
     context: typer.Context,
+    names: Annotated[
+        list[str], typer.Argument(metavar="CALENDAR...", help="Names of the business calendars.")
+    ],
+) -> None:
+    """Delete business calendars that no job uses."""
+    delete_all(context, "calendars", names)
+
+
+@app.command()
+@list_command(name="code")
+def countries(
+    listing: Listing,
     q: Annotated[
         str, typer.Option("-q", help="Filter by part of the country's name, or by its code.")
     ] = "",
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the countries whose public holidays are available, with their subdivision codes."""
-    with connected(context) as client:
-        data = client.calendars.list_countries()
     term = q.casefold()
-    matches = [
-        {**country, "subdivisions": " ".join(country["subdivisions"])}
-        for country in data["countries"]
-        if term in country["name"].casefold() or term == country["code"].casefold()
-    ]
-    show(data, output, rows(matches, ("code", "name", "subdivisions")))
+    page = listing.client.calendars.list_countries()
+    listing.keeps = lambda row: term in row["name"].casefold() or term == row["code"].casefold()
+    listing.show(page, "countries", ("code", "name", "subdivisions"), as_object=True)

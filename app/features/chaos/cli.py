@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
@@ -11,11 +10,10 @@ import typer
 from app.cli.output import Output, OutputOption, fields, rows, show
 from app.cli.resources import add_status, commands_of
 from app.cli.session import REFUSED, connected, refuse
-from app.client.api import ApiClient
-from app.client.errors import ApiError, Unreachable
+from app.sdk.chronos_client.waiting import wait_until
 
 if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
+    pass
 
 app = commands_of(
     "experiment",
@@ -24,10 +22,9 @@ app = commands_of(
     "Manage chaos experiments, which inject faults to check that jobs still succeed.",
 )
 COLUMNS: Final = ("experiment", "state", "begun_at", "ended_at")
-POLL_S: Final = 1.0
 OUTAGE_S: Final = 3_900.0
 """Seconds for which `--wait` tolerates an unavailable node: longer than any fault lasts."""
-Name = Annotated[str, typer.Argument(help="Name of the chaos experiment.")]
+Name = Annotated[str, typer.Argument(help="The chaos experiment, by name or as namespace/name.")]
 
 
 def _lines(status: Mapping[str, Any]) -> list[str]:
@@ -71,7 +68,11 @@ def run(
     with connected(context, confirmed=True) as client:
         previous = client.experiments.status(name)["begun_at"]
         client.experiments.run(name)
-        result = _wait_for_result(client, name)
+        result = wait_until(
+            lambda: client.experiments.status(name),
+            lambda status: status["state"] not in ("begins", "running"),
+            outage_s=OUTAGE_S,
+        )
     if result["begun_at"] == previous:
         refuse(f"{name} did not start: it was stopped first")
     show(result, output, _lines(result))
@@ -79,28 +80,14 @@ def run(
         raise typer.Exit(REFUSED)
 
 
-def _wait_for_result(client: ApiClient, name: str) -> types.ExperimentStatus:
-    """Poll until an experiment ends, tolerating faults that affect the polled node."""
-    last_response = time.monotonic()
-    while True:
-        try:
-            status = client.experiments.status(name)
-        except (Unreachable, ApiError) as error:
-            is_refused = isinstance(error, ApiError) and error.status < 500
-            if is_refused or time.monotonic() - last_response > OUTAGE_S:
-                raise
-        else:
-            if status["state"] not in ("begins", "running"):
-                return status
-            last_response = time.monotonic()
-        time.sleep(POLL_S)
-
-
 @app.command()
 def stop(
     context: typer.Context,
     name: Annotated[
-        str, typer.Argument(help="Name of the experiment to stop. By default, all are stopped.")
+        str,
+        typer.Argument(
+            help="The experiment, by name or as namespace/name. By default, all are stopped."
+        ),
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:

@@ -7,7 +7,8 @@ from typing import Annotated, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.listing import Listing, list_command
+from app.cli.output import write
 from app.cli.session import connected
 
 app = typer.Typer(help="Read and write comments on jobs, runs and anomalies.", no_args_is_help=True)
@@ -38,13 +39,10 @@ def subject_reference(thing: str) -> str:
 
 
 @app.command("list")
-def list_comments(
-    context: typer.Context, thing: About, output: OutputOption = Output.TABLE
-) -> None:
+@list_command(name="id")
+def list_comments(listing: Listing, thing: About) -> None:
     """List the comments on a job, run or anomaly, oldest first."""
-    with connected(context) as client:
-        comments = client.comments.list(about=subject_reference(thing))["comments"]
-    show(comments, output, rows(comments, COLUMNS))
+    listing.show(listing.client.comments.list(about=subject_reference(thing)), "comments", COLUMNS)
 
 
 @app.command("add")

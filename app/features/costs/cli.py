@@ -12,6 +12,7 @@ import typer
 
 from analytics.charts.units import dollars
 from app.cli.files import encoding, opened
+from app.cli.listing import Listing, list_command
 from app.cli.options import OutputFile
 from app.cli.output import Output, OutputOption, columns_of, rows, show, write
 from app.cli.session import connected
@@ -119,21 +120,21 @@ def budgets(context: typer.Context, output: OutputOption = Output.TABLE) -> None
     show(states, output, rows(states, columns))
 
 
-@app.command("savings")
-def savings(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
-    """List recommendations and how much they would have saved in the last 28 days."""
-    with connected(context) as client:
-        suggestions = client.cost.list_savings()["savings"]
+def _savings_table(savings: list[Any]) -> list[str]:
+    if not savings:
+        return ["(no saving was confirmed by a backtest on later runs)"]
     table = [
         [dollars(saving["saves"]), job_label(saving), saving["words"], saving["tested"]]
-        for saving in suggestions
+        for saving in savings
     ]
-    lines = columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
-    show(
-        suggestions,
-        output,
-        lines if suggestions else ["(no saving was confirmed by a backtest on later runs)"],
-    )
+    return columns_of([["SAVES", "JOB", "HOW", "TEST"], *table])
+
+
+@app.command("savings")
+@list_command(name="{namespace}/{job_name}", namespace_field="namespace")
+def savings(listing: Listing) -> None:
+    """List recommendations and how much they would have saved in the last 28 days."""
+    listing.show(listing.client.cost.list_savings(), "savings", _savings_table)
 
 
 @app.command("run")
@@ -220,11 +221,10 @@ def calibrate(
 
 
 @app.command("prices")
-def prices(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def prices(listing: Listing) -> None:
     """List the cloud services whose published prices a `rate` can use."""
-    with connected(context) as client:
-        services = client.cost.list_prices()["services"]
-    show(services, output, rows(services, ("name", "title", "since")))
+    listing.show(listing.client.cost.list_prices(), "services", ("name", "title", "since"))
 
 
 def _breakdown_rows(breakdown: Mapping[str, Any]) -> list[list[str]]:

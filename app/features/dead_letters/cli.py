@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from app.cli.options import RunLimit
+from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -48,8 +48,9 @@ Recovered = Annotated[
 
 
 @app.command("list")
+@list_command(limit=100, name="execution_id")
 def list_dead_letters(
-    context: typer.Context,
+    listing: Listing,
     target: Target = "",
     namespace: Namespace = "",
     job: JobOption = "",
@@ -59,24 +60,22 @@ def list_dead_letters(
     by_target: Annotated[
         bool, typer.Option("--by-target", help="Only show the number of dead letters per target.")
     ] = False,
-    limit: RunLimit = 100,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs that failed permanently and were not run again, newest first."""
-    with connected(context) as client:
-        data = client.list_dead_letters(
-            target=target,
-            namespace=namespace,
-            job=job,
-            since=since,
-            until=until,
-            recovered=recovered,
-            limit=limit,
-        )
+    page = listing.client.list_dead_letters(
+        target=target,
+        namespace=namespace,
+        job=job,
+        since=since,
+        until=until,
+        recovered=recovered,
+        limit=listing.page_size,
+    )
     if by_target:
-        show(data["targets"], output, rows(data["targets"], TARGETS))
+        listing.name, listing.limit = "target", 0  # the limit counts runs
+        listing.show([*page["targets"]], "targets", TARGETS)
     else:
-        show(data["dead_letters"], output, rows(data["dead_letters"], RUNS))
+        listing.show(page, "dead_letters", RUNS)
 
 
 @app.command()
@@ -128,11 +127,12 @@ def redrive(
 
 
 @app.command()
-def redrives(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command(name="id")
+def redrives(listing: Listing, namespace: InNamespace = None) -> None:
     """List redrives of dead letters and their progress, newest first."""
-    with connected(context) as client:
-        data = client.redrives.list()
-    show(data["redrives"], output, rows(data["redrives"], REDRIVES))
+    if namespace:
+        listing.keeps = lambda redrive: namespace in redrive["namespaces"]
+    listing.show(listing.client.redrives.list(), "redrives", REDRIVES)
 
 
 @app.command()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
@@ -18,12 +19,16 @@ from app.cli.changes import (
     change_of,
     difference_lines,
 )
-from app.cli.options import RunArgument, RunLimit, RunsInNamespace, RunsOfJob
+from app.cli.listing import Listing, list_command
+from app.cli.options import RunArgument, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
-from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.cli.session import REFUSED, connected, for_each, print_notice, refuse
 from app.cli.times import TIME
+from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.run_summary import answer_words, is_call, progress_words, runs_a_command
 from app.features.executions.replay_requests import replay_request
+from app.sdk.chronos_client.values import job_ref
+from app.sdk.chronos_client.waiting import OPEN, wait_until
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -41,7 +46,8 @@ COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
     *("scheduled_time", "took", "attempts", "node_id"),
 )
-OPEN: Final = ("pending", "running")
+FOLLOW_OUTAGE_S: Final = 300.0
+"""How long `--follow` waits for a cluster that does not respond."""
 _NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 _SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
 
@@ -52,8 +58,9 @@ Follow = Annotated[
 
 @app.command("list")
 @execution_app.command("list")
+@list_command(limit=20, name="id")
 def list_executions(
-    context: typer.Context,
+    listing: Listing,
     job: RunsOfJob = None,
     status: Annotated[
         str | None, typer.Option(help="Only runs with these statuses, separated by commas.")
@@ -66,22 +73,23 @@ def list_executions(
         str | None,
         typer.Option(help="Only runs that ended or were due before this time.", **TIME),
     ] = None,
-    limit: RunLimit = 20,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List runs, newest first."""
-    with connected(context) as client:
-        page = client.executions.list(
-            job_id=job,
-            status=[status] if status else None,
-            namespace=namespace,
-            since=since,
-            until=until,
-            limit=limit,
-        ).first()
-    executions = page["executions"]
-    table = [{**row, "took": duration_words(row["duration"])} for row in executions]
-    show(executions, output, rows(table, COLUMNS))
+    pages = listing.client.executions.list(
+        job_id=job,
+        status=[status] if status else None,
+        namespace=namespace,
+        since=since,
+        until=until,
+        limit=listing.page_size,
+    )
+    listing.show(
+        pages,
+        "executions",
+        lambda runs: rows(
+            [run | {"took": duration_words(run["duration"])} for run in runs], COLUMNS
+        ),
+    )
 
 
 @app.command()
@@ -147,7 +155,7 @@ def logs(
                 attempt = chunk["attempt"]
             if not follow or chunk["status"] not in OPEN:
                 break
-            chunk = client.executions.read_output(identity, after=chunk["next"], wait="20s")
+            chunk = _next_output(client, identity, chunk["next"])
         if chunk["status"] in OPEN:
             if not attempt:
                 print_notice("no output yet; to wait for it, add --follow")
@@ -165,10 +173,14 @@ def logs(
             raise typer.Exit(REFUSED)
 
 
+def _next_output(client: ApiClient, identity: str, after: str) -> types.Output:
+    read = partial(client.executions.read_output, identity, after=after, wait="20s")
+    return wait_until(read, outage_s=FOLLOW_OUTAGE_S)
+
+
 def _latest_run(client: ApiClient, ref: str) -> str:
     """Return the ID of a job's latest run that was not skipped, or exit if there is none."""
-    if "/" not in ref and not ref.startswith("job_"):
-        ref = f"default/{ref}"
+    ref = job_ref(ref)
     job = client.jobs.read(ref)
     page = client.executions.list(job_id=job["id"], status=list(_NOT_SKIPPED), limit=1).first()
     if not page["executions"]:
@@ -190,7 +202,7 @@ def output(context: typer.Context, identity: RunArgument, follow: Follow = False
             typer.echo(written["text"], nl=False)
             if not follow or written["status"] not in OPEN:
                 break
-            written = client.executions.read_output(identity, after=written["next"], wait="20s")
+            written = _next_output(client, identity, written["next"])
     if written["status"] in OPEN and not written["text"]:
         print_notice(
             "no output yet; live output is only available from the node that runs it: "
@@ -201,12 +213,32 @@ def output(context: typer.Context, identity: RunArgument, follow: Follow = False
 
 
 @app.command()
-@execution_app.command()
-def cancel(context: typer.Context, identity: RunArgument) -> None:
-    """Cancel a run that has not finished."""
+def wait(
+    context: typer.Context,
+    identity: RunArgument,
+    timeout: Annotated[
+        str | None,
+        typer.Option(help="How long to wait, such as 2h. By default, there is no limit."),
+    ] = None,
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Wait for a run of a job or workflow. Exits with code 1 unless it succeeds in time."""
+    seconds = wait_seconds(timeout)
     with connected(context) as client:
-        execution = client.executions.cancel(identity)
-    write(f"{execution['id']} {execution['status']}")
+        run = latest_state(client, client.executions.read(identity), seconds)
+    show(run, output, [f"{run['id']} {run['status']}"])
+    exit_unless_successful(context, run)
+
+
+@app.command()
+@execution_app.command()
+def cancel(
+    context: typer.Context,
+    identities: Annotated[list[str], typer.Argument(metavar="RUN...", help="IDs of the runs.")],
+) -> None:
+    """Cancel runs that have not finished."""
+    with connected(context) as client:
+        for_each(identities, lambda run: f"{run} {client.executions.cancel(run)['status']}")
 
 
 @app.command("mark-done")

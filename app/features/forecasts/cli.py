@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.listing import Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected
@@ -212,8 +213,9 @@ def _full_name(job: types.ForecastJob) -> str:
 
 
 @models.command("list")
+@list_command(limit=200, name="id", namespace_field="namespace")
 def list_models(
-    context: typer.Context,
+    listing: Listing,
     kind: Annotated[
         str | None,
         typer.Option(
@@ -236,15 +238,10 @@ def list_models(
         str | None,
         typer.Option("--job", help="Only models of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of models to list.")
-    ] = 200,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest forecast model of each kind and job."""
-    with connected(context) as client:
-        page = client.models.list(kind=kind, verdict=verdict, job=job, limit=limit).first()
-    show(page["models"], output, rows(page["models"], COLUMNS))
+    pages = listing.client.models.list(kind=kind, verdict=verdict, job=job, limit=listing.page_size)
+    listing.show(pages, "models", COLUMNS)
 
 
 @models.command("show")

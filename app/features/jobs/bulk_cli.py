@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from app.cli.assignments import patch_of
+from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
@@ -109,11 +110,11 @@ def act(
 
 
 @app.command("list")
-def list_batches(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command(name="batch")
+def list_batches(listing: Listing) -> None:
     """List the bulk changes that can be undone, newest first."""
-    with connected(context) as client:
-        batches = client.bulk.list_batches()["batches"]
-    show(batches, output, rows(batches, ("batch", "at", "by", "note", "changed", "undoable")))
+    columns = ("batch", "at", "by", "note", "changed", "undoable")
+    listing.show(listing.client.bulk.list_batches(), "batches", columns)
 
 
 @app.command()

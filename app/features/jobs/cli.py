@@ -4,26 +4,17 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator, Mapping, Sequence
-from itertools import islice
+from itertools import compress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
-from app.cli.apply import (
-    APPLY_TIMEOUT_S,
-    check_new,
-    jobs_of,
-    plan,
-    reject_duplicate_jobs,
-    write_changes,
-)
-from app.cli.assignments import patch_of
-from app.cli.differences import difference
 from app.cli.documents import read_jobs, reference
-from app.cli.options import JobArgument, JobsInNamespace
+from app.cli.listing import Listing, list_command
+from app.cli.options import DocumentNamespace, JobArgument, JobsInNamespace, Wait
 from app.cli.output import Output, OutputOption, fields, rows, show, write
-from app.cli.session import REFUSED, connected, refuse
+from app.cli.session import REFUSED, connected, for_each
 from app.cli.times import TIME
 from engine.core.english import SHORT_WEEKDAYS
 
@@ -36,7 +27,6 @@ COLUMNS: Final = (
     *("namespace", "name", "enabled", "schedule", "timezone"),
     *("health", "next_run", "last_run", "last_status", "id"),
 )
-PAGE_SIZE: Final = 1_000
 WEEKDAYS: Final = tuple(day.title() for day in SHORT_WEEKDAYS)
 WEEK_COLUMNS: Final = (
     *("at", "runs", "failed", "duration_mean_ms", "duration_deviation_ms", "duration_max_ms"),
@@ -49,14 +39,16 @@ File = Annotated[
     Path,
     typer.Option("-f", "--file", help="YAML or JSON file with the jobs. Use - for standard input."),
 ]
+Jobs = Annotated[list[str], typer.Argument(help="The jobs, by ID or as namespace/name.")]
 DryRun = Annotated[
     bool, typer.Option("--dry-run", help="Validate the request without changing anything.")
 ]
 
 
 @app.command("list")
+@list_command()
 def list_jobs(
-    context: typer.Context,
+    listing: Listing,
     namespace: JobsInNamespace = None,
     enabled: Annotated[
         bool | None,
@@ -89,10 +81,6 @@ def list_jobs(
             help=("Sort by name, next_run, last_run or created_at. A leading - reverses the order.")
         ),
     ] = "name",
-    limit: Annotated[
-        int, typer.Option(help="Maximum number of jobs to list. Use 0 for no limit.")
-    ] = 0,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List jobs."""
     filters: dict[str, Any] = {
@@ -104,10 +92,7 @@ def list_jobs(
         "q": q,
         "sort": sort,
     }
-    with connected(context) as client:
-        listing = client.jobs.list(limit=min(limit, PAGE_SIZE) or PAGE_SIZE, **filters)
-        jobs = list(islice(listing, limit if limit > 0 else None))
-    show(jobs, output, rows(jobs, COLUMNS))
+    listing.show(listing.client.jobs.list(limit=listing.page_size, **filters), "jobs", COLUMNS)
 
 
 @app.command()
@@ -130,16 +115,22 @@ def get(context: typer.Context, ref: JobArgument, output: OutputOption = Output.
 
 @app.command()
 def create(
-    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
+    context: typer.Context,
+    file: File,
+    namespace: DocumentNamespace = None,
+    dry_run: DryRun = False,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create the jobs defined in a file. Either all are created or none."""
+    from app.cli.apply import check_new, jobs_of
+
     with connected(context) as client:
-        documents = read_jobs(file)
+        entries = read_jobs(file, namespace)
         if dry_run:
-            checked = check_new(client, documents)
+            checked = check_new(client, entries)
             show(checked, output, (f"{reference(job)} would be created" for job in checked))
             return
-        new_jobs = cast("list[types.JobDocument]", documents)
+        new_jobs = cast("list[types.JobDocument]", [entry.document for entry in entries])
         jobs: Sequence[Mapping[str, Any]]
         if len(new_jobs) == 1:
             jobs = [client.jobs.create(new_jobs[0])]
@@ -151,26 +142,21 @@ def create(
 
 @app.command()
 def apply(
-    context: typer.Context, file: File, dry_run: DryRun = False, output: OutputOption = Output.TABLE
+    context: typer.Context,
+    file: File,
+    namespace: DocumentNamespace = None,
+    dry_run: DryRun = False,
+    output: OutputOption = Output.TABLE,
 ) -> None:
     """Create or update the jobs defined in a file. Jobs that already match are not touched."""
+    from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed, outcome
+
     with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
-        documents = read_jobs(file)
-        reject_duplicate_jobs(documents)
-        # Validate all documents before writing any.
-        plans = list(plan(client, documents))
-        if not dry_run:
-            write_changes(client, documents, plans)
-    results = [
-        {
-            "job": planned["job"],
-            "result": f"would be {planned['result']}"
-            if dry_run and planned["result"] != "unchanged"
-            else planned["result"],
-        }
-        for planned in plans
-    ]
-    show(results, output, (f"{row['job']} {row['result']}" for row in results))
+        results = apply_all(client, read_jobs(file, namespace), dry_run=dry_run)
+    lines = [{"job": row["name"], "result": outcome(row, dry_run=dry_run)} for row in results]
+    show(lines, output, (f"{line['job']} {line['result']}" for line in lines))
+    if dry_run:
+        exit_if_changed(context, results)
 
 
 @app.command("set")
@@ -191,6 +177,9 @@ def set_fields(
 
     For example: timeout=2m tags.team=data calendar=null
     """
+    from app.cli.assignments import patch_of
+    from app.cli.differences import difference
+
     with connected(context) as client:
         before = client.jobs.read(ref)
         patch = cast("types.JobDocumentPatch", patch_of(assignments))
@@ -205,39 +194,39 @@ def set_fields(
 
 
 @app.command()
-def diff(context: typer.Context, file: File) -> None:
+def diff(context: typer.Context, file: File, namespace: DocumentNamespace = None) -> None:
     """Show what `apply` would change. Exits with code 1 if there are differences."""
-    differs = False
+    from app.cli.apply import APPLY_TIMEOUT_S, apply_all, exit_if_changed, preview_jobs
+    from app.cli.differences import difference
+
     with connected(context, patience_s=APPLY_TIMEOUT_S) as client:
-        documents = read_jobs(file)
-        reject_duplicate_jobs(documents)
-        for planned in plan(client, documents, detail=True):
-            if planned["result"] == "unchanged":
-                continue
-            differs = True
-            for line in difference(planned["job"], planned["before"], planned["after"] or {}):
-                write(line)
-            for impact in (planned["effect"], planned.get("cost")):
-                if impact:
-                    write(f"{impact['words']}.")
-    if differs:
-        raise typer.Exit(REFUSED)
+        entries = read_jobs(file, namespace)
+        results = apply_all(client, entries, dry_run=True)
+        changed = compress(entries, (result["result"] != "unchanged" for result in results))
+        for planned in preview_jobs(client, [*changed]):
+            write("\n".join(difference(planned["job"], planned["before"], planned["after"] or {})))
+            for impact in filter(None, (planned["effect"], planned.get("cost"))):
+                write(f"{impact['words']}.")
+    exit_if_changed(context, results, REFUSED)
 
 
 @app.command()
-def delete(context: typer.Context, ref: JobArgument) -> None:
-    """Delete a job and cancel its unfinished runs. Its history is retained."""
+def delete(context: typer.Context, refs: Jobs) -> None:
+    """Delete jobs and cancel their unfinished runs. Their history is retained."""
     with connected(context) as client:
-        job = client.jobs.delete(ref)
-    write(f"{reference(job)} deleted")
+        for_each(refs, lambda ref: f"{reference(client.jobs.delete(ref))} deleted")
 
 
 @app.command()
-def enable(context: typer.Context, ref: JobArgument) -> None:
-    """Enable a job, so that it runs on its schedule."""
-    with connected(context) as client:
+def enable(context: typer.Context, refs: Jobs) -> None:
+    """Enable jobs, so that they run on their schedules."""
+
+    def enable_job(ref: str) -> str:
         job = client.jobs.enable(ref)
-    write(f"{reference(job)} enabled, next run {job['next_run'] or 'never'}")
+        return f"{reference(job)} enabled, next run {job['next_run'] or 'never'}"
+
+    with connected(context) as client:
+        for_each(refs, enable_job)
 
 
 @app.command()
@@ -255,11 +244,10 @@ def approve(
 
 
 @app.command()
-def disable(context: typer.Context, ref: JobArgument) -> None:
-    """Disable a job. Running attempts finish, and pending retries are cancelled."""
+def disable(context: typer.Context, refs: Jobs) -> None:
+    """Disable jobs. Running attempts finish, and pending retries are cancelled."""
     with connected(context) as client:
-        job = client.jobs.disable(ref)
-    write(f"{reference(job)} disabled")
+        for_each(refs, lambda ref: f"{reference(client.jobs.disable(ref))} disabled")
 
 
 @app.command("run")
@@ -267,9 +255,7 @@ def disable(context: typer.Context, ref: JobArgument) -> None:
 def trigger(
     context: typer.Context,
     ref: JobArgument,
-    wait: Annotated[
-        str | None, typer.Option(help="Wait up to this long for the run to finish, such as 30s.")
-    ] = None,
+    wait: Wait = None,
     inputs: Annotated[
         list[str] | None,
         typer.Option(
@@ -282,16 +268,23 @@ def trigger(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Run a job now. With --wait, exits with code 1 unless the run succeeds in time."""
+    from app.cli.waiting import can_poll, exit_unless_successful, latest_state, wait_seconds
+
+    seconds = wait_seconds(wait)
     with connected(context) as client:
         body: types.RunInputs | None = None
         if inputs:
             from app.cli.run_inputs import inputs_of  # few runs have inputs
 
             body = {"inputs": inputs_of(inputs, lambda: client.jobs.read(ref))}
-        execution = client.jobs.trigger(ref, body, wait=wait or None, version=version or None)
-    show(execution, output, [f"{execution['id']} {execution['status']}"])
-    if wait is not None and execution["status"] != "success":
-        refuse(f"the run is {execution['status']}: {execution['error'] or execution['reason']}")
+        polls = bool(seconds) and can_poll(client, ref)
+        node_wait = None if polls else wait or None
+        run = client.jobs.trigger(ref, body, wait=node_wait, version=version or None)
+        if polls:
+            run = latest_state(client, run, seconds)
+    show(run, output, [f"{run['id']} {run['status']}"])
+    if wait is not None:
+        exit_unless_successful(context, run)
 
 
 @app.command("next")
@@ -456,12 +449,11 @@ def _rounded(run: Mapping[str, Any]) -> dict[str, Any]:
 
 
 @app.command()
-def history(context: typer.Context, ref: JobArgument, output: OutputOption = Output.TABLE) -> None:
+@list_command(name="version")
+def history(listing: Listing, ref: JobArgument) -> None:
     """List the versions of a job. To list its runs, use `run list --job`."""
-    with connected(context) as client:
-        versions = client.jobs.list_versions(ref)["versions"]
     columns = ("version", "created_at", "created_by", "comment")
-    show(versions, output, rows(versions, columns))
+    listing.show(listing.client.jobs.list_versions(ref), "versions", columns)
 
 
 @app.command()

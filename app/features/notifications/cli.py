@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
+from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
@@ -103,8 +104,9 @@ def test_channel(
 
 
 @app.command("list")
+@list_command(limit=100, name="id")
 def list_incidents(
-    context: typer.Context,
+    listing: Listing,
     state: Annotated[
         str | None,
         typer.Option(
@@ -118,15 +120,13 @@ def list_incidents(
         str | None,
         typer.Option("--job", help="Only incidents of this job, given by ID or as namespace/name."),
     ] = None,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of incidents to list.")
-    ] = 100,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """List incidents, newest first."""
-    with connected(context) as client:
-        incidents = client.incidents.list(state=state, job_id=job, limit=limit)["incidents"]
-    show(incidents, output, rows(incidents, COLUMNS))
+    page = listing.client.incidents.list(
+        state=state, job_id=job, namespace=namespace, limit=listing.page_size
+    )
+    listing.show(page, "incidents", COLUMNS)
 
 
 @app.command("show")

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
+from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
 from app.cli.times import TIME
@@ -60,15 +62,16 @@ def resume(
     show(data, output, [f"{data['id']} ({data['scope']}) has ended"])
 
 
+@list_command(name="id")
 def pauses(
-    context: typer.Context,
+    listing: Listing,
     past: Annotated[bool, typer.Option("--past", help="Include pauses that have ended.")] = False,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """List pauses, newest first."""
-    with connected(context) as client:
-        data = client.pauses.list(past=past)
-    show(data, output, rows(data["pauses"], COLUMNS))
+    if namespace:
+        listing.keeps = lambda pause: _may_apply_to(pause, namespace)
+    listing.show(listing.client.pauses.list(past=past), "pauses", COLUMNS, as_object=True)
 
 
 def why(
@@ -92,3 +95,11 @@ def why(
         around = [data["before"] or "none", data["after"] or "none"]
         lines.append(f"fire times around it: {around[0]} before, {around[1]} after")
     show(data, output, lines)
+
+
+def _may_apply_to(pause: Mapping[str, Any], namespace: str) -> bool:
+    """Return whether a pause can affect a namespace. One by tag or of all jobs always can."""
+    kind, _, name = str(pause["scope"]).partition(":")
+    if kind == "job":
+        return str(pause["job_name"]).startswith(f"{namespace}/")
+    return kind != "namespace" or name == namespace

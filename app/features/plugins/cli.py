@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import shutil
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
 from app.cli.kind_options import fields_from_options, with_fields_of
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, refuse
@@ -44,17 +46,17 @@ Name = Annotated[str, typer.Argument(metavar="PLUGIN", help="Name of the plugin.
 
 
 @app.command("list")
-def list_plugins(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def list_plugins(listing: Listing) -> None:
     """List plugins with their status on all nodes and the time that their calls take."""
-    with connected(context) as client:
-        data = client.plugins.list_states()
-    show(data, output, _table(data))
+    states = listing.client.plugins.list_states()
+    listing.show(states, "plugins", partial(_table, states), as_object=True)
 
 
-def _table(data: types.PluginStates) -> Iterator[str]:
+def _table(data: types.PluginStates, plugins: list[types.PluginState]) -> Iterator[str]:
     if data["lacking"]:
         yield f"plugins cannot run on this node: {data['lacking']}"
-    yield from rows([_plugin_row(plugin) for plugin in data["plugins"]], COLUMNS)
+    yield from rows([_plugin_row(plugin) for plugin in plugins], COLUMNS)
     if data["installed"]:
         yield ""
         yield "installed with Python:"

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from app.cli.documents import read_documents
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import REFUSED, WRONG_USAGE, connected, print_notice, refuse
@@ -99,10 +100,10 @@ def run_tests(context: typer.Context, policy: Policy) -> None:
 
 
 @app.command()
-def library(output: OutputOption = Output.TABLE) -> None:
+@list_command(name="id")
+def library(listing: Listing) -> None:
     """List the policies that come with Chronos."""
-    policies = list(load_builtin_policies())
-    show(policies, output, rows(policies, ("id", "name", "type", "action")))
+    listing.show([*load_builtin_policies()], "policies", ("id", "name", "type", "action"))
 
 
 @app.command()

@@ -7,7 +7,8 @@ from typing import Annotated, Any, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.listing import Listing, list_command
+from app.cli.output import rows, write
 from app.cli.resources import commands_of
 from app.cli.session import WRONG_USAGE, connected, refuse
 from app.client.api import ApiClient
@@ -33,15 +34,18 @@ QUOTA_BY_COUNTER: Final = {
 """The quota that limits each usage counter."""
 
 
-@quotas.command("list")
-def list_quotas(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
-    """List namespaces with their usage of each quota."""
-    with connected(context) as client:
-        usage = client.namespaces.usage()["namespaces"]
+def _quota_table(usage: list[Any]) -> list[str]:
     table = [
         entry | {name: _format_usage(entry, name) for name in QUOTA_BY_COUNTER} for entry in usage
     ]
-    show(usage, output, rows(table, ("name", "owner", *QUOTA_BY_COUNTER, "waiting", "weight")))
+    return rows(table, ("name", "owner", *QUOTA_BY_COUNTER, "waiting", "weight"))
+
+
+@quotas.command("list")
+@list_command(namespace_field="name")
+def list_quotas(listing: Listing) -> None:
+    """List namespaces with their usage of each quota."""
+    listing.show(listing.client.namespaces.usage(), "namespaces", _quota_table)
 
 
 def _format_usage(namespace: Mapping[str, Any], name: str) -> str:
@@ -124,16 +128,20 @@ def set_semaphore(
     write(f"{saved['namespace']}/{saved['name']} has {many}")
 
 
-@semaphores.command("who")
-def who(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
-    """List the runs that hold a semaphore permit, and those that are waiting for one."""
-    with connected(context) as client:
-        usage = client.semaphores.usage()["semaphores"]
+def _permit_table(usage: list[Any]) -> list[str]:
     table = [
         {"semaphore": f"{semaphore['namespace']}/{semaphore['name']}", "state": state, **run}
         for semaphore in usage
         for state, runs in (("has it", semaphore["holders"]), ("waits", semaphore["line"]))
         for run in runs
     ]
-    columns = ("semaphore", "state", "job", "execution_id", "scheduled_time", "started_at")
-    show(usage, output, rows(table, columns))
+    return rows(
+        table, ("semaphore", "state", "job", "execution_id", "scheduled_time", "started_at")
+    )
+
+
+@semaphores.command("who")
+@list_command(namespace_field="namespace")
+def who(listing: Listing) -> None:
+    """List the runs that hold a semaphore permit, and those that are waiting for one."""
+    listing.show(listing.client.semaphores.usage(), "semaphores", _permit_table)

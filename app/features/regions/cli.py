@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+from itertools import chain
 from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
 from app.cli.kind_options import fields_from_options, with_fields_of
+from app.cli.listing import InNamespace, Listing, list_command, pages_by_offset
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected
@@ -14,7 +17,7 @@ from app.client.saving import set_resource
 from engine.core.english import counted
 
 if TYPE_CHECKING:
-    from app.sdk.chronos_client import types
+    pass
 
 app = commands_of(
     "region",
@@ -55,8 +58,9 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 
 
 @app.command()
+@list_command(limit=100, name="job")
 def jobs(
-    context: typer.Context,
+    listing: Listing,
     job: Annotated[str, typer.Argument(help="Only this job, given as namespace/name.")] = "",
     words: Annotated[
         str,
@@ -70,44 +74,40 @@ def jobs(
         ),
     ] = "",
     owner: Annotated[str, typer.Option("--of", help="Only jobs owned by this region.")] = "",
-    limit: Annotated[
-        int, typer.Option(min=1, max=1_000, help="Maximum number of jobs to list.")
-    ] = 100,
     offset: Annotated[int, typer.Option(min=0, help="Number of jobs to skip.")] = 0,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """Show the region in which each job runs, and the reason."""
-    with connected(context) as client:
-        filters = {"job": job, "q": words, "region": region, "owner": owner}
-        page: types.PlacedJobs = client.request(
-            "GET", "/api/v1/regions/-/jobs", {**filters, "limit": limit, "offset": offset}
-        )
-    lines = [
-        {**placed, "regions": ", ".join(placed["regions"]) or "nowhere"} for placed in page["jobs"]
-    ]
-    show(page, output, rows(lines, JOB_COLUMNS, whole=["why"]))
-    if output is Output.TABLE and page["total"] > offset + len(lines):
-        typer.echo(f"{len(lines)} of {page['total']}: see --limit and --offset", err=True)
+    filters = {"job": job, "q": words, "region": region, "owner": owner, "namespace": namespace}
+
+    def fetch(**page: int) -> Any:
+        return listing.client.request("GET", "/api/v1/regions/-/jobs", filters | page)
+
+    def table(placed: list[Any]) -> list[str]:
+        lines = [item | {"regions": item["regions"] or "nowhere"} for item in placed]
+        return rows(lines, JOB_COLUMNS, whole=["why"])
+
+    listing.show(pages_by_offset(fetch, listing.page_size, offset), "jobs", table, as_object=True)
 
 
 @app.command()
-def conflicts(
-    context: typer.Context,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1_000, help="Maximum number of conflicts to list.")
-    ] = 100,
-    output: OutputOption = Output.TABLE,
-) -> None:
+@list_command(limit=100, name="conflict")
+def conflicts(listing: Listing) -> None:
     """List conflicts between concurrent edits, and what differs between regions."""
-    with connected(context) as client:
-        page = client.regions.conflicts(limit=limit)
-    lines = [
-        {**conflict, "fields": ", ".join(field["field"] for field in conflict["fields"])}
-        for conflict in page["conflicts"]
-    ]
-    errors = [{"thing": key, "fault": error} for key, error in page["faults"].items()]
-    extra = ["", "out of sync between regions:", *rows(errors, ("thing", "fault"), whole=["fault"])]
-    show(page, output, [*rows(lines, CONFLICT_COLUMNS), *(extra if errors else ())])
+    pages = pages_by_offset(listing.client.regions.conflicts, listing.page_size)
+    first = next(pages)
+
+    def table(conflicts: list[Any]) -> Iterator[str]:
+        lines = [
+            {**conflict, "fields": [field["field"] for field in conflict["fields"]]}
+            for conflict in conflicts
+        ]
+        yield from rows(lines, CONFLICT_COLUMNS)
+        if errors := [{"thing": key, "fault": error} for key, error in first["faults"].items()]:
+            yield from ("", "out of sync between regions:")
+            yield from rows(errors, ("thing", "fault"), whole=["fault"])
+
+    listing.show(chain([first], pages), "conflicts", table, as_object=True)
 
 
 @app.command()

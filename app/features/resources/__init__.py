@@ -14,6 +14,7 @@ FEATURE = Feature(
         Command("apply", "cli:apply", Heading.RESOURCES),
         Command("diff", "cli:diff", Heading.RESOURCES),
         Command("get", "cli:get", Heading.RESOURCES),
+        Command("config export", "export_cli:export"),
         Command("edit", "edit_cli:edit", Heading.RESOURCES),
         Command("history", "versions_cli:history", Heading.RESOURCES),
         Command("rollback", "versions_cli:rollback", Heading.RESOURCES),

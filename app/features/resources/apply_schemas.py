@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Any, Literal, NotRequired
+from typing import Any, Final, Literal, NotRequired
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
 
+DOCUMENTS_MAX: Final = 12_000
+"""Enough for all the resources that a cluster can hold, which are written together."""
 ApplyResult = Literal["created", "updated", "unchanged"]
 
 
@@ -16,8 +18,15 @@ class DocumentsToApply(ApiModel):
 
     documents: list[dict[str, Any]] = Field(
         min_length=1,
-        max_length=1000,
+        max_length=DOCUMENTS_MAX,
         description="The documents to apply. A document without `kind` is a job.",
+    )
+    planned: list[str] = Field(
+        [],
+        description=(
+            "In a dry run of one part of a large input: what the earlier parts create, each as "
+            "`KIND/NAME` with the `name` of its result. Jobs may refer to these."
+        ),
     )
 
 

@@ -17,7 +17,8 @@ from app.client.api import ApiClient
 from app.client.documents import SET_BY_CHRONOS, as_written
 from app.client.errors import ApiError, Unreachable
 from app.config.environment import editor_command
-from app.features.resources.cli import JOB, WORKFLOW, Kind, Ref, plural_of, read_document
+from app.features.resources.cli import Kind, Ref
+from app.features.resources.stored import JOB, WORKFLOW, read_document, versioned_plural_of
 from app.formats.document import parse, write_yaml
 from app.formats.workflow_text import SOURCE, workflow_source_text
 from engine.core.errors import InvalidDocument, Problem
@@ -36,7 +37,7 @@ def edit(context: typer.Context, kind: Kind, ref: Ref) -> None:
     If someone else saved a new version in the meantime, the save is refused and your text is kept
     in a file.
     """
-    plural = plural_of(kind)
+    plural = versioned_plural_of(kind)
     with connected(context) as client:
         stored, save = _load_for_editing(client, plural, ref)
         head = f"{HEAD}{kind} {ref}, version {stored['version']}; '***' keeps a secret as it is\n"

@@ -9,38 +9,35 @@ import typer
 
 from app.cli.differences import difference
 from app.cli.documents import job_ref
-from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.listing import ListFormat, Listing, list_command
+from app.cli.output import write
 from app.cli.session import connected
-from app.features.resources.cli import JOB, Kind, Ref, plural_of
+from app.features.resources.cli import Kind, Ref
+from app.features.resources.stored import JOB, versioned_plural_of
 
 
+@list_command(name="version")
 def history(
-    context: typer.Context,
+    listing: Listing,
     kind: Kind,
     ref: Ref,
     patch: Annotated[
         bool, typer.Option("--patch", "-p", help="Show what each version changed.")
     ] = False,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the versions of a job or resource with author, time and comment, newest first.
 
     This also works after the job or resource has been deleted.
     """
-    plural = plural_of(kind)
-    with connected(context) as client:
-        data = client.request("GET", f"{_versions_root(plural, ref)}/versions")
-    columns = ["version", "created_at", "created_by", "comment"]
-    if patch:
-        show(data, output, _patches(f"{kind} {ref}", data["versions"]))
-        return
-    versions = [
-        version | {"fields": ", ".join(version.get("fields", ()))} for version in data["versions"]
-    ]
-    if plural not in JOB:
-        columns.append("fields")
-    show(data, output, rows(versions, columns))
-    if output is Output.TABLE and (deletion := data.get("deleted")):
+    plural = versioned_plural_of(kind)
+    page = listing.client.request("GET", f"{_versions_root(plural, ref)}/versions")
+    columns = ["version", "created_at", "created_by", "comment", *["fields"] * (plural not in JOB)]
+
+    def patches(shown: list[Any]) -> Iterator[str]:
+        return _patches(f"{kind} {ref}", page["versions"], len(shown))
+
+    listing.show(page, "versions", patches if patch else columns, as_object=True)
+    if listing.output is ListFormat.TABLE and not patch and (deletion := page.get("deleted")):
         write(
             f"deleted by {deletion['by']} at {deletion['at']}" + f" {deletion['comment']}".rstrip()
         )
@@ -51,9 +48,9 @@ def _versions_root(plural: str, ref: str) -> str:
     return f"/api/v1/jobs/{job_ref(ref)}" if plural in JOB else f"/api/v1/{plural}/{ref}/-"
 
 
-def _patches(name: str, versions: Sequence[dict[str, Any]]) -> Iterator[str]:
+def _patches(name: str, versions: Sequence[dict[str, Any]], most: int) -> Iterator[str]:
     """Yield the diff between each version and its predecessor, newest first."""
-    for version, before in zip(versions, [*versions[1:], None], strict=True):
+    for version, before in zip(versions[:most], [*versions[1:], None], strict=False):
         yield f"version {version['version']}, {version['created_at']} by {version['created_by']}"
         if version["comment"]:
             yield f"    {version['comment']}"
@@ -75,7 +72,7 @@ def rollback(
 
     This also restores a resource that was deleted.
     """
-    plural = plural_of(kind)
+    plural = versioned_plural_of(kind)
     with connected(context) as client:
         done = client.request("POST", f"{_versions_root(plural, ref)}/rollback/{version}")
     write(f"{kind} {ref} is now version {done['new_version']}, a copy of version {version}")

@@ -8,7 +8,9 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.files import prompt_secret, read_text
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.resources import delete_all
 from app.cli.session import connected
 from app.client.saving import set_resource
 
@@ -26,21 +28,19 @@ Ref = Annotated[
 
 
 @app.command("list")
+@list_command()
 def list_secrets(
-    context: typer.Context,
+    listing: Listing,
     namespace: Annotated[
         str | None, typer.Option("--namespace", "-n", help="Only secrets in this namespace.")
     ] = None,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List secrets, and how many jobs use each one."""
-    with connected(context) as client:
-        secrets = client.secrets.list(namespace=namespace)
-    lines = [
-        secret | {"used_by": f"{len(secret['used_by'])} jobs", "hosts": ", ".join(secret["hosts"])}
-        for secret in secrets
-    ]
-    show({"secrets": secrets, "total": len(secrets)}, output, rows(lines, COLUMNS))
+
+    def table(secrets: list[Any]) -> list[str]:
+        return rows([row | {"used_by": f"{len(row['used_by'])} jobs"} for row in secrets], COLUMNS)
+
+    listing.show(listing.client.secrets.list(namespace=namespace), "secrets", table, as_object=True)
 
 
 @app.command("set")
@@ -107,11 +107,15 @@ def move(
 
 
 @app.command()
-def delete(context: typer.Context, ref: Ref) -> None:
-    """Delete a secret that no job uses."""
-    with connected(context) as client:
-        client.secrets.delete(ref)
-    write(f"{ref} deleted")
+def delete(
+    context: typer.Context,
+    names: Annotated[
+        list[str],
+        typer.Argument(metavar="SECRET...", help="The secrets, by name or as namespace/name."),
+    ],
+) -> None:
+    """Delete secrets that no job uses."""
+    delete_all(context, "secrets", names)
 
 
 @app.command("rotate-key")

@@ -7,7 +7,8 @@ from typing import Annotated
 
 import typer
 
-from app.cli.output import Output, OutputOption, rows, show, write
+from app.cli.listing import Listing, list_command
+from app.cli.output import write
 from app.cli.session import connected, print_notice, refuse
 from app.sdk.chronos_client.urls import split_urls
 
@@ -35,11 +36,11 @@ def create(
 
 
 @app.command("list")
-def list_tokens(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def list_tokens(listing: Listing) -> None:
     """List the join tokens that have not expired."""
-    with connected(context) as client:
-        data = client.cluster.list_join_tokens()
-    show(data, output, rows(data["tokens"], ("name", "role", "expires_at")))
+    page = listing.client.cluster.list_join_tokens()
+    listing.show(page, "tokens", ("name", "role", "expires_at"), as_object=True)
 
 
 @app.command()

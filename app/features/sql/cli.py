@@ -10,7 +10,9 @@ import typer
 
 from app.cli.documents import read_documents
 from app.cli.files import read_text, text_or_file
-from app.cli.output import Output, OutputOption, cell, columns_of, rows, show, write
+from app.cli.listing import InNamespace, Listing, list_command
+from app.cli.output import Output, OutputOption, cell, columns_of, show, write
+from app.cli.resources import delete_all
 from app.cli.session import NOT_REACHABLE, connected, print_notice, refuse
 from app.client.api import ApiClient
 from app.client.errors import ApiError, IncompleteResult
@@ -114,17 +116,17 @@ def sql(
 
 
 @app.command("list")
+@list_command()
 def list_queries(
-    context: typer.Context,
+    listing: Listing,
     q: Annotated[
         str | None, typer.Option("-q", help="Only saved queries that match these words.")
     ] = None,
-    output: OutputOption = Output.TABLE,
+    namespace: InNamespace = None,
 ) -> None:
     """List saved queries, with user-defined queries before the built-in ones."""
-    with connected(context) as client:
-        queries = client.queries.list(q=q)["queries"]
-    show(queries, output, rows(queries, COLUMNS))
+    page = listing.client.request("GET", "/api/v1/queries", {"q": q, "namespace": namespace})
+    listing.show(page, "queries", COLUMNS)
 
 
 @app.command("show")
@@ -186,11 +188,15 @@ def run(
 
 
 @app.command()
-def delete(context: typer.Context, name: Name) -> None:
-    """Delete a saved query."""
-    with connected(context) as client:
-        client.queries.delete(name)
-    write(f"{name} deleted")
+def delete(
+    context: typer.Context,
+    names: Annotated[
+        list[str],
+        typer.Argument(metavar="NAME...", help="The saved queries, by name or as namespace/name."),
+    ],
+) -> None:
+    """Delete saved queries."""
+    delete_all(context, "queries", names)
 
 
 @app.command("export-database")
@@ -211,11 +217,10 @@ def export_database(
 
 
 @app.command()
-def running(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command(name="id")
+def running(listing: Listing) -> None:
     """List the SQL queries that are running on the node."""
-    with connected(context) as client:
-        queries = client.sql.list_running()["queries"]
-    show(queries, output, rows(queries, ("id", "started_at", "sql")))
+    listing.show(listing.client.sql.list_running(), "queries", ("id", "started_at", "sql"))
 
 
 @app.command()

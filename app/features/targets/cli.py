@@ -6,7 +6,8 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
-from app.cli.output import Output, OutputOption, fields, rows, show, write
+from app.cli.listing import Listing, list_command
+from app.cli.output import Output, OutputOption, fields, show, write
 from app.cli.session import connected
 from app.cli.times import TIME
 
@@ -38,11 +39,10 @@ Reason = Annotated[
 
 
 @app.command("list")
-def list_targets(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command(name="target")
+def list_targets(listing: Listing) -> None:
     """List the targets called in the last 15 minutes, first those that runs are waiting for."""
-    with connected(context) as client:
-        targets = client.targets.usage()["targets"]
-    show(targets, output, rows(targets, COLUMNS))
+    listing.show(listing.client.targets.usage(), "targets", COLUMNS)
 
 
 @app.command("show")

@@ -11,6 +11,7 @@ import typer
 
 from app.cli.documents import reference
 from app.cli.files import read_objects, read_text
+from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun, JobArgument
 from app.cli.output import Output, OutputOption, cell, columns_of, fields, rows, show, write
 from app.cli.session import REFUSED, connected, refuse
@@ -64,24 +65,19 @@ Name = Annotated[str | None, typer.Option("--name", help="Name of the job to cre
 
 
 @app.command("list")
+@list_command(name="{category}/{name}")
 def list_templates(
-    context: typer.Context,
+    listing: Listing,
     q: Annotated[
         str | None, typer.Option("-q", help="Only templates that match these words.")
     ] = None,
     category: Annotated[str | None, typer.Option(help="Only templates in this category.")] = None,
     tag: Annotated[str | None, typer.Option(help="Only templates with this tag.")] = None,
     namespace: Namespace = None,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List job templates, best match first."""
-    with connected(context) as client:
-        data = client.templates.list(q=q, category=category, tag=tag, namespace=namespace)
-    templates = data["templates"]
-    lines = rows(
-        [{**template, "tags": ", ".join(template["tags"])} for template in templates], COLUMNS
-    )
-    show(templates, output, lines)
+    page = listing.client.templates.list(q=q, category=category, tag=tag, namespace=namespace)
+    listing.show(page, "templates", COLUMNS)
 
 
 @app.command()
@@ -172,18 +168,17 @@ def install(
 
 
 @app.command()
+@list_command(name="{namespace}/{job_name}")
 def instances(
-    context: typer.Context,
+    listing: Listing,
     template: Annotated[
         str | None, typer.Argument(help="Only jobs from this template, given as category/name.")
     ] = None,
     namespace: Namespace = None,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the jobs created from templates, and whether each can be upgraded."""
-    with connected(context) as client:
-        data = client.templates.list_instances(template=template, namespace=namespace)
-    show(data["instances"], output, rows(data["instances"], INSTANCE_COLUMNS))
+    page = listing.client.templates.list_instances(template=template, namespace=namespace)
+    listing.show(page, "instances", INSTANCE_COLUMNS)
 
 
 @app.command()

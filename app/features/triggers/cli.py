@@ -8,6 +8,7 @@ from typing import Annotated, Any, Final
 import typer
 
 from app.cli.files import text_or_file
+from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.resources import commands_of
 from app.cli.session import connected
@@ -89,18 +90,15 @@ def _value(text: str) -> Any:
 
 
 @app.command("list")
+@list_command(limit=20, name="id")
 def list_events(
-    context: typer.Context,
+    listing: Listing,
     trigger: Annotated[str, typer.Argument(help="The trigger, by name or as namespace/name.")],
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of events to list.")
-    ] = 20,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List the latest events that a trigger accepted or ignored, newest first."""
-    with connected(context) as client:
-        events = client.triggers.list_events(trigger, limit=limit)["events"]
-    show(events, output, rows(events, COLUMNS))
+    listing.show(
+        listing.client.triggers.list_events(trigger, limit=listing.page_size), "events", COLUMNS
+    )
 
 
 @triggers.command()

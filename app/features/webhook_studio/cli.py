@@ -15,14 +15,15 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal, TypeVar, cast
 import httpx
 import typer
 
+from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, fields, rows, show, write
 from app.cli.resources import commands_of
 from app.cli.session import connected, print_notice
 from app.client.api import ApiClient
 from app.client.connection import connection_options
-from app.client.errors import ApiError, Unreachable
 from app.config.environment import user_config_dir
+from app.sdk.chronos_client.waiting import wait_until
 from engine.core.files import write_atomically
 
 if TYPE_CHECKING:
@@ -41,7 +42,6 @@ LATEST: Final = "latest"
 CURSORS_FILE: Final = "listened.json"
 WAIT: Final = "20s"
 RETRY_DELAY_S: Final = 1.0
-TEMPORARY_STATUSES: Final = (429, 502, 503, 504)
 T = TypeVar("T")
 HOP_HEADERS: Final = frozenset({b"host", b"connection", b"content-length", b"transfer-encoding"})
 Bin = Annotated[str, typer.Argument(help="The request bin, by name or as namespace/name.")]
@@ -83,19 +83,14 @@ def new(
 
 
 @app.command()
-def captures(
-    context: typer.Context,
-    name: Bin,
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of requests to list.")
-    ] = 20,
-    output: OutputOption = Output.TABLE,
-) -> None:
+@list_command(limit=20, name="id")
+def captures(listing: Listing, name: Bin) -> None:
     """List the requests that a request bin captured, newest first."""
-    with connected(context) as client:
-        page = client.bins.list_captures(name, limit=limit)
+    page = listing.client.bins.list_captures(name, limit=listing.page_size)
     _warn(page["missing"])
-    show(page, output, map(_printable, rows(page["captures"], COLUMNS)))
+    listing.show(
+        page, "captures", lambda items: map(_printable, rows(items, COLUMNS)), as_object=True
+    )
 
 
 @app.command()
@@ -399,21 +394,17 @@ def listen(
 
 def _retry(call: Callable[[], T]) -> T:
     """Repeat a call while the node is unavailable, for example because it restarts."""
-    is_disconnected = False
-    while True:
-        try:
-            result = call()
-        except (Unreachable, ApiError) as error:
-            if isinstance(error, ApiError) and error.status not in TEMPORARY_STATUSES:
-                raise
-            if not is_disconnected:
-                print_notice(f"{error}; reconnecting")
-            is_disconnected = True
-            time.sleep(RETRY_DELAY_S)
-        else:
-            if is_disconnected:
-                print_notice("reconnected")
-            return result
+    outages: list[Exception] = []
+
+    def report(error: Exception) -> None:
+        if not outages:
+            print_notice(f"{error}; reconnecting")
+            outages.append(error)
+
+    result = wait_until(call, on_outage=report)
+    if outages:
+        print_notice("reconnected")
+    return result
 
 
 def _forward_capture(

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import typer
 
-from app.cli.output import Output, OutputOption, rows, show
-from app.cli.session import connected
+from app.cli.listing import Listing, list_command
+from app.cli.output import rows
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -28,19 +28,23 @@ def workers() -> None:
 
 
 @app.command("list")
-def list_workers(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
+@list_command()
+def list_workers(listing: Listing) -> None:
     """List workers, and the runs that are waiting because no worker matches them."""
-    with connected(context) as client:
-        result = client.list_workers()
-    table = [
-        {
-            **worker,
-            "labels": labels_text(worker),
-            "running": f"{worker['running']} of {worker['places']}",
-        }
-        for worker in result["workers"]
-    ]
-    show(result, output, [*rows(table, COLUMNS), *_missing(result["missing"])])
+    page = listing.client.list_workers()
+
+    def table(workers: list[Any]) -> list[str]:
+        lines = [
+            {
+                **worker,
+                "labels": labels_text(worker),
+                "running": f"{worker['running']} of {worker['places']}",
+            }
+            for worker in workers
+        ]
+        return [*rows(lines, COLUMNS), *_missing(page["missing"])]
+
+    listing.show(page, "workers", table, as_object=True)
 
 
 def labels_text(worker: types.Worker) -> str:

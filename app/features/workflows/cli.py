@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
-from app.cli.documents import job_ref, read_documents
-from app.cli.options import RunLimit
+from app.cli.documents import read_documents
+from app.cli.listing import Listing, list_command, pages_by_offset
+from app.cli.options import Wait
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.run_inputs import inputs_of
 from app.cli.session import connected
 from app.cli.times import TIME
+from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
+from app.client.errors import Unreachable
 
 if TYPE_CHECKING:
+    from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
 app = typer.Typer(
@@ -49,20 +55,16 @@ Note = Annotated[str, typer.Option(help="Comment to store with the approval or r
 
 
 @app.command("list")
+@list_command(limit=100)
 def list_workflows(
-    context: typer.Context,
+    listing: Listing,
     namespace: Annotated[
         str, typer.Option("--namespace", "-n", help="Only workflows in this namespace.")
     ] = "",
-    limit: Annotated[
-        int, typer.Option(min=1, max=1000, help="Maximum number of workflows to list.")
-    ] = 100,
-    output: OutputOption = Output.TABLE,
 ) -> None:
     """List workflows."""
-    with connected(context) as client:
-        workflows = client.workflows.list(namespace=namespace or None, limit=limit)["workflows"]
-    show(workflows, output, rows(workflows, WORKFLOWS))
+    fetch = partial(listing.client.workflows.list, namespace=namespace or None)
+    listing.show(pages_by_offset(fetch, listing.page_size), "workflows", WORKFLOWS)
 
 
 @app.command()
@@ -98,9 +100,7 @@ def plan(
             "give either the name of a workflow or a file with -f, but not both"
         )
     with connected(context) as client:
-        document = (
-            read_documents(file, "workflow")[0] if file else client.workflows.read(job_ref(ref))
-        )
+        document = read_documents(file, "workflow")[0] if file else client.workflows.read(ref)
         planned = client.workflows.plan(
             cast("types.WorkflowDocument", document), begins=begins, by=by
         )
@@ -115,26 +115,44 @@ def plan(
 
 @app.command()
 def run(
-    context: typer.Context, ref: Ref, inputs: Inputs = None, output: OutputOption = Output.TABLE
+    context: typer.Context,
+    ref: Ref,
+    inputs: Inputs = None,
+    wait: Wait = None,
+    output: OutputOption = Output.TABLE,
 ) -> None:
-    """Run a workflow now."""
+    """Run a workflow now. With --wait, exits with code 1 unless the run succeeds in time."""
+    seconds = wait_seconds(wait)
     with connected(context) as client:
-        values = inputs_of(inputs, lambda: client.workflows.read(job_ref(ref)))
-        data = client.workflows.trigger(job_ref(ref), {"inputs": values})
-    show(data, output, [f"{data['id']} {data['status']}"])
+        values = inputs_of(inputs, lambda: client.workflows.read(ref))
+        started = client.workflows.trigger(ref, {"inputs": values})
+        _report_start(context, client, ref, started, seconds, output)
+
+
+def _report_start(
+    context: typer.Context,
+    client: ApiClient,
+    ref: str,
+    run: types.WorkflowRun,
+    wait_s: float | None,
+    output: Output,
+) -> None:
+    """Print a new workflow run, after waiting for it unless `wait_s` is None."""
+    if wait_s is not None:
+        state = latest_state(client, run, wait_s)
+        with suppress(Unreachable):  # the wait may have ended during an outage
+            run = client.workflows.read_run(ref, run["id"])
+        run = cast("types.WorkflowRun", {**run, "status": state["status"]})
+    show(run, output, [f"{run['id']} {run['status']}"])
+    if wait_s is not None:
+        exit_unless_successful(context, run)
 
 
 @app.command()
-def runs(
-    context: typer.Context,
-    ref: Ref,
-    limit: RunLimit = 20,
-    output: OutputOption = Output.TABLE,
-) -> None:
+@list_command(limit=20, name="id")
+def runs(listing: Listing, ref: Ref) -> None:
     """List the runs of a workflow, newest first."""
-    with connected(context) as client:
-        listed = client.workflows.list_runs(job_ref(ref), limit=limit).first()["runs"]
-    show(listed, output, rows(listed, RUNS))
+    listing.show(listing.client.workflows.list_runs(ref, limit=listing.page_size), "runs", RUNS)
 
 
 @app.command()
@@ -150,12 +168,12 @@ def status(
     """Show the state of each step of a workflow run."""
     with connected(context) as client:
         if not run:
-            latest = client.workflows.list_runs(job_ref(ref), limit=1).first()["runs"]
+            latest = client.workflows.list_runs(ref, limit=1).first()["runs"]
             if not latest:
                 show([], output, ["it has not run yet"])
                 return
             run = latest[0]["id"]
-        data = client.workflows.read_run(job_ref(ref), run)
+        data = client.workflows.read_run(ref, run)
     _show(data, output)
 
 
@@ -163,7 +181,7 @@ def status(
 def cancel(context: typer.Context, ref: Ref, run: Run, output: OutputOption = Output.TABLE) -> None:
     """Cancel a workflow run. Its cleanup steps still run if it has a cleanup_timeout."""
     with connected(context) as client:
-        data = client.workflows.cancel_run(job_ref(ref), run)
+        data = client.workflows.cancel_run(ref, run)
     _show(data, output)
 
 
@@ -182,16 +200,18 @@ def restart(
     ] = None,
     inputs: Inputs = None,
     force: Force = False,
+    wait: Wait = None,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Resume a workflow run. Steps that failed or were undone run again, with those after them."""
+    seconds = wait_seconds(wait)
     with connected(context) as client:
-        values = inputs_of(inputs, lambda: client.workflows.read(job_ref(ref)))
+        values = inputs_of(inputs, lambda: client.workflows.read(ref))
         request: types.Restart = {"from": steps or [], "inputs": values}
         if force:  # older nodes reject the field
             request["force"] = True
-        data = client.workflows.restart_run(job_ref(ref), run, request)
-    show(data, output, [f"{data['id']} {data['status']}"])
+        started = client.workflows.restart_run(ref, run, request)
+        _report_start(context, client, ref, started, seconds, output)
 
 
 @app.command()
@@ -205,7 +225,7 @@ def approve(
 ) -> None:
     """Approve a workflow step that is waiting for approval, so that the run continues."""
     with connected(context) as client:
-        data = client.workflows.approve_step(job_ref(ref), run, step, {"note": note})
+        data = client.workflows.approve_step(ref, run, step, {"note": note})
     _show(data, output)
 
 
@@ -220,7 +240,7 @@ def reject(
 ) -> None:
     """Reject a workflow step that is waiting for approval, which makes the step fail."""
     with connected(context) as client:
-        data = client.workflows.reject_step(job_ref(ref), run, step, {"note": note})
+        data = client.workflows.reject_step(ref, run, step, {"note": note})
     _show(data, output)
 
 
@@ -243,7 +263,7 @@ def mark_done(
     value = parse_output(text_output(step_output))
     with connected(context) as client:
         request: types.StepDone = {"note": note, "output": value, "force": force}
-        data = client.workflows.mark_step_done(job_ref(ref), run, step, request)
+        data = client.workflows.mark_step_done(ref, run, step, request)
     _show(data, output)
 
 
@@ -259,7 +279,7 @@ def skip(
 ) -> None:
     """Skip a workflow step and continue with the steps after it. A finished run is resumed."""
     with connected(context) as client:
-        data = client.workflows.skip_step(job_ref(ref), run, step, {"note": note, "force": force})
+        data = client.workflows.skip_step(ref, run, step, {"note": note, "force": force})
     _show(data, output)
 
 

@@ -15,6 +15,7 @@ from .errors import (
     TooMany,
     Unauthenticated,
     Unreachable,
+    WaitTimeout,
 )
 
 if TYPE_CHECKING:
@@ -50,5 +51,6 @@ __all__ = [
     "TooMany",
     "Unauthenticated",
     "Unreachable",
+    "WaitTimeout",
     "current_run",
 ]

@@ -3,14 +3,18 @@
 Generated from the OpenAPI document by `make generate`. Do not edit.
 """
 
+# ruff: noqa: ASYNC109
+
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal
 
 from .asking import AsyncAsking, AsyncAsks
 from .kinds import AsyncKind
 from .pages import AsyncPages
+from .values import job_ref
 
 if TYPE_CHECKING:
     from . import types
@@ -502,7 +506,7 @@ class AsyncBins(AsyncKind["types.BinRequest", "types.BinRequestPatch", "types.Bi
         *,
         limit: int | None = None,
         after: Sequence[str] | None = None,
-        wait: str | None = None,
+        wait: str | timedelta | None = None,
     ) -> types.Captures:
         """List the requests that a bin captured on any node, newest first or after given IDs.
 
@@ -1238,7 +1242,7 @@ class AsyncExecutions(AsyncAsking):
         return result
 
     async def read_output(
-        self, execution_id: str, *, after: str | None = None, wait: str | None = None
+        self, execution_id: str, *, after: str | None = None, wait: str | timedelta | None = None
     ) -> types.Output:
         """Show a command's live output, while it runs and for a short time afterwards.
 
@@ -1670,6 +1674,13 @@ class AsyncImports(AsyncAsking):
         host: str | None = None,
         connection: str | None = None,
         user: str | None = None,
+        kind: Literal["system", "user"] | None = None,
+        direct: bool | None = None,
+        url_template: str | None = None,
+        method: str | None = None,
+        timeout: str | None = None,
+        window: str | None = None,
+        default_timezone: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
         """Import jobs from another scheduler's export, all in one step.
@@ -1680,7 +1691,7 @@ class AsyncImports(AsyncAsking):
         Args:
             timezone: Time zone for schedules that do not specify one.
             encoding: Character encoding of the file, if it is not Unicode.
-            name: Name of the file, used in messages about it.
+            name: Name or path of the file. For a crontab, it is part of the origin.
             branch: For GitHub Actions, the repository's default branch, if not `main`.
             enabled: Enable the imported jobs immediately.
             overwrite: Overwrite fields with the file's values, even if users changed them in
@@ -1690,6 +1701,15 @@ class AsyncImports(AsyncAsking):
             connection: The connection that imported jobs use: to a cluster or cloud, or to an SSH
                 host for commands.
             user: The user to run commands as, if the source does not specify one.
+            kind: For crontabs: `system` if each line has a user before its command, or else
+                `user`. By default, a file's path determines it.
+            direct: For crontabs: turn single curl or wget commands into HTTP jobs.
+            url_template: For crontabs: a URL that jobs call instead of running commands.
+            method: For crontabs: the HTTP method of those calls.
+            timeout: For crontabs: the timeout of each job.
+            window: For crontabs: how long after its fire time each job may start.
+            default_timezone: For crontabs: like `timezone`, but jobs from an earlier import keep
+                their zone.
         """
         result: types.ImportReport = await self._asks(
             "POST",
@@ -1707,6 +1727,13 @@ class AsyncImports(AsyncAsking):
                 "host": host,
                 "connection": connection,
                 "user": user,
+                "kind": kind,
+                "direct": direct,
+                "url_template": url_template,
+                "method": method,
+                "timeout": timeout,
+                "window": window,
+                "default_timezone": default_timezone,
             },
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
@@ -1779,7 +1806,10 @@ class AsyncJobs(AsyncAsking):
     ) -> types.Job:
         """Advance a canary to its next percentage of runs, without waiting for its conditions."""
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/next", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/next",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1792,7 +1822,10 @@ class AsyncJobs(AsyncAsking):
     ) -> types.Job:
         """Promote a canary, so that the new version of the job handles all runs."""
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/promote", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/promote",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1805,7 +1838,10 @@ class AsyncJobs(AsyncAsking):
     ) -> types.Job:
         """Roll back a canary. The previous version becomes the newest and handles all runs."""
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/rollback", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/rollback",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1829,7 +1865,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.AppliedAdvice = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/apply",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/apply",
             {"part": part, "note": note},
             key=idempotency_key,
             if_match=if_match,
@@ -1852,7 +1888,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.RankedRecommendation = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/dismiss",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/dismiss",
             {"part": part, "undo": undo},
             key=idempotency_key,
         )
@@ -1864,7 +1900,7 @@ class AsyncJobs(AsyncAsking):
         The response shows which fire times would move, and the expected load and risk of failure.
         """
         result: types.WhatIf = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/recommendations/preview"
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations/preview"
         )
         return result
 
@@ -1882,7 +1918,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.Job = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/trial",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/trial",
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -1903,7 +1939,10 @@ class AsyncJobs(AsyncAsking):
         must first be given in `values`.
         """
         result: types.TemplateUpgrade = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/template/upgrade",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1923,7 +1962,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.Replayed = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
+            f"/api/v1/jobs/{job_ref(ref)}/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -1977,7 +2016,7 @@ class AsyncJobs(AsyncAsking):
             days: The number of past days to compare.
         """
         result: types.ForecastAccuracy = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/accuracy", {"days": days}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/accuracy", {"days": days}
         )
         return result
 
@@ -1993,7 +2032,7 @@ class AsyncJobs(AsyncAsking):
             detector: Name of the detector. Defaults to `duration_outlier`.
         """
         result: types.Anomalies = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/anomalies", {"detector": detector, "runs": runs}
         )
         return result
 
@@ -2004,7 +2043,7 @@ class AsyncJobs(AsyncAsking):
         version.
         """
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/approve", key=idempotency_key, if_match=if_match
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/approve", key=idempotency_key, if_match=if_match
         )
         return result
 
@@ -2022,7 +2061,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.BackfillPreview | types.Backfill = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/backfill",
+            f"/api/v1/jobs/{job_ref(ref)}/backfill",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -2037,26 +2076,26 @@ class AsyncJobs(AsyncAsking):
         The current version handles the rest.
         """
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/canary", document=document, key=idempotency_key
         )
         return result
 
     async def read_canary(self, ref: str) -> types.Canary:
         """Compare a job's canary with its previous version, using the runs since it started."""
-        result: types.Canary = await self._asks("GET", f"/api/v1/jobs/{ref}/canary")
+        result: types.Canary = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/canary")
         return result
 
     async def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/disable", key=idempotency_key
         )
         return result
 
     async def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Enable a job, so that it runs on its schedule. This also approves its version."""
         result: types.Job = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/enable", key=idempotency_key
         )
         return result
 
@@ -2070,7 +2109,7 @@ class AsyncJobs(AsyncAsking):
         """
         return AsyncPages(
             self._asks,
-            f"/api/v1/jobs/{ref}/executions",
+            f"/api/v1/jobs/{job_ref(ref)}/executions",
             {"status": status, "limit": limit},
             "executions",
         )
@@ -2082,7 +2121,7 @@ class AsyncJobs(AsyncAsking):
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
         result: types.JobForecast = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/forecast", {"horizon": horizon}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/forecast", {"horizon": horizon}
         )
         return result
 
@@ -2095,7 +2134,7 @@ class AsyncJobs(AsyncAsking):
             past: Number of past fire times to include.
         """
         result: types.NextFires = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/next", {"count": count, "past": past}
         )
         return result
 
@@ -2105,7 +2144,7 @@ class AsyncJobs(AsyncAsking):
         If the job has too few runs for a recommendation, the response says so.
         """
         result: types.Recommendations = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/recommendations"
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations"
         )
         return result
 
@@ -2113,7 +2152,7 @@ class AsyncJobs(AsyncAsking):
         """Show the probability that a job's next run fails or is slow or late, with the
         reasons.
         """
-        result: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{ref}/risk")
+        result: types.JobRisks = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/risk")
         return result
 
     async def read_statistics(
@@ -2126,14 +2165,14 @@ class AsyncJobs(AsyncAsking):
             until: Only runs that ended before this time (RFC 3339).
         """
         result: types.JobStatistics = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/statistics", {"since": since, "until": until}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/statistics", {"since": since, "until": until}
         )
         return result
 
     async def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
         """Show a job's run statistics for a time window that ends now."""
         result: types.JobStats = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/stats", {"window": window}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/stats", {"window": window}
         )
         return result
 
@@ -2142,7 +2181,7 @@ class AsyncJobs(AsyncAsking):
         ref: str,
         document: types.RunInputs | None = None,
         *,
-        wait: str | None = None,
+        wait: str | timedelta | None = None,
         version: int | None = None,
         idempotency_key: str | None = None,
     ) -> types.ExecutionDetail | types.Execution:
@@ -2158,7 +2197,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.ExecutionDetail | types.Execution = await self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/trigger",
+            f"/api/v1/jobs/{job_ref(ref)}/trigger",
             {"wait": wait, "version": version},
             document=document,
             key=idempotency_key,
@@ -2167,7 +2206,7 @@ class AsyncJobs(AsyncAsking):
 
     async def list_versions(self, ref: str) -> types.JobVersions:
         """List the versions of a job, newest first."""
-        result: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{ref}/versions")
+        result: types.JobVersions = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/versions")
         return result
 
     async def explain(self, ref: str, *, at: str | None = None) -> types.Why:
@@ -2177,13 +2216,13 @@ class AsyncJobs(AsyncAsking):
         Args:
             at: The time to explain (RFC 3339). Defaults to the job's latest fire time.
         """
-        result: types.Why = await self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
+        result: types.Why = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/why", {"at": at})
         return result
 
     async def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
         """Show one of a job's runs with its attempts and their recorded steps."""
         result: types.ExecutionDetail = await self._asks(
-            "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/executions/{execution_id}"
         )
         return result
 
@@ -2195,13 +2234,15 @@ class AsyncJobs(AsyncAsking):
         Secrets keep their current values.
         """
         result: types.RolledBack = await self._asks(
-            "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/rollback/{number}", key=idempotency_key
         )
         return result
 
     async def read_version(self, ref: str, number: int) -> types.JobVersion:
         """Show one version of a job."""
-        result: types.JobVersion = await self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
+        result: types.JobVersion = await self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/versions/{number}"
+        )
         return result
 
     def list(
@@ -2272,7 +2313,7 @@ class AsyncJobs(AsyncAsking):
 
     async def read(self, ref: str) -> types.Job:
         """Show a job, given by ID or `namespace/name`."""
-        result: types.Job = await self._asks("GET", f"/api/v1/jobs/{ref}")
+        result: types.Job = await self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}")
         return result
 
     async def delete(
@@ -2280,7 +2321,7 @@ class AsyncJobs(AsyncAsking):
     ) -> types.Job:
         """Delete a job and cancel its open runs. Its history is kept."""
         result: types.Job = await self._asks(
-            "DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key, if_match=if_match
+            "DELETE", f"/api/v1/jobs/{job_ref(ref)}", key=idempotency_key, if_match=if_match
         )
         return result
 
@@ -2305,7 +2346,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.EditedJob = await self._asks(
             "PUT",
-            f"/api/v1/jobs/{ref}",
+            f"/api/v1/jobs/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -2332,7 +2373,7 @@ class AsyncJobs(AsyncAsking):
         """
         result: types.EditedJob = await self._asks(
             "PATCH",
-            f"/api/v1/jobs/{ref}",
+            f"/api/v1/jobs/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3424,7 +3465,7 @@ class AsyncWorkflows(AsyncAsking):
         """Approve a workflow step that is waiting for approval, so that the run continues."""
         result: types.WorkflowRun = await self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/approve",
             document=document,
             key=idempotency_key,
         )
@@ -3445,7 +3486,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         result: types.WorkflowRun = await self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/mark-done",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/mark-done",
             document=document,
             key=idempotency_key,
         )
@@ -3463,7 +3504,7 @@ class AsyncWorkflows(AsyncAsking):
         """Reject a workflow step that is waiting for approval, which makes the step fail."""
         result: types.WorkflowRun = await self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/reject",
             document=document,
             key=idempotency_key,
         )
@@ -3484,7 +3525,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         result: types.WorkflowRun = await self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/skip",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/skip",
             document=document,
             key=idempotency_key,
         )
@@ -3499,7 +3540,7 @@ class AsyncWorkflows(AsyncAsking):
         ended. Cancelling the run a second time also stops the cleanup steps.
         """
         result: types.WorkflowRun = await self._asks(
-            "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
+            "POST", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/cancel", key=idempotency_key
         )
         return result
 
@@ -3519,7 +3560,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         result: types.WorkflowRun = await self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/restart",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/restart",
             document=document,
             key=idempotency_key,
         )
@@ -3569,7 +3610,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         return AsyncPages(
             self._asks,
-            f"/api/v1/workflows/{ref}/runs",
+            f"/api/v1/workflows/{job_ref(ref)}/runs",
             {"status": status, "limit": limit, "steps": steps},
             "runs",
         )
@@ -3583,13 +3624,18 @@ class AsyncWorkflows(AsyncAsking):
     ) -> types.WorkflowRun:
         """Run a workflow now, with the inputs given in the request body."""
         result: types.WorkflowRun = await self._asks(
-            "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/workflows/{job_ref(ref)}/trigger",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
     async def read_run(self, ref: str, run: str) -> types.WorkflowRun:
         """Show a workflow run and the state of each of its steps."""
-        result: types.WorkflowRun = await self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
+        result: types.WorkflowRun = await self._asks(
+            "GET", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}"
+        )
         return result
 
     async def list(
@@ -3654,7 +3700,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         result: types.Workflow = await self._asks(
             "PUT",
-            f"/api/v1/workflows/{ref}",
+            f"/api/v1/workflows/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3679,7 +3725,7 @@ class AsyncWorkflows(AsyncAsking):
         """
         result: types.Workflow = await self._asks(
             "PATCH",
-            f"/api/v1/workflows/{ref}",
+            f"/api/v1/workflows/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3689,13 +3735,13 @@ class AsyncWorkflows(AsyncAsking):
 
     async def read(self, ref: str) -> types.Workflow:
         """Show a workflow."""
-        result: types.Workflow = await self._asks("GET", f"/api/v1/workflows/{ref}")
+        result: types.Workflow = await self._asks("GET", f"/api/v1/workflows/{job_ref(ref)}")
         return result
 
     async def delete(self, ref: str, *, idempotency_key: str | None = None) -> types.Workflow:
         """Delete a workflow and cancel its runs. The run history is retained."""
         result: types.Workflow = await self._asks(
-            "DELETE", f"/api/v1/workflows/{ref}", key=idempotency_key
+            "DELETE", f"/api/v1/workflows/{job_ref(ref)}", key=idempotency_key
         )
         return result
 
@@ -3808,8 +3854,9 @@ class AsyncCalls(AsyncAsking):
         """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
         A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label.
-        `completed_at` is required, and `refusals` lists the invalid rows. A 409 means that another
-        import with the same label is in progress: retry.
+        `completed_at` is required, and `refusals` lists the invalid rows. `jobs` lists the job
+        that each name was matched to. A 409 means that another import with the same label is in
+        progress: retry.
         """
         result: types.HistoryImported = await self._asks(
             "POST", "/api/v1/history/import", document=document, key=idempotency_key
@@ -3892,11 +3939,11 @@ class AsyncCalls(AsyncAsking):
         detail: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.AppliedDocuments:
-        """Create or update up to 1,000 jobs and resources by name.
+        """Create or update resources, calendars, templates and up to 1,000 jobs by name.
 
-        All documents are validated before any is written. Resources other than jobs are written
-        first, atomically. With `dry_run`, nothing is written. If `detail` is also set, each
-        changed document is shown before and after the change.
+        All documents are validated before any is written, and they may refer to each other.
+        Resources are written first, atomically, and jobs last. With `dry_run`, nothing is written.
+        If `detail` is also set, each changed document is shown before and after the change.
         """
         result: types.AppliedDocuments = await self._asks(
             "POST",

@@ -6,11 +6,13 @@ Generated from the OpenAPI document by `make generate`. Do not edit.
 from __future__ import annotations
 
 from collections.abc import Sequence
+from datetime import timedelta
 from typing import TYPE_CHECKING, Any, Literal
 
 from .asking import Asking, Asks
 from .kinds import Kind
 from .pages import Pages
+from .values import job_ref
 
 if TYPE_CHECKING:
     from . import types
@@ -496,7 +498,7 @@ class Bins(Kind["types.BinRequest", "types.BinRequestPatch", "types.Bin"]):
         *,
         limit: int | None = None,
         after: Sequence[str] | None = None,
-        wait: str | None = None,
+        wait: str | timedelta | None = None,
     ) -> types.Captures:
         """List the requests that a bin captured on any node, newest first or after given IDs.
 
@@ -1218,7 +1220,7 @@ class Executions(Asking):
         return result
 
     def read_output(
-        self, execution_id: str, *, after: str | None = None, wait: str | None = None
+        self, execution_id: str, *, after: str | None = None, wait: str | timedelta | None = None
     ) -> types.Output:
         """Show a command's live output, while it runs and for a short time afterwards.
 
@@ -1644,6 +1646,13 @@ class Imports(Asking):
         host: str | None = None,
         connection: str | None = None,
         user: str | None = None,
+        kind: Literal["system", "user"] | None = None,
+        direct: bool | None = None,
+        url_template: str | None = None,
+        method: str | None = None,
+        timeout: str | None = None,
+        window: str | None = None,
+        default_timezone: str | None = None,
         idempotency_key: str | None = None,
     ) -> types.ImportReport:
         """Import jobs from another scheduler's export, all in one step.
@@ -1654,7 +1663,7 @@ class Imports(Asking):
         Args:
             timezone: Time zone for schedules that do not specify one.
             encoding: Character encoding of the file, if it is not Unicode.
-            name: Name of the file, used in messages about it.
+            name: Name or path of the file. For a crontab, it is part of the origin.
             branch: For GitHub Actions, the repository's default branch, if not `main`.
             enabled: Enable the imported jobs immediately.
             overwrite: Overwrite fields with the file's values, even if users changed them in
@@ -1664,6 +1673,15 @@ class Imports(Asking):
             connection: The connection that imported jobs use: to a cluster or cloud, or to an SSH
                 host for commands.
             user: The user to run commands as, if the source does not specify one.
+            kind: For crontabs: `system` if each line has a user before its command, or else
+                `user`. By default, a file's path determines it.
+            direct: For crontabs: turn single curl or wget commands into HTTP jobs.
+            url_template: For crontabs: a URL that jobs call instead of running commands.
+            method: For crontabs: the HTTP method of those calls.
+            timeout: For crontabs: the timeout of each job.
+            window: For crontabs: how long after its fire time each job may start.
+            default_timezone: For crontabs: like `timezone`, but jobs from an earlier import keep
+                their zone.
         """
         result: types.ImportReport = self._asks(
             "POST",
@@ -1681,6 +1699,13 @@ class Imports(Asking):
                 "host": host,
                 "connection": connection,
                 "user": user,
+                "kind": kind,
+                "direct": direct,
+                "url_template": url_template,
+                "method": method,
+                "timeout": timeout,
+                "window": window,
+                "default_timezone": default_timezone,
             },
             document=document.encode() if isinstance(document, str) else document,
             key=idempotency_key,
@@ -1753,7 +1778,10 @@ class Jobs(Asking):
     ) -> types.Job:
         """Advance a canary to its next percentage of runs, without waiting for its conditions."""
         result: types.Job = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/next", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/next",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1766,7 +1794,10 @@ class Jobs(Asking):
     ) -> types.Job:
         """Promote a canary, so that the new version of the job handles all runs."""
         result: types.Job = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/promote", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/promote",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1779,7 +1810,10 @@ class Jobs(Asking):
     ) -> types.Job:
         """Roll back a canary. The previous version becomes the newest and handles all runs."""
         result: types.Job = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary/rollback", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/canary/rollback",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1803,7 +1837,7 @@ class Jobs(Asking):
         """
         result: types.AppliedAdvice = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/apply",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/apply",
             {"part": part, "note": note},
             key=idempotency_key,
             if_match=if_match,
@@ -1826,7 +1860,7 @@ class Jobs(Asking):
         """
         result: types.RankedRecommendation = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/dismiss",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/dismiss",
             {"part": part, "undo": undo},
             key=idempotency_key,
         )
@@ -1837,7 +1871,9 @@ class Jobs(Asking):
 
         The response shows which fire times would move, and the expected load and risk of failure.
         """
-        result: types.WhatIf = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations/preview")
+        result: types.WhatIf = self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations/preview"
+        )
         return result
 
     def start_trial(
@@ -1854,7 +1890,7 @@ class Jobs(Asking):
         """
         result: types.Job = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/recommendations/trial",
+            f"/api/v1/jobs/{job_ref(ref)}/recommendations/trial",
             document=document,
             key=idempotency_key,
             if_match=if_match,
@@ -1875,7 +1911,10 @@ class Jobs(Asking):
         must first be given in `values`.
         """
         result: types.TemplateUpgrade = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/template/upgrade", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/jobs/{job_ref(ref)}/template/upgrade",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
@@ -1895,7 +1934,7 @@ class Jobs(Asking):
         """
         result: types.Replayed = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/executions/{execution_id}/replay",
+            f"/api/v1/jobs/{job_ref(ref)}/executions/{execution_id}/replay",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -1949,7 +1988,7 @@ class Jobs(Asking):
             days: The number of past days to compare.
         """
         result: types.ForecastAccuracy = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/accuracy", {"days": days}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/accuracy", {"days": days}
         )
         return result
 
@@ -1965,7 +2004,7 @@ class Jobs(Asking):
             detector: Name of the detector. Defaults to `duration_outlier`.
         """
         result: types.Anomalies = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/anomalies", {"detector": detector, "runs": runs}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/anomalies", {"detector": detector, "runs": runs}
         )
         return result
 
@@ -1976,7 +2015,7 @@ class Jobs(Asking):
         version.
         """
         result: types.Job = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/approve", key=idempotency_key, if_match=if_match
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/approve", key=idempotency_key, if_match=if_match
         )
         return result
 
@@ -1994,7 +2033,7 @@ class Jobs(Asking):
         """
         result: types.BackfillPreview | types.Backfill = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/backfill",
+            f"/api/v1/jobs/{job_ref(ref)}/backfill",
             {"dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -2009,23 +2048,27 @@ class Jobs(Asking):
         The current version handles the rest.
         """
         result: types.Job = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/canary", document=document, key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/canary", document=document, key=idempotency_key
         )
         return result
 
     def read_canary(self, ref: str) -> types.Canary:
         """Compare a job's canary with its previous version, using the runs since it started."""
-        result: types.Canary = self._asks("GET", f"/api/v1/jobs/{ref}/canary")
+        result: types.Canary = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/canary")
         return result
 
     def disable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Disable a job. Running attempts finish, and runs waiting for a retry are cancelled."""
-        result: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/disable", key=idempotency_key)
+        result: types.Job = self._asks(
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/disable", key=idempotency_key
+        )
         return result
 
     def enable(self, ref: str, *, idempotency_key: str | None = None) -> types.Job:
         """Enable a job, so that it runs on its schedule. This also approves its version."""
-        result: types.Job = self._asks("POST", f"/api/v1/jobs/{ref}/enable", key=idempotency_key)
+        result: types.Job = self._asks(
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/enable", key=idempotency_key
+        )
         return result
 
     def list_executions(
@@ -2038,7 +2081,7 @@ class Jobs(Asking):
         """
         return Pages(
             self._asks,
-            f"/api/v1/jobs/{ref}/executions",
+            f"/api/v1/jobs/{job_ref(ref)}/executions",
             {"status": status, "limit": limit},
             "executions",
         )
@@ -2050,7 +2093,7 @@ class Jobs(Asking):
             horizon: How far ahead to forecast: 1h to 14d for the cluster, or up to 7d for a job.
         """
         result: types.JobForecast = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/forecast", {"horizon": horizon}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/forecast", {"horizon": horizon}
         )
         return result
 
@@ -2063,7 +2106,7 @@ class Jobs(Asking):
             past: Number of past fire times to include.
         """
         result: types.NextFires = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/next", {"count": count, "past": past}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/next", {"count": count, "past": past}
         )
         return result
 
@@ -2072,14 +2115,16 @@ class Jobs(Asking):
 
         If the job has too few runs for a recommendation, the response says so.
         """
-        result: types.Recommendations = self._asks("GET", f"/api/v1/jobs/{ref}/recommendations")
+        result: types.Recommendations = self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/recommendations"
+        )
         return result
 
     def risk(self, ref: str) -> types.JobRisks:
         """Show the probability that a job's next run fails or is slow or late, with the
         reasons.
         """
-        result: types.JobRisks = self._asks("GET", f"/api/v1/jobs/{ref}/risk")
+        result: types.JobRisks = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/risk")
         return result
 
     def read_statistics(
@@ -2092,13 +2137,15 @@ class Jobs(Asking):
             until: Only runs that ended before this time (RFC 3339).
         """
         result: types.JobStatistics = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/statistics", {"since": since, "until": until}
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/statistics", {"since": since, "until": until}
         )
         return result
 
     def stats(self, ref: str, *, window: str | None = None) -> types.JobStats:
         """Show a job's run statistics for a time window that ends now."""
-        result: types.JobStats = self._asks("GET", f"/api/v1/jobs/{ref}/stats", {"window": window})
+        result: types.JobStats = self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/stats", {"window": window}
+        )
         return result
 
     def trigger(
@@ -2106,7 +2153,7 @@ class Jobs(Asking):
         ref: str,
         document: types.RunInputs | None = None,
         *,
-        wait: str | None = None,
+        wait: str | timedelta | None = None,
         version: int | None = None,
         idempotency_key: str | None = None,
     ) -> types.ExecutionDetail | types.Execution:
@@ -2122,7 +2169,7 @@ class Jobs(Asking):
         """
         result: types.ExecutionDetail | types.Execution = self._asks(
             "POST",
-            f"/api/v1/jobs/{ref}/trigger",
+            f"/api/v1/jobs/{job_ref(ref)}/trigger",
             {"wait": wait, "version": version},
             document=document,
             key=idempotency_key,
@@ -2131,7 +2178,7 @@ class Jobs(Asking):
 
     def list_versions(self, ref: str) -> types.JobVersions:
         """List the versions of a job, newest first."""
-        result: types.JobVersions = self._asks("GET", f"/api/v1/jobs/{ref}/versions")
+        result: types.JobVersions = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/versions")
         return result
 
     def explain(self, ref: str, *, at: str | None = None) -> types.Why:
@@ -2141,13 +2188,13 @@ class Jobs(Asking):
         Args:
             at: The time to explain (RFC 3339). Defaults to the job's latest fire time.
         """
-        result: types.Why = self._asks("GET", f"/api/v1/jobs/{ref}/why", {"at": at})
+        result: types.Why = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}/why", {"at": at})
         return result
 
     def read_execution(self, ref: str, execution_id: str) -> types.ExecutionDetail:
         """Show one of a job's runs with its attempts and their recorded steps."""
         result: types.ExecutionDetail = self._asks(
-            "GET", f"/api/v1/jobs/{ref}/executions/{execution_id}"
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/executions/{execution_id}"
         )
         return result
 
@@ -2159,13 +2206,15 @@ class Jobs(Asking):
         Secrets keep their current values.
         """
         result: types.RolledBack = self._asks(
-            "POST", f"/api/v1/jobs/{ref}/rollback/{number}", key=idempotency_key
+            "POST", f"/api/v1/jobs/{job_ref(ref)}/rollback/{number}", key=idempotency_key
         )
         return result
 
     def read_version(self, ref: str, number: int) -> types.JobVersion:
         """Show one version of a job."""
-        result: types.JobVersion = self._asks("GET", f"/api/v1/jobs/{ref}/versions/{number}")
+        result: types.JobVersion = self._asks(
+            "GET", f"/api/v1/jobs/{job_ref(ref)}/versions/{number}"
+        )
         return result
 
     def list(
@@ -2236,7 +2285,7 @@ class Jobs(Asking):
 
     def read(self, ref: str) -> types.Job:
         """Show a job, given by ID or `namespace/name`."""
-        result: types.Job = self._asks("GET", f"/api/v1/jobs/{ref}")
+        result: types.Job = self._asks("GET", f"/api/v1/jobs/{job_ref(ref)}")
         return result
 
     def delete(
@@ -2244,7 +2293,7 @@ class Jobs(Asking):
     ) -> types.Job:
         """Delete a job and cancel its open runs. Its history is kept."""
         result: types.Job = self._asks(
-            "DELETE", f"/api/v1/jobs/{ref}", key=idempotency_key, if_match=if_match
+            "DELETE", f"/api/v1/jobs/{job_ref(ref)}", key=idempotency_key, if_match=if_match
         )
         return result
 
@@ -2269,7 +2318,7 @@ class Jobs(Asking):
         """
         result: types.EditedJob = self._asks(
             "PUT",
-            f"/api/v1/jobs/{ref}",
+            f"/api/v1/jobs/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -2296,7 +2345,7 @@ class Jobs(Asking):
         """
         result: types.EditedJob = self._asks(
             "PATCH",
-            f"/api/v1/jobs/{ref}",
+            f"/api/v1/jobs/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3370,7 +3419,7 @@ class Workflows(Asking):
         """Approve a workflow step that is waiting for approval, so that the run continues."""
         result: types.WorkflowRun = self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/approve",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/approve",
             document=document,
             key=idempotency_key,
         )
@@ -3391,7 +3440,7 @@ class Workflows(Asking):
         """
         result: types.WorkflowRun = self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/mark-done",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/mark-done",
             document=document,
             key=idempotency_key,
         )
@@ -3409,7 +3458,7 @@ class Workflows(Asking):
         """Reject a workflow step that is waiting for approval, which makes the step fail."""
         result: types.WorkflowRun = self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/reject",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/reject",
             document=document,
             key=idempotency_key,
         )
@@ -3430,7 +3479,7 @@ class Workflows(Asking):
         """
         result: types.WorkflowRun = self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/nodes/{node}/skip",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/nodes/{node}/skip",
             document=document,
             key=idempotency_key,
         )
@@ -3445,7 +3494,7 @@ class Workflows(Asking):
         ended. Cancelling the run a second time also stops the cleanup steps.
         """
         result: types.WorkflowRun = self._asks(
-            "POST", f"/api/v1/workflows/{ref}/runs/{run}/cancel", key=idempotency_key
+            "POST", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/cancel", key=idempotency_key
         )
         return result
 
@@ -3465,7 +3514,7 @@ class Workflows(Asking):
         """
         result: types.WorkflowRun = self._asks(
             "POST",
-            f"/api/v1/workflows/{ref}/runs/{run}/restart",
+            f"/api/v1/workflows/{job_ref(ref)}/runs/{run}/restart",
             document=document,
             key=idempotency_key,
         )
@@ -3515,7 +3564,7 @@ class Workflows(Asking):
         """
         return Pages(
             self._asks,
-            f"/api/v1/workflows/{ref}/runs",
+            f"/api/v1/workflows/{job_ref(ref)}/runs",
             {"status": status, "limit": limit, "steps": steps},
             "runs",
         )
@@ -3529,13 +3578,18 @@ class Workflows(Asking):
     ) -> types.WorkflowRun:
         """Run a workflow now, with the inputs given in the request body."""
         result: types.WorkflowRun = self._asks(
-            "POST", f"/api/v1/workflows/{ref}/trigger", document=document, key=idempotency_key
+            "POST",
+            f"/api/v1/workflows/{job_ref(ref)}/trigger",
+            document=document,
+            key=idempotency_key,
         )
         return result
 
     def read_run(self, ref: str, run: str) -> types.WorkflowRun:
         """Show a workflow run and the state of each of its steps."""
-        result: types.WorkflowRun = self._asks("GET", f"/api/v1/workflows/{ref}/runs/{run}")
+        result: types.WorkflowRun = self._asks(
+            "GET", f"/api/v1/workflows/{job_ref(ref)}/runs/{run}"
+        )
         return result
 
     def list(
@@ -3600,7 +3654,7 @@ class Workflows(Asking):
         """
         result: types.Workflow = self._asks(
             "PUT",
-            f"/api/v1/workflows/{ref}",
+            f"/api/v1/workflows/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3625,7 +3679,7 @@ class Workflows(Asking):
         """
         result: types.Workflow = self._asks(
             "PATCH",
-            f"/api/v1/workflows/{ref}",
+            f"/api/v1/workflows/{job_ref(ref)}",
             {"comment": comment, "dry_run": dry_run},
             document=document,
             key=idempotency_key,
@@ -3635,13 +3689,13 @@ class Workflows(Asking):
 
     def read(self, ref: str) -> types.Workflow:
         """Show a workflow."""
-        result: types.Workflow = self._asks("GET", f"/api/v1/workflows/{ref}")
+        result: types.Workflow = self._asks("GET", f"/api/v1/workflows/{job_ref(ref)}")
         return result
 
     def delete(self, ref: str, *, idempotency_key: str | None = None) -> types.Workflow:
         """Delete a workflow and cancel its runs. The run history is retained."""
         result: types.Workflow = self._asks(
-            "DELETE", f"/api/v1/workflows/{ref}", key=idempotency_key
+            "DELETE", f"/api/v1/workflows/{job_ref(ref)}", key=idempotency_key
         )
         return result
 
@@ -3754,8 +3808,9 @@ class Calls(Asking):
         """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
         A batch may have up to 5,000 runs and 4 MB. Each run is imported once per label.
-        `completed_at` is required, and `refusals` lists the invalid rows. A 409 means that another
-        import with the same label is in progress: retry.
+        `completed_at` is required, and `refusals` lists the invalid rows. `jobs` lists the job
+        that each name was matched to. A 409 means that another import with the same label is in
+        progress: retry.
         """
         result: types.HistoryImported = self._asks(
             "POST", "/api/v1/history/import", document=document, key=idempotency_key
@@ -3838,11 +3893,11 @@ class Calls(Asking):
         detail: bool | None = None,
         idempotency_key: str | None = None,
     ) -> types.AppliedDocuments:
-        """Create or update up to 1,000 jobs and resources by name.
+        """Create or update resources, calendars, templates and up to 1,000 jobs by name.
 
-        All documents are validated before any is written. Resources other than jobs are written
-        first, atomically. With `dry_run`, nothing is written. If `detail` is also set, each
-        changed document is shown before and after the change.
+        All documents are validated before any is written, and they may refer to each other.
+        Resources are written first, atomically, and jobs last. With `dry_run`, nothing is written.
+        If `detail` is also set, each changed document is shown before and after the change.
         """
         result: types.AppliedDocuments = self._asks(
             "POST",

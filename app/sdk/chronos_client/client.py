@@ -9,38 +9,43 @@ import re
 import ssl
 from collections.abc import AsyncGenerator, AsyncIterator, Generator, Iterator, Mapping, Sequence
 from contextlib import aclosing, closing
-from datetime import date, datetime
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Any, Final, cast
 from urllib.parse import urlsplit
 
 import httpx
 
+from . import values
 from .async_calls import AsyncCalls
 from .calls import Calls
 from .course import Nodes, Patience, data_of, refused
+from .errors import NotFound
 from .events import Place, follow, follow_async
 from .keys import new_key
+from .pages import with_rows
 from .sending import retry_async, send, send_async
 from .urls import split_urls
+from .values import query_text, seconds_in, sql_request
 
 if TYPE_CHECKING:
     import pandas as pd
     import pyarrow as pa
 
     from . import types
+    from .waiting import Duration
 
 URL: Final = "http://127.0.0.1:8080"
 TIMEOUT_S: Final = 30.0
 RETRIES: Final = 5
 """Default number of retries. They span about six seconds, longer than a leader election."""
 HERE: Final = re.compile(r"localhost$|.*\.localhost$|127\.|::1$")
-UNITS: Final = {"ms": 0.001, "s": 1.0, "m": 60.0, "h": 3600.0, "d": 86400.0}
+UNITS: Final = values.UNITS
 SQL_PATH: Final = "/api/v1/sql"
 ARROW: Final = "application/vnd.apache.arrow.stream"
 STREAM_WAIT_S: Final = 120.0
 """How long a node may take for the next part of a query result, in addition to the timeout."""
 WARNINGS_HEADER: Final = "X-Chronos-Warnings"
+LINEARIZABLE: Final = {"consistency": "linearizable"}
 _log = logging.getLogger("chronos_client")
 
 
@@ -67,7 +72,7 @@ class ConnectionSettings:
         self.headers = {"User-Agent": "chronos-client"}
         if api_key:
             self.headers["Authorization"] = f"Bearer {api_key}"
-        self.consistency = {"consistency": "linearizable"} if is_confirmed else {}
+        self.consistency = LINEARIZABLE if is_confirmed else {}
 
     def http_options(self) -> dict[str, Any]:
         """Return the httpx client options. Proxies are ignored if all nodes are on this machine."""
@@ -84,7 +89,9 @@ class ConnectionSettings:
         if_match: int | str | None,
     ) -> dict[str, Any]:
         """Return the httpx arguments for an API request, except for the URL."""
-        query = {name: _text(value) for name, value in (params or {}).items() if value is not None}
+        query = {
+            name: query_text(value) for name, value in (params or {}).items() if value is not None
+        }
         headers = dict(self.headers)
         if method == "GET":
             query = self.consistency | query
@@ -98,7 +105,7 @@ class ConnectionSettings:
             headers["Content-Type"] = "application/octet-stream"
         elif document is not None:
             arguments["json"] = document
-        timeout_s = self.timeout_s + _seconds(str(query.get("wait", "")))
+        timeout_s = self.timeout_s + seconds_in(str(query.get("wait", "")))
         return arguments | {"timeout": self.nodes.timeout(timeout_s)}
 
     def stream_request(self, query: Mapping[str, Any], media_type: str) -> dict[str, Any]:
@@ -148,7 +155,7 @@ class Client(Calls):
             url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
         )
         self.http = http or httpx.Client(**self._settings.http_options())
-        super().__init__(self.request)
+        super().__init__(self._call)
 
     def __enter__(self) -> Client:
         return self
@@ -164,6 +171,28 @@ class Client(Calls):
     def close(self) -> None:
         """Close the client's HTTP connections."""
         self.http.close()
+
+    def _call(self, method: str, path: str, *arguments: Any, **options: Any) -> Any:
+        return with_rows(path, self.request(method, path, *arguments, **options))
+
+    def wait_for_run(self, run_id: str, timeout: Duration | None = None) -> types.ExecutionDetail:
+        """Wait until a run of a job or workflow has finished, and return it, even if it failed.
+
+        The wait outlasts restarts of nodes and changes of the leader. `timeout` is a `timedelta`, a
+        text such as `2h`, or seconds. By default, there is no limit.
+
+        Raises:
+            WaitTimeout: the run had not finished in time. It continues.
+        """
+        from .waiting import has_finished, wait_until
+
+        def read() -> Any:
+            try:
+                return self.executions.read(run_id)
+            except NotFound:  # this node may be behind the one that started the run
+                return self.request("GET", f"/api/v1/executions/{run_id}", LINEARIZABLE)
+
+        return cast("types.ExecutionDetail", wait_until(read, has_finished, timeout))
 
     def follow_events(
         self,
@@ -210,7 +239,7 @@ class Client(Calls):
         from .tables import ArrowDecoder
 
         decoder = ArrowDecoder()
-        with closing(self.stream_query(_query(sql, parameters), ARROW)) as chunks:
+        with closing(self.stream_query(sql_request(sql, parameters), ARROW)) as chunks:
             return decoder.table([batch for chunk in chunks for batch in decoder.feed(chunk)])
 
     def query_batches(
@@ -223,7 +252,7 @@ class Client(Calls):
         from .tables import ArrowDecoder
 
         decoder = ArrowDecoder()
-        with closing(self.stream_query(_query(sql, parameters), ARROW)) as chunks:
+        with closing(self.stream_query(sql_request(sql, parameters), ARROW)) as chunks:
             for chunk in chunks:
                 yield from decoder.feed(chunk)
 
@@ -324,7 +353,7 @@ class AsyncClient(AsyncCalls):
             url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
         )
         self._http = http or httpx.AsyncClient(**self._settings.http_options())
-        super().__init__(self.request)
+        super().__init__(self._call)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -335,6 +364,25 @@ class AsyncClient(AsyncCalls):
     async def close(self) -> None:
         """Close the client's HTTP connections."""
         await self._http.aclose()
+
+    async def _call(self, method: str, path: str, *arguments: Any, **options: Any) -> Any:
+        return with_rows(path, await self.request(method, path, *arguments, **options))
+
+    async def wait_for_run(
+        self,
+        run_id: str,
+        timeout: Duration | None = None,  # noqa: ASYNC109
+    ) -> types.ExecutionDetail:
+        """Wait until a run has finished, and return it, as `Client.wait_for_run` does."""
+        from .waiting import has_finished, wait_until_async
+
+        async def read() -> Any:
+            try:
+                return await self.executions.read(run_id)
+            except NotFound:
+                return await self.request("GET", f"/api/v1/executions/{run_id}", LINEARIZABLE)
+
+        return cast("types.ExecutionDetail", await wait_until_async(read, has_finished, timeout))
 
     def follow_events(
         self,
@@ -363,7 +411,7 @@ class AsyncClient(AsyncCalls):
         from .tables import ArrowDecoder
 
         decoder = ArrowDecoder()
-        async with aclosing(self.stream_query(_query(sql, parameters), ARROW)) as chunks:
+        async with aclosing(self.stream_query(sql_request(sql, parameters), ARROW)) as chunks:
             return decoder.table([batch async for chunk in chunks for batch in decoder.feed(chunk)])
 
     async def query_batches(
@@ -373,7 +421,7 @@ class AsyncClient(AsyncCalls):
         from .tables import ArrowDecoder
 
         decoder = ArrowDecoder()
-        async with aclosing(self.stream_query(_query(sql, parameters), ARROW)) as chunks:
+        async with aclosing(self.stream_query(sql_request(sql, parameters), ARROW)) as chunks:
             async for chunk in chunks:
                 for batch in decoder.feed(chunk):
                     yield batch
@@ -425,54 +473,10 @@ class AsyncClient(AsyncCalls):
         return data
 
 
-def _query(sql: str, parameters: Mapping[str, Any] | None) -> dict[str, Any]:
-    """Return the request for a SQL query. The node recognizes dates and times in ISO format."""
-    values = {name: _sql_value(name, value) for name, value in (parameters or {}).items()}
-    return {"sql": sql, "parameters": values}
-
-
-def _sql_value(name: str, value: Any) -> Any:
-    """Convert a SQL parameter to JSON. NumPy and pandas are optional, so they are not imported."""
-    plain, kind = value, getattr(getattr(value, "dtype", None), "kind", "")
-    if kind in ("b", "i", "u", "f", "M") and value.ndim == 0:
-        plain = value.item()
-        if kind == "M" and isinstance(plain, int):  # nanoseconds do not fit in a datetime
-            plain = value.astype("datetime64[us]").item()
-    if plain is None or type(plain).__name__ in ("NAType", "NaTType"):
-        return None
-    if isinstance(plain, datetime):
-        return plain.isoformat(timespec="microseconds")
-    if isinstance(plain, date):
-        return plain.isoformat()
-    if isinstance(plain, dict):  # {"type": ..., "value": ...}
-        return {key: _sql_value(name, item) for key, item in plain.items()}
-    if isinstance(plain, (str, int, float, list)):
-        return plain
-    raise TypeError(
-        f"the SQL parameter ${name} has the type {type(value).__name__}; "
-        "use a text, number, boolean, date or datetime"
-    )
-
-
 def _log_warnings(header: str | None) -> None:
     """Log the policy warnings in a response header."""
     for warning in json.loads(header or "[]"):
         _log.warning("%s (policy %s)", warning.get("message"), warning.get("policy"))
-
-
-def _text(value: Any) -> Any:
-    """Format a query parameter for the API, which expects lowercase booleans."""
-    return str(value).lower() if isinstance(value, bool) else value
-
-
-def _seconds(duration: str) -> float:
-    """Convert a duration such as `1m30s` to seconds.
-
-    >>> _seconds("1m30s"), _seconds("500ms"), _seconds(""), _seconds("..s")
-    (90.0, 0.5, 0, 0)
-    """
-    parts = re.findall(r"(\d*\.?\d+|\d+\.)(ms|s|m|h|d)", duration)
-    return sum(float(number) * UNITS[unit] for number, unit in parts)
 
 
 def _key_of_environment() -> str | None:

@@ -115,6 +115,23 @@ class IncompleteResult(ChronosError):
         return f"the result is incomplete: {super().__str__()}"
 
 
+class WaitTimeout(ChronosError):
+    """A wait ran out of time. What it waited for continues.
+
+    Attributes:
+        timeout_s: how long the wait was, in seconds.
+        last: the latest state that was read, such as the run, or None if no node responded.
+    """
+
+    def __init__(self, timeout_s: float, last: Any):
+        self.timeout_s = timeout_s
+        self.last = last
+        super().__init__(timeout_s, last)
+
+    def __str__(self) -> str:
+        return f"timed out after {self.timeout_s:g} seconds"
+
+
 class Unreachable(ChronosError):
     """No Chronos node responds at the URL. Start one, or set CHRONOS_URL to another."""
 

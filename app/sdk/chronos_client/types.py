@@ -2861,6 +2861,10 @@ class DocumentsToApply(TypedDict):
 
     documents: list[dict[str, Any]]
     """The documents to apply. A document without `kind` is a job."""
+    planned: NotRequired[list[str]]
+    """In a dry run of one part of a large input: what the earlier parts create, each as
+    `KIND/NAME` with the `name` of its result. Jobs may refer to these.
+    """
 
 
 class DeadlineOptions(TypedDict):
@@ -3688,6 +3692,8 @@ class FinishedExecution(TypedDict):
     job_group: NotRequired[str | None]
     """The job's group in Rundeck."""
     scheduled_time: NotRequired[str | None]
+    due_time: NotRequired[str | None]
+    """When the run was due, if that is later than `scheduled_time`."""
     started_at: NotRequired[str | None]
     completed_at: str
     status: Literal["success", "failed", "skipped", "cancelled", "unknown"]

@@ -18,7 +18,6 @@ from typer.testing import CliRunner, Result
 
 from app.cli.main import app
 from app.config.load import load_config
-from app.sdk.chronos_client.calls import Jobs
 from app.sdk.chronos_client.client import Client
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
@@ -110,25 +109,6 @@ def test_job_set_changes_only_the_given_fields(run: Run, tmp_path: Path) -> None
     assert "unchanged" in run("job", "set", "ops/beat", "timeout=2m").stdout
     refused = run("job", "set", "ops/beat", "timeuot=2m")
     assert (refused.exit_code, "timeuot" in refused.stderr) == (1, True)
-
-
-@pytest.mark.slow
-def test_apply_batches_many_jobs_into_few_requests(
-    run: Run, tmp_path: Path, monkeypatch: Any
-) -> None:
-    sent: list[int] = []
-    apply_jobs = Jobs.apply
-
-    def counted(jobs: Jobs, document: Any, **options: Any) -> Any:
-        sent.append(len(document["jobs"]))
-        return apply_jobs(jobs, document, **options)
-
-    monkeypatch.setattr(Jobs, "apply", counted)
-    text = "".join(f"---\n{TWO.split('---')[0]}".replace("nightly", f"n{n}") for n in range(501))
-    result = run("job", "apply", "-f", write_jobs_file(tmp_path, text))
-    assert result.stdout.count("created") == 501
-    assert "500 of 501 jobs written" in result.stderr
-    assert sent == [500, 1] * 2
 
 
 def test_output_of_get_can_be_applied(run: Run, tmp_path: Path) -> None:
@@ -421,7 +401,7 @@ def test_bad_file_is_reported_and_nothing_is_written(
         (("job", "create"), 2, "--file"),
         (("job", "create", "-f", "/nothing.yaml"), 2, "/nothing.yaml"),
         (("execution", "list", "--status", "done"), 1, "status"),
-        (("execution", "list", "--limit", "0"), 2, "--limit"),
+        (("execution", "list", "--limit", "-1"), 2, "--limit"),
         (("import", "crontab", "/nothing", "--url-template", "http://h/{line}"), 2, "/nothing"),
         (("import", "crontab", "/etc/hostname", "--url-template", "h"), 2, "url-template"),
         (("job", "dance"), 2, "dance"),

@@ -162,7 +162,9 @@ def test_request_options_set_if_match_timeout_and_consistency() -> None:
         "Bearer k",
     )
     assert requests[1].extensions["timeout"]["read"] == 95
-    assert str(requests[2].url) == "http://one/api/v1/jobs/a%20b%3F?consistency=linearizable"
+    assert (
+        str(requests[2].url) == "http://one/api/v1/jobs/default/a%20b%3F?consistency=linearizable"
+    )
 
 
 def test_files_are_sent_unchanged() -> None:

@@ -152,7 +152,6 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ServedNode]:
 @pytest.fixture
 async def leader(served: ServedNode, monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Leader]:
     monkeypatch.setattr(experiments, "HISTORY_WAIT_S", 240)
-    monkeypatch.setattr("app.features.chaos.cli.POLL_S", 0.05)
     async with httpx.AsyncClient(
         base_url=served.url, trust_env=False, verify=False, timeout=240
     ) as client:

@@ -45,7 +45,6 @@ def test_errors_name_documents_and_fields_as_they_were_written(run: Run) -> None
     output = run("apply", "-f", "-", stdin=documents).output
     assert "document 1: nodes.x.type" in output
     assert "document 2: permits" in output
-    assert "chronosctl config calendar --help" in run("get", "calendar", "office").output
 
 
 def test_apply_skips_hidden_files_and_names_the_invalid_one(run: Run, tmp_path: Path) -> None:

@@ -8,7 +8,7 @@ from pathlib import Path
 import httpx
 import pytest
 
-from app.features.resources import cli as resources_cli
+from app.features.resources import stored
 from engine.state.messages.workers import RegisterWorker
 from tests.features.workers.test_broadcast_api import STEP
 from tests.features.workflows.test_api import NIGHTLY, FakeLeader
@@ -120,7 +120,7 @@ def test_the_status_of_a_broadcast_lists_its_workers(
 
 
 def test_get_lists_the_workflows_of_all_pages(run: Run, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(resources_cli, "PAGE_SIZE", 2)
+    monkeypatch.setattr(stored, "PAGE_SIZE", 2)
     documents = (json.dumps(NIGHTLY | {"kind": "workflow", "name": name}) for name in "abc")
     run("apply", "-f", "-", stdin="\n---\n".join(documents))
     listed = json.loads(run("get", "workflow", "-o", "json").output)

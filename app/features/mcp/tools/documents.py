@@ -11,7 +11,8 @@ from app.cli.differences import difference
 from app.client.api import ApiClient
 from app.features.mcp.tool import Change, Json, Part, tool
 from app.features.mcp.tools.jobs import Timing
-from app.features.resources.cli import JOB, WORKFLOW, explanation, find_plural, read_document
+from app.features.resources.cli import explanation
+from app.features.resources.stored import JOB, WORKFLOW, find_plural, read_document
 
 TIMING: Final = (
     *("schedule", "timezone", "dialect", "dst", "starts_at", "ends_at", "calendar", "on_closed"),

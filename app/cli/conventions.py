@@ -1,0 +1,95 @@
+"""Adds the options that commands share without declaring them: global options, and `-n`."""
+
+from __future__ import annotations
+
+from copy import copy
+from functools import cache, wraps
+from typing import Annotated, Any, Final
+
+import typer
+from typer.core import TyperGroup
+from typer.main import get_command
+
+QUALIFIED_NAME: Final = "namespace/name"
+"""An argument whose help contains this text also takes its namespace from `-n`."""
+_ID_PREFIXES: Final = ("job_", "exe_", "fin_")
+_GLOBAL: Final = "global_"
+"""The prefix that keeps the name of a global option apart from a command's own parameters."""
+
+
+def with_global_options(command: Any, root: Any) -> Any:
+    """Return a command that also accepts the global options, unless it has one of that name."""
+    taken = {"--version", *_spellings(command)}
+    options = [copy(option) for option in root.command.params if taken.isdisjoint(option.opts)]
+    for option in options:
+        option.name, option.hidden = _GLOBAL + option.name, True
+    command, callback = copy(command), command.callback
+
+    def run(**values: Any) -> Any:
+        given = {option.name.removeprefix(_GLOBAL): values.pop(option.name) for option in options}
+        if given := {name: value for name, value in given.items() if value}:
+            root.params |= given
+            root.invoke(root.command.callback, **root.params)
+        return callback(**values) if callback else None
+
+    command.params, command.callback = [*command.params, *options], run
+    return command
+
+
+def with_namespace_option(command: Any) -> Any:
+    """Return a command with `-n`, if it has arguments of the form `namespace/name` and no `-n`."""
+    names = [
+        parameter.name
+        for parameter in command.params
+        if parameter.param_type_name == "argument" and QUALIFIED_NAME in (parameter.help or "")
+    ]
+    if not names or isinstance(command, TyperGroup) or {"-n", "--namespace"} & _spellings(command):
+        return command
+    command, callback = copy(command), command.callback
+
+    @wraps(callback)
+    def run(namespace: str | None, **values: Any) -> Any:
+        if namespace and not any(values[name] for name in names):
+            raise typer.BadParameter("it applies to a name, and none is given", param_hint="-n")
+        for name in names:
+            if isinstance(value := values[name], list | tuple):
+                values[name] = [qualified(ref, namespace) for ref in value]
+            elif value:
+                values[name] = qualified(value, namespace)
+        return callback(**values)
+
+    command.params, command.callback = [*command.params, _namespace_option()], run
+    return command
+
+
+def qualified(ref: str, namespace: str | None) -> str:
+    """Return a name as `namespace/name`. An ID or a URL stays as it is.
+
+    Raises:
+        typer.BadParameter: the name is in another namespace.
+    """
+    if not namespace or ref.startswith((*_ID_PREFIXES, f"{namespace}/")) or "://" in ref:
+        return ref
+    if "/" in ref:
+        raise typer.BadParameter(f"{ref} is not in the namespace {namespace}", param_hint="-n")
+    return f"{namespace}/{ref}"
+
+
+def _spellings(command: Any) -> set[str]:
+    return {spelling for parameter in command.params for spelling in parameter.opts}
+
+
+@cache
+def _namespace_option() -> Any:
+    holder = typer.Typer(add_completion=False)
+
+    @holder.command()
+    def declare(
+        namespace: Annotated[
+            str | None,
+            typer.Option("--namespace", "-n", help="Namespace of a name that is given alone."),
+        ] = None,
+    ) -> None:
+        """Typer builds options only from the signature of a function."""
+
+    return get_command(holder).params[0]

@@ -1,0 +1,124 @@
+"""The `chronosctl config export` command, which prints a whole setup as documents for `apply`.
+
+The name `chronosctl export` is taken: it is the former name of `report generate`.
+"""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator, Sequence
+from typing import Annotated, Any, Final
+
+import typer
+
+from app.cli.listing import InNamespace
+from app.cli.output import Output, rows, show
+from app.cli.session import REFUSED, connected, print_warning
+from app.client.api import ApiClient
+from app.client.documents import SET_BY_CHRONOS
+from app.client.errors import ApiError
+from app.features.resources.redacted import redacted_fields
+from app.features.resources.stored import PLURALS, Document, is_global, list_documents
+from app.formats.document import write_yaml
+from engine.model.kinds import KINDS, READ_ONLY
+from engine.model.workflows.workflow_document import as_workflow
+
+LEFT_OUT: Final = {
+    "key": "API keys, because their values are not stored; create new ones",
+    "discussion": "comment threads, because they refer to the IDs of this cluster",
+}
+"""The kinds that are not exported, each with the reason."""
+INCOMPLETE: Final = {
+    "user": "users have no passwords; set new ones",
+    "plugin": "plugins have no modules; upload each first with: chronosctl config plugin add",
+    "exception": "policy exceptions must be approved again",
+    "bin": "request bins get new URLs",
+    "heartbeat": "heartbeat jobs get new ping URLs",
+}
+"""What another cluster lacks after it has applied the documents of a kind or a protocol."""
+_COMPUTED: Final = {
+    "job": (*SET_BY_CHRONOS, "recent_runs"),
+    "calendar": (*READ_ONLY, "closed", "spans", "through", "events", "warnings", "jobs"),
+    "query": (*READ_ONLY, "owner", "built_in"),
+    "template": (),
+}
+"""The fields of a response that are not part of its document. Other kinds have `READ_ONLY`."""
+
+
+def export(
+    context: typer.Context,
+    namespace: InNamespace = None,
+    output: Annotated[Output, typer.Option("-o", "--output", help="Output format.")] = Output.YAML,
+) -> None:
+    """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
+
+    Secret values are never exported. Standard error lists them, and everything else that is left
+    out. Exits with code 1 if a kind could not be read.
+    """
+    documents: list[Document] = []
+    notes, failures = [], []
+    with connected(context) as client:
+        for kind, plural in PLURALS.items():
+            if kind == "workflow" or (namespace and is_global(plural)):
+                continue  # workflows are listed with the jobs
+            try:
+                found = [
+                    _as_written(kind, item) for item in list_documents(client, plural, namespace)
+                ]
+            except ApiError as error:
+                if not error.is_forbidden:
+                    raise
+                failures.append(f"not exported: {plural}, because {error.message}")
+                continue
+            if kind not in LEFT_OUT:
+                documents += found
+            elif found:
+                notes.append(f"not exported: {LEFT_OUT[kind]} ({len(found)})")
+        failures += _unknown_kinds(client)
+    if namespace:
+        notes.append("not exported: what belongs to the whole cluster, such as calendars")
+    notes += [*failures, *_notes(documents)]
+    if output is Output.YAML:
+        sys.stdout.writelines(f"# {note}\n" for note in notes)
+        sys.stdout.writelines(f"---\n{write_yaml(document)}" for document in documents)
+    else:
+        show(documents, output, rows(documents, ("kind", "namespace", "name")))
+    for note in notes:
+        print_warning(note)
+    if failures:
+        raise typer.Exit(REFUSED)
+
+
+def _as_written(kind: str, item: Any) -> Document:
+    computed = _COMPUTED.get(kind, READ_ONLY)
+    document = {"kind": kind} | {name: item[name] for name in item if name not in computed}
+    return (
+        as_workflow(document) | {"kind": "workflow"}
+        if _protocol(document) == "workflow"
+        else document
+    )
+
+
+def _protocol(document: Document) -> Any:
+    return (document.get("dispatch") or {}).get("type") if document["kind"] == "job" else None
+
+
+def _unknown_kinds(client: ApiClient) -> list[str]:
+    listed = client.list_kinds()
+    return [
+        f"not exported: the kind {kind['name']}, which needs a newer release or an extension"
+        for kind in (*listed["kinds"], *listed["unknown"])
+        if kind["total"] and kind["name"] not in KINDS
+    ]
+
+
+def _notes(documents: Sequence[Document]) -> Iterator[str]:
+    """Yield what the documents lack if they are applied to another cluster."""
+    present = {_protocol(document) or document["kind"] for document in documents}
+    yield from (f"on another cluster, {INCOMPLETE[name]}" for name in INCOMPLETE if name in present)
+    if labels := [field.label for document in documents for field in redacted_fields(document)]:
+        yield (
+            "SECRET VALUES ARE NOT EXPORTED. This cluster keeps its values. For another one, give "
+            "these keys and their values to: chronosctl apply --secrets FILE"
+        )
+        yield from (f"  {label}" for label in labels)

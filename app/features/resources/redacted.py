@@ -1,0 +1,59 @@
+"""Finds the secrets that exported documents show as `***`, and fills in their values."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from app.cli.files import read_text
+from app.formats.document import parse
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.credentials.redaction import HIDDEN
+
+
+class RedactedField(NamedTuple):
+    """A redacted value, as `container[key]`. Its label is like `secret/default/token.value`."""
+
+    label: str
+    container: Any
+    key: str | int
+
+
+def redacted_fields(document: dict[str, Any]) -> Iterator[RedactedField]:
+    """Yield the fields of a document that are redacted, or are URLs with a redacted part."""
+    name = document.get("id") or document.get("name")
+    parts = (document.get("kind", "job"), document.get("namespace"), name)
+    return _redacted_below("/".join(str(part) for part in parts if part), document)
+
+
+def _redacted_below(label: str, container: Any) -> Iterator[RedactedField]:
+    for key, value in container.items() if isinstance(container, dict) else enumerate(container):
+        if isinstance(value, dict | list):
+            yield from _redacted_below(f"{label}.{key}", value)
+        elif value == HIDDEN or (key == "url" and HIDDEN in str(value)):
+            yield RedactedField(f"{label}.{key}", container, key)
+
+
+def fill_secrets(documents: Iterable[dict[str, Any]], file: Path) -> None:
+    """Replace redacted fields with the values in a file, which maps labels to texts.
+
+    Raises:
+        InvalidDocument: the file has another form, or a label that no redacted field has.
+    """
+    loaded = parse(read_text(file), str(file), allow_ambiguous=True)
+    if len(loaded) != 1 or not isinstance(loaded[0], dict):
+        hint = 'secret/default/token.value: "..."'
+        raise InvalidDocument([Problem(str(file), "does not map fields to values", hint)])
+    fields = {field.label: field for document in documents for field in redacted_fields(document)}
+    problems = []
+    for label, value in loaded[0].items():
+        if label not in fields:
+            hint = "use the keys that chronosctl config export lists"
+            problems.append(Problem(f"{file}: {label}", "is not a redacted field", hint))
+        elif not isinstance(value, str):
+            problems.append(Problem(f"{file}: {label}", "is not a text", "put it in quotes"))
+        else:
+            fields[label].container[fields[label].key] = value
+    if problems:
+        raise InvalidDocument(problems)

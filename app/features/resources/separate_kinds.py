@@ -1,0 +1,93 @@
+"""Plans the changes to calendars and templates, which are stored apart from the resources."""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable
+from functools import partial
+from typing import Final, NamedTuple
+
+from starlette.concurrency import run_in_threadpool
+
+from app.features.calendars.writes import CalendarWrites
+from app.features.templates.api_common import catalogue_of
+from app.features.templates.marketplace import BUILT_IN, by_name, find
+from app.features.templates.writes import TemplateWrites
+from app.formats.document import write_yaml
+from app.node.services import Services
+from engine.core.clock import to_datetime
+from engine.core.errors import InvalidDocument, Problem
+from engine.model.calendar import YEARS_AHEAD, YEARS_BEHIND, Calendar
+from engine.model.calendar_document import calendar_document, parse_calendar
+from engine.model.jobs.job import Document
+from engine.model.kinds import NAME
+from engine.model.templates.template import template_id, version_order
+from engine.model.templates.template_document import parse_template, template_document
+from engine.state.messages.calendars import SaveCalendar
+from engine.state.messages.templates import PublishTemplate
+
+
+class Change(NamedTuple):
+    """What applying a document would do. `write` does it, given a `request_id`.
+
+    Changes are written in ascending `order`.
+    """
+
+    before: Document | None
+    after: Document
+    write: Callable[..., Awaitable[None]]
+    order: tuple[int, ...] = ()
+
+    @property
+    def result(self) -> str:
+        """`created`, `updated` or `unchanged`."""
+        if self.before is None:
+            return "created"
+        return "unchanged" if self.before == self.after else "updated"
+
+
+async def plan_calendar(services: Services, fields: Document, actor: str) -> Change:
+    """Validate a calendar. It also changes if its closures now reach into another year."""
+    from app.features.calendars.closures import resolve  # imports the holidays package
+
+    parsed = parse_calendar(fields)
+    services.gate.proposer.check(SaveCalendar(calendar=parsed), actor)
+    year = to_datetime(services.clock.now_us()).year
+    calendar = await run_in_threadpool(resolve, parsed, year - YEARS_BEHIND, year + YEARS_AHEAD)
+    stored = services.view.calendar(calendar.name)
+    save = services.gate.writer(CalendarWrites).save
+    write = partial(save, calendar, if_version=None, actor=actor)
+    return Change(_content(stored) if stored else None, _content(calendar), write)
+
+
+def _content(calendar: Calendar) -> Document:
+    document = calendar_document(calendar)
+    return {
+        name: document[name] for name in document if not name.startswith(("updated", "version"))
+    }
+
+
+async def plan_template(services: Services, fields: Document, actor: str) -> Change:
+    """Validate a version of a template. A published version cannot be changed."""
+    fields = dict(fields)
+    namespace = fields.pop("namespace", None) or "default"
+    if not isinstance(namespace, str) or not NAME.fullmatch(namespace):
+        raise InvalidDocument([Problem("namespace", "is not a name", "letters, digits, . _ -")])
+    template, text = parse_template(fields), write_yaml(fields)
+    identity = template_id(namespace, template.category, template.name)
+    command = PublishTemplate(id=identity, version=template.version, text=text)
+    services.gate.proposer.check(command, actor)
+    entry = find(by_name(catalogue_of(services)), template.ref, namespace)
+    if entry and entry.namespace == BUILT_IN:
+        reason = f"{template.ref} is the name of a built-in template"
+        raise InvalidDocument([Problem("name", reason, "choose another name")])
+    after, order = template_document(template), version_order(template.version) or ()
+    before = template_document(entry.version(template.version) or entry.newest) if entry else None
+    if entry and before != after and order <= (version_order(entry.newest.version) or ()):
+        reason = f"{entry.newest.version} is published, and published versions cannot be changed"
+        raise InvalidDocument([Problem("version", reason, "use a higher version number")])
+    publish = services.gate.writer(TemplateWrites).publish
+    write = partial(publish, template, text, namespace=namespace, actor=actor)
+    return Change(before, after, write, tuple(order))
+
+
+PLANNERS: Final = {"calendar": plan_calendar, "template": plan_template}
