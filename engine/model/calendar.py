@@ -86,7 +86,7 @@ class Calendar:
         """
         if self.country:
             return day_of(f"{self.through_year or 1970}-12-31")
-        ends = [*map(day_of, self.dates[-1:]), *(day.last_day for day in self.closed[-1:])]
+        ends = [*map(day_of, self.dates[-1:]), *(day.last_day for day in self.closed)]
         if not ends and not self.spans and "BEGIN:VEVENT" in self.ics:
             # No event closes anything in the resolved years.
             return day_of(f"{max(self.first_year, 1970)}-01-01") - 1

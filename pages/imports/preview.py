@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 from app.console.session import Console
 from app.console.widgets.format import clock, plain
 from app.features.imports.calls import import_jobs
+from app.features.imports.detection import CRONTAB
 from app.features.imports.importers.files import ImportFile
 from pages.imports.job_options import NODE, JobOptions
 from pages.imports.missing_connections import MissingConnection
@@ -55,11 +56,12 @@ def request_import(
 ) -> types.ImportReport:
     """Send the file and its options to the node, and return the report."""
     options = job_import.options
+    keeps_zones = job_import.source == CRONTAB and options.timezone == console.zone
     params = {
         "name": job_import.file.name,
         "encoding": job_import.encoding,
         "namespace": options.namespace,
-        "timezone": options.timezone,
+        "default_timezone" if keeps_zones else "timezone": options.timezone,
         "branch": options.branch,
         "here": options.runner == NODE,
         "host": options.host,

@@ -24,6 +24,7 @@ from app.features.imports.importers.report import (
     ExistingJobs,
     ImportItem,
     counts_of,
+    empty_export_error,
     plan_import,
     read_source_jobs,
     refuse_unmet_dependencies,
@@ -243,7 +244,10 @@ async def import_jobs(
         crontab=crontab,
     )
     files = unpack_files(await body_of(request), name)
-    entries = await run_in_threadpool(read_source_jobs, importer, files, options)
+    # The jobs of a crontab that has been emptied are still reported.
+    entries = await run_in_threadpool(
+        read_source_jobs, importer, files, options, may_be_empty=system == "crontab"
+    )
     if not dry_run:  # catch up, in case another node just created some jobs
         await services.gate.proposer.barrier()
     write_options: dict[str, Any] = {
@@ -266,9 +270,12 @@ async def import_jobs(
             has_placement=has_placement,
             overwrite=overwrite,
             defaults=services.gate.jobs.defaults,
+            scope=options.scope,
         ),
         now=services.clock.now_us(),
     )
+    if not items:
+        raise empty_export_error(importer, files)
     items = [_refuse_missing_secret(services, item, namespace) for item in items]
     items = await _validate_items(services, items, write_options | {"request_id": key})
     items = refuse_unmet_dependencies(

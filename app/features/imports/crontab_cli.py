@@ -184,7 +184,7 @@ def crontab(
             crontab=settings,
         )
         upload = read_crontabs(file, name, is_machine=machine)
-        files = unpack_files(upload.data, upload.name) if upload.data else []
+        files = unpack_files(upload.data, upload.name) if upload.data or not file.is_dir() else []
         source_jobs = [*importers.get("crontab").read(files, options)]
         params = {
             **asdict(settings),
@@ -204,8 +204,8 @@ def crontab(
     rows = report_rows(upload, source_jobs, options.notes, report["items"])
     show(rows, output, report_lines(rows))
     for item in report["items"]:
-        if item["outcome"] == GONE:
-            print_notice(f"{item['job']} {item['reason']}: {item['name']}")
+        if item["outcome"] == GONE and not upload.unreadable:  # else it may be in such a file
+            print_notice(f"the line of {item['job']} is no longer in its crontab: {item['name']}")
     for remark in report["remarks"]:
         print_notice(remark)
     if settings.default_timezone and runs_commands and source_jobs:
@@ -265,11 +265,13 @@ def _import(
 ) -> Mapping[str, Any]:
     """Return the node's report or, for a dry run without access to a node, a local one."""
     try:
-        if source_jobs:
-            return import_jobs(client, "crontab", data, params, new_request_id())
+        return import_jobs(client, "crontab", data, params, new_request_id())
     except (ApiError, Unreachable) as error:
         no_access = (HTTPStatus.UNAUTHORIZED, HTTPStatus.FORBIDDEN)
-        if not params["dry_run"] or (isinstance(error, ApiError) and error.status not in no_access):
+        status = error.status if isinstance(error, ApiError) else None
+        if status == HTTPStatus.BAD_REQUEST and not source_jobs:
+            return {"items": [], "remarks": []}  # an empty crontab is no error for this command
+        if not params["dry_run"] or status not in (None, *no_access):
             raise
         print_notice(f"{error}; existing jobs were therefore not looked up")
     items = plan_import(

@@ -66,6 +66,8 @@ def read_crontabs(path: Path, name: str, *, is_machine: bool) -> Upload:
             except (OSError, InvalidDocument) as error:
                 upload.unreadable[str(file)] = _reason(error)
             upload.paths[os.path.abspath(file)] = str(file)
+        if is_machine and path / PASSWD not in files:  # this file marks a whole machine
+            archive.addfile(tarfile.TarInfo(os.path.abspath(path / PASSWD)))
         has_files = bool(archive.getmembers())
     upload.data = buffer.getvalue() if has_files else b""
     return upload

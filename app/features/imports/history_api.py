@@ -53,6 +53,7 @@ async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     resolver = await run_in_threadpool(JobResolver, jobs, lookup, *_read_matching(body))
     now = services.clock.now_us()
     batch = await run_in_threadpool(HistoryBatch, label, resolver, writable, rows, now)
+    await run_in_threadpool(batch.use_stored_identities, node.history)
     done = Imported(0, ())
     if batch.rows:
         done = await services.gate.writer(ImportWrites).take(

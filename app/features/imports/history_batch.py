@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -22,12 +22,16 @@ if TYPE_CHECKING:
 
 
 class ValidRow(NamedTuple):
-    """A run that can be imported, with its position in the batch."""
+    """A run that can be imported, with its position in the batch.
+
+    `alias` is the same run as it is identified with, or without, the namespace of its job.
+    """
 
     position: int
     source: SourceName
     run: FinishedRun
     owner: ImportedJob
+    alias: FinishedRun | None
 
 
 class HistoryBatch:
@@ -79,10 +83,34 @@ class HistoryBatch:
             run = replace(run, namespace=self._resolver.namespace or run.namespace)
         stored = replace(run, namespace=self._resolver.namespace or run.namespace)
         owner = owner_of(self._label, stored, found.job)
-        if run.namespace not in self._writable:
-            # The run's ID must not reveal, or collide with, the runs of that namespace.
-            run = replace(run, namespace=owner.namespace, name=f"{run.namespace}/{run.name}")
-        return ValidRow(position, source, run, owner)
+        alias = None
+        if (
+            found.job
+            and owner.namespace != "default"
+            and run.namespace in ("default", owner.namespace)
+        ):
+            other = "default" if run.namespace == owner.namespace else owner.namespace
+            alias = self._identified(replace(run, namespace=other), owner)
+        return ValidRow(position, source, self._identified(run, owner), owner, alias)
+
+    def _identified(self, run: FinishedRun, owner: ImportedJob) -> FinishedRun:
+        """Return a run whose ID cannot reveal, or collide with, the runs of another team."""
+        if run.namespace in self._writable:
+            return run
+        return replace(run, namespace=owner.namespace, name=f"{run.namespace}/{run.name}")
+
+    def use_stored_identities(self, history: History) -> None:
+        """Identify each run as an earlier import did, which may have named its namespace or not."""
+        aliases = {
+            run_id: index
+            for index, row in enumerate(self.rows)
+            if row.alias
+            for run_id in candidate_ids(self._label, row.alias)
+        }
+        for run_id, job_id in _stored_jobs(history, aliases):
+            row = self.rows[aliases[run_id]]
+            if row.alias and job_id == row.owner.id:
+                self.rows[aliases[run_id]] = row._replace(run=row.alias)
 
     def report(self, history: History, duplicates: Sequence[ValidRow]) -> list[HistoryJob]:
         """Return each job name with its job, and how many duplicates are stored under another."""
@@ -92,11 +120,7 @@ class HistoryBatch:
             if self._matches[row.source].job
             for run_id in candidate_ids(self._label, row.run)
         }
-        stored = []
-        if rows:
-            with history.cursor() as db:
-                query = "SELECT id, job_id FROM executions WHERE id IN (SELECT unnest(?))"
-                stored = db.execute(query, [list(rows)]).fetchall()
+        stored = _stored_jobs(history, rows)
         elsewhere = Counter(
             rows[run_id].source for run_id, job_id in stored if job_id != rows[run_id].owner.id
         )
@@ -110,3 +134,12 @@ class HistoryBatch:
             }
             for source, (job, match, _) in self._matches.items()
         ]
+
+
+def _stored_jobs(history: History, run_ids: Collection[str]) -> list[tuple[str, str]]:
+    """Return the ID of each of these runs that is in the history, with the ID of its job."""
+    if not run_ids:
+        return []
+    with history.cursor() as db:
+        query = "SELECT id, job_id FROM executions WHERE id IN (SELECT unnest(?))"
+        return db.execute(query, [list(run_ids)]).fetchall()

@@ -127,7 +127,11 @@ class JobResolver:
         has_namespace = source.namespace not in ("", self.namespace)
         for origin, job in self._by_origin.get(source.name, ()):
             is_same_group = source.group in (None, origin.group or "")
-            if is_same_group and (origin.namespace == _ANY or not has_namespace):
+            # Only Rundeck has namespaces that the origin does not record.
+            fits = origin.group is not None or (
+                origin.namespace == _ANY and source.namespace == job.namespace
+            )
+            if is_same_group and (fits or not has_namespace):
                 yield job
 
     def _with_name(self, source: SourceName) -> Job | None:

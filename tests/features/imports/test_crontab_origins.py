@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
@@ -67,6 +68,7 @@ def test_the_same_line_of_two_users_or_two_services_is_two_jobs(run: Run) -> Non
         (("shop.tab", "blog.tab"), ("0 3 * * * /shop/backup.sh\n", "0 3 * * * /blog/backup.sh\n")),
         (("shop.tab", "blog.tab"), (BACKUP, BACKUP)),
         (("shop/crontab", "blog/crontab"), (f"SITE=shop\n{BACKUP}", f"SITE=blog\n{BACKUP}")),
+        (("a/crontab", "b/crontab"), tuple(f"0 3 * * * curl e.test/?key={key}\n" for key in "ab")),
         (("-", "-"), ("0 3 * * * /srv/backup.sh shop\n", "0 3 * * * /srv/backup.sh blog\n")),
     ],
 )
@@ -154,10 +156,38 @@ def test_jobs_of_an_earlier_release_are_recognized_per_host(run: Run, tmp_path: 
     released_job(run, "old", f"nightly.tab:1: {BACKUP.strip()}", command)
     file = write(tmp_path / "nightly.tab", f"# Backup\n{BACKUP}")
     assert outcomes(run, file, "--host", "db1") == ["known"]
+    assert jobs(run)[0]["tags"]["origin-host"] == "db1"
     assert outcomes(run, file, "--host", "db2") == ["imported"]
     write(file, BACKUP.replace("0 3", "0 4"))
     assert [row["job"] for row in imported(run, file, "--host", "db1")] == ["default/old"]
     assert outcomes(run, file, "--host", "db1") == ["known"]
+
+
+def test_a_file_name_alone_does_not_identify_a_crontab(run: Run, served, tmp_path: Path) -> None:
+    shop, blog = (f"0 3 * * * /srv/{site}/backup.sh\n" for site in ("shop", "blog"))
+    released_job(run, "old", f"crontab:1: {shop.strip()}", {"run": "/srv/shop/backup.sh"})
+    assert outcomes(run, write(tmp_path / "blog/crontab", blog), "--here") == ["imported"]
+    for text in (shop, blog):
+        url = f"{served.url}/api/v1/imports/crontab?host=web1"
+        assert httpx.post(url, content=text).json()["data"]["created"] == 1
+
+
+def test_exactly_the_removed_lines_are_reported(run: Run, tmp_path: Path) -> None:
+    def removed(*args: object) -> set[str]:
+        result = run("import", "crontab", *map(str, args), "--host", "db1")
+        return set(re.findall(r"the line of default/(\w+)", result.stderr))
+
+    for name in ("crontab", "cron.d/a", "cron.d/b", "cron.d/c.cron"):
+        write(tmp_path / "etc" / name, f"0 3 * * * root /srv/{Path(name).stem}\n")
+    spool = write(tmp_path / "var/spool/cron/crontabs/ann", "0 3 * * * /srv/purge\n")
+    folder, machine = tmp_path / "etc/cron.d", ("--machine", tmp_path)
+    assert removed(*machine) == removed(folder / "c.cron") == removed(*machine) == set()
+    assert removed(folder) == set()
+    assert removed(write(spool, "# 0 3 * * * /srv/purge\n")) == {"purge"}
+    spool.unlink()
+    (folder / "b").unlink()
+    assert removed(folder) == {"b"}
+    assert removed(*machine) == {"b", "purge"}
 
 
 def test_lines_that_an_earlier_release_misread_are_corrected(run: Run, tmp_path: Path) -> None:

@@ -94,6 +94,7 @@ CASES: list[tuple[dict[str, str], dict[str, Any], str]] = [
     ({"job_name": "copy"}, {}, "ambiguous"),
     ({"job_name": "copy"}, {"namespace": "test"}, "test/copy"),
     ({"job_name": "copy", "namespace": "team"}, {}, "team/copy"),
+    ({"job_name": "fstrim", "namespace": "billing"}, {}, "unknown"),
     ({"job_name": "twice"}, {}, "ambiguous"),
     ({"job_name": "twice"}, {"job_mapping": {"twice": "twice-2"}}, "default/twice-2"),
     ({"job_name": "clean", "namespace": "ops"}, {}, "ambiguous"),
@@ -230,6 +231,14 @@ def test_airflow_runs_are_due_at_the_end_of_their_interval(served_door: Door, hi
     assert len(stored(served_door)) == 4
     with served_door.history.cursor() as db:
         assert db.execute("SELECT DISTINCT lateness_ms FROM executions").fetchall() == [(0,)]
+
+
+@pytest.mark.parametrize("options", [((), ("-n", "ci")), (("-n", "ci"), ())])
+def test_naming_the_namespace_adds_no_duplicates(served_door, history, create, options) -> None:
+    create(imported("ci/nightly", "github-actions", "nightly.yml", GITHUB_RUN["name"]))
+    for given in options:
+        history([GITHUB_RUN], *given)
+    assert len(stored(served_door)) == 1
 
 
 def test_the_due_time_does_not_change_which_run_a_row_is(served_door: Door, history: Run) -> None:

@@ -23,6 +23,8 @@ SOURCE: Final = "source"
 """Tag that names the system from which a job was imported."""
 ORIGIN: Final = "origin"
 """Tag with a job's name in its source system, by which a later import recognizes it."""
+ORIGIN_TAGS: Final = ("origin-host", "origin-user", ORIGIN)
+"""The tags that store the fields of an `Origin`."""
 FireTimeSource: TypeAlias = Callable[[Instant, int], list[Instant]]
 """A function that returns a given number of fire times after an instant."""
 
@@ -65,6 +67,24 @@ class Note(NamedTuple):
     hint: str = ""
 
 
+@dataclass(slots=True)
+class Scope:
+    """The crontabs that an import covers. Only their jobs are reported as missing from it.
+
+    Attributes:
+        files: the crontabs that were read, including empty ones.
+        folders: the folders whose files are all in the import.
+        root: for a whole machine, the text that the paths of its files begin with.
+        unread: the names of the files that exist, but were skipped or refused.
+    """
+
+    host: str = ""
+    files: list[Origin] = field(default_factory=list)
+    folders: set[Origin] = field(default_factory=set)
+    root: str | None = None
+    unread: set[str] = field(default_factory=set)
+
+
 class Matches(NamedTuple):
     """The result of looking for the jobs of an earlier import.
 
@@ -88,6 +108,7 @@ class ImportOptions:
         branch: the repository's default branch, for jobs that start a workflow in it.
         secrets: collects the secrets that readers extract from the export.
         notes: collects the parts of the export that do not become jobs.
+        scope: collects which crontabs the export covers.
         namespace: the namespace of the imported jobs.
     """
 
@@ -97,6 +118,7 @@ class ImportOptions:
     branch: str = ""
     secrets: ExtractedSecrets = field(default_factory=ExtractedSecrets)
     notes: list[Note] = field(default_factory=list)
+    scope: Scope = field(default_factory=Scope)
     namespace: str = "default"
     crontab: CrontabOptions = field(default_factory=CrontabOptions)
 
@@ -169,8 +191,8 @@ class Importer:
         stays: for systems whose items are named by their content and recorded in the job
             description, functions that return the part of a name that survives an edit, most
             reliable first.
-        match: replaces `origin` and `stays`. It receives the items, and the last imported
-            definition of each job from this system.
+        match: replaces `origin` and `stays`. It receives the items, the last imported
+            definition of each job from this system, and the scope.
     """
 
     title: str
@@ -181,7 +203,7 @@ class Importer:
     remarks: tuple[str, ...] = ()
     origin: Callable[[Document], str] = lambda job: job["tags"].get(ORIGIN, "")
     stays: tuple[Callable[[str], str], ...] = ()
-    match: Callable[[Sequence[SourceJob], Mapping[JobId, Document]], Matches] | None = None
+    match: Callable[[Sequence[SourceJob], Mapping[JobId, Document], Scope], Matches] | None = None
 
 
 importers: Final = Registry[Importer](

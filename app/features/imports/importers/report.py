@@ -13,10 +13,12 @@ from msgspec import structs
 from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import (
     ORIGIN,
+    ORIGIN_TAGS,
     SOURCE,
     Importer,
     ImportOptions,
     Matches,
+    Scope,
     SourceJob,
     importers,
 )
@@ -49,6 +51,7 @@ _TIMING_ATTRIBUTES: Final = {
     "ends_at": "ends_us",
 }
 """The `JobSpec` attribute for each document field that determines the fire times."""
+_ORIGIN_PATHS: Final = [("tags", name) for name in ORIGIN_TAGS]
 _TIMES_NEED_ID: Final = "its exact fire times derive from its job ID: see the job after the import"
 
 Outcome: TypeAlias = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
@@ -94,7 +97,11 @@ class ImportItem:
 
 
 def read_source_jobs(
-    importer: Importer, files: Sequence[ImportFile], options: ImportOptions
+    importer: Importer,
+    files: Sequence[ImportFile],
+    options: ImportOptions,
+    *,
+    may_be_empty: bool = False,
 ) -> list[SourceJob]:
     """Read all scheduled items from the files of an export.
 
@@ -105,11 +112,16 @@ def read_source_jobs(
     if len(source_jobs) > ITEMS_MAX:
         reason = f"has more than {ITEMS_MAX} {importer.things}"
         raise InvalidDocument([Problem(files[0].name, reason, "split it into smaller files")])
-    if not source_jobs:
-        hint = f"create the export with: {importer.export[0]}"
-        name = files[0].name if files else "file"
-        raise InvalidDocument([Problem(name, f"has no {importer.things}", hint)])
+    if not (source_jobs or may_be_empty):
+        raise empty_export_error(importer, files)
     return source_jobs
+
+
+def empty_export_error(importer: Importer, files: Sequence[ImportFile]) -> InvalidDocument:
+    """Return the error for an export in which there is nothing to import."""
+    hint = f"create the export with: {importer.export[0]}"
+    name = files[0].name if files else "file"
+    return InvalidDocument([Problem(name, f"has no {importer.things}", hint)])
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -124,6 +136,7 @@ class ExistingJobs:
         has_placement: whether the location is settled, so that the user need not specify it.
         overwrite: whether the source wins when users changed the same field.
         defaults: the values for fields that a job document leaves out.
+        scope: the crontabs that the import covers.
     """
 
     jobs: Sequence[Job] = ()
@@ -132,6 +145,7 @@ class ExistingJobs:
     has_placement: bool = True
     overwrite: bool = False
     defaults: Defaults = field(default_factory=Defaults)
+    scope: Scope = field(default_factory=Scope)
 
     def before(self, job: Job) -> Document:
         """Return a job's last imported definition, or its current one if that is unknown."""
@@ -165,7 +179,7 @@ def plan_import(
     earlier = {job.id: job for job in present.jobs if job.spec.tags.get(SOURCE) == system}
     if importer.match:
         baselines = {job.id: present.before(job) for job in earlier.values()}
-        matches = importer.match(source_jobs, baselines)
+        matches = importer.match(source_jobs, baselines, present.scope)
     else:
         matches = _match_by_name(source_jobs, earlier.values(), importer, present)
     names = {name: earlier[job_id].name for job_id, name in matches.gone.items()}
@@ -382,9 +396,9 @@ def _classify(
             overwrite=present.overwrite,
             has_place=present.has_placement,
         )
-        outcome: Outcome = (
-            CONFLICT if reimport.conflicts else CHANGED if reimport.changes else KNOWN
-        )
+        # Recording the origin of a job from an earlier release is not a change in the source.
+        is_changed = any(change.path not in _ORIGIN_PATHS for change in reimport.changes)
+        outcome: Outcome = CONFLICT if reimport.conflicts else CHANGED if is_changed else KNOWN
         kept_note = (
             f"these edits made in Chronos are kept: {', '.join(reimport.local_changes)}"
             if reimport.local_changes

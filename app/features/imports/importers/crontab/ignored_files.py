@@ -36,7 +36,8 @@ def read_accounts(files: Sequence[ImportFile]) -> Accounts | None:
     for file in filter(is_passwd, files):
         rows = (line.split(":") for line in file.data.decode(errors="replace").splitlines())
         uids = {row[0]: row[2] for row in rows if row[2:]}
-        return Accounts(uids, keeps_owners=bool(file.header and file.header.uid == 0))
+        if uids:
+            return Accounts(uids, keeps_owners=bool(file.header and file.header.uid == 0))
     return None
 
 

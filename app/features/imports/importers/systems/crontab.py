@@ -17,6 +17,7 @@ from app.features.imports.importers.crontab.file_kinds import (
     read_path,
 )
 from app.features.imports.importers.crontab.ignored_files import (
+    PASSWD,
     Accounts,
     is_passwd,
     read_accounts,
@@ -24,13 +25,8 @@ from app.features.imports.importers.crontab.ignored_files import (
 )
 from app.features.imports.importers.crontab.jobs import Converter, Crontab
 from app.features.imports.importers.crontab.lines import Entry, lines_of, parse_lines
-from app.features.imports.importers.crontab.origins import (
-    ANY_HOST,
-    STDIN,
-    host_of,
-    match_lines,
-    ssh_host,
-)
+from app.features.imports.importers.crontab.matching import match_lines
+from app.features.imports.importers.crontab.origins import ANY, STDIN, host_of, ssh_host
 from app.features.imports.importers.files import LINK_HINT, ImportFile, describe_link
 from app.features.imports.importers.importer import (
     Importer,
@@ -56,6 +52,9 @@ _AMBIGUOUS: Final = (
 def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[SourceJob]:
     _check(files, options)
     host, accounts, names = _host(options), read_accounts(files), set[str]()
+    options.scope.host = host
+    for file in filter(is_passwd, files):
+        options.scope.root = "" if host else file.name.removesuffix(PASSWD)
     scripts = [file for file in files if _periodic_folder(file.name)]
     runners: dict[str, SourceLine] = {}
     for file in files:
@@ -100,7 +99,7 @@ def _host(options: ImportOptions) -> str:
         return host_of({"webhook": {"url": template}})
     if place.connection:
         return ssh_host(place.connection, options.namespace)
-    return place.labels.get("host", "" if place.is_here or options.crontab.direct else ANY_HOST)
+    return place.labels.get("host", "" if place.is_here or options.crontab.direct else ANY)
 
 
 def _read_file(
@@ -116,6 +115,7 @@ def _read_file(
     is_in_folder = not is_alone or bool(file.header and read_path(file.name).kind)
     try:
         if reason := _skip_reason(file, is_in_folder=is_in_folder):
+            options.scope.unread.add(PurePosixPath(file.name).name)
             options.notes.append(Note(whole, file.name, reason))
             return
         crontab = _parse(file, host, options, accounts)
@@ -123,8 +123,14 @@ def _read_file(
         if not is_in_folder:
             raise
         problem = error.problems[0]
+        options.scope.unread.add(PurePosixPath(file.name).name)
         yield SourceJob(name=file.name, reason=problem.reason, hint=problem.hint, line=whole)
         return
+    origin = crontab.source.origin
+    options.scope.files.append(origin)
+    if file.header:
+        user = ANY if read_path(file.name).owner else origin.user
+        options.scope.folders.add(Origin(host, user, str(PurePosixPath(origin.file).parent)))
     if is_in_folder and not any(isinstance(line, Entry) for line in crontab.lines):
         options.notes.append(Note(whole, file.name, "schedules no commands"))
     yield from Converter(crontab, options).source_jobs()
