@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, Final, cast
 import typer
 
 from app.cli.documents import FileDocument, reject_duplicate_jobs
+from app.cli.older_nodes import apply_singly
 from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
@@ -134,7 +135,7 @@ def _send(
             detail.update(
                 {key: located(detail[key]) for key in ("field", "reason") if key in detail}
             )
-        raise
+        return apply_singly(client, batch, error, dry_run=options.get("dry_run", False))
 
 
 def _batches(entries: Sequence[FileDocument], done: str) -> Iterator[list[int]]:
@@ -184,7 +185,12 @@ def preview_jobs(client: ApiClient, entries: Sequence[FileDocument]) -> Iterator
     documents = [entry.document for entry in entries]
     for batch in _bounded(documents, range(len(documents))):
         jobs = cast("list[types.JobDocument]", [documents[index] for index in batch])
-        yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
+        try:
+            yield from client.jobs.apply({"jobs": jobs}, dry_run=True, detail=True)["jobs"]
+        except ApiError as error:
+            yield from apply_singly(
+                client, [entries[index] for index in batch], error, dry_run=True
+            )
 
 
 def check_new(client: ApiClient, entries: Sequence[FileDocument]) -> list[Mapping[str, Any]]:

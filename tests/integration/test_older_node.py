@@ -49,6 +49,12 @@ def test_job_files_are_diffed_and_applied(url: str) -> None:
     assert chronosctl(url, "job", "diff", "-f", "-", stdin=changed) == (0, "")
 
 
+def test_calendars_are_applied(url: str) -> None:
+    words = ("config", "calendar", "apply", "-f", "-")
+    assert chronosctl(url, *words, stdin="name: office") == (0, "office created\n")
+    assert "office updated" in chronosctl(url, *words, stdin="{name: office, weekend: [SUN]}")[1]
+
+
 @pytest.mark.parametrize(
     ("given", "told"),
     [(("job", "next", "default/a", "--past", "2"), "Every day at 02:30"), (("batch",), " fires: ")],

@@ -64,7 +64,7 @@ _FILE_HELP: Final = "A YAML or JSON file, a directory of them, or - for standard
 
 Kind = Annotated[str, typer.Argument(metavar="KIND", help=_KIND_HELP)]
 Ref = Annotated[str, typer.Argument(metavar="NAME", help=_NAME_HELP)]
-Refs = Annotated[list[str] | None, typer.Argument(metavar="[NAME]...", help=_NAME_HELP)]
+Refs = Annotated[list[str] | None, typer.Argument(metavar="[NAME]", help=_NAME_HELP)]
 Files = Annotated[list[Path], typer.Option("--file", "-f", help=_FILE_HELP)]
 Secrets = Annotated[
     Path | None,

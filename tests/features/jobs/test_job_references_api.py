@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import pytest
-import yaml
 
-from app.features.resources import cli as kinds
+from app.cli import apply
+from app.cli.documents import FileDocument
 from engine.state.origin import Region
 from engine.state.replicas import ReplicationUpdate
 from engine.state.snapshot import decode_state, encode_state
@@ -66,12 +66,11 @@ async def test_documents_are_applied_and_deleted_in_any_order(node):
     assert not door.store.view.jobs()
 
 
-def test_referenced_jobs_are_sent_in_earlier_batches(tmp_path, monkeypatch):
-    monkeypatch.setattr(kinds, "BATCH_SIZE", 1)
-    file = tmp_path / "all.yaml"
+def test_referenced_jobs_are_sent_in_earlier_batches(monkeypatch):
+    monkeypatch.setattr(apply, "BATCH", 1)
     documents = [workflow("w", "b"), job("b", dependencies=["a"]), job("a")]
-    file.write_text(yaml.safe_dump_all(documents))
-    assert [batch[0].document["name"] for batch in kinds._batches([file])] == ["a", "b", "w"]
+    entries = [FileDocument(document, "") for document in documents]
+    assert [*apply._batches(entries, "checked")] == [[2], [1], [0]]
 
 
 async def test_changes_from_another_region_are_accepted_in_any_order(node):
