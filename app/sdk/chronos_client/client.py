@@ -22,7 +22,6 @@ from .course import Nodes, Patience, data_of, refused
 from .errors import NotFound
 from .events import Place, follow, follow_async
 from .keys import new_key
-from .pages import with_rows
 from .sending import retry_async, send, send_async
 from .urls import split_urls
 from .values import query_text, seconds_in, sql_request
@@ -155,7 +154,7 @@ class Client(Calls):
             url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
         )
         self.http = http or httpx.Client(**self._settings.http_options())
-        super().__init__(self._call)
+        super().__init__(self.request)
 
     def __enter__(self) -> Client:
         return self
@@ -171,9 +170,6 @@ class Client(Calls):
     def close(self) -> None:
         """Close the client's HTTP connections."""
         self.http.close()
-
-    def _call(self, method: str, path: str, *arguments: Any, **options: Any) -> Any:
-        return with_rows(path, self.request(method, path, *arguments, **options))
 
     def wait_for_run(self, run_id: str, timeout: Duration | None = None) -> types.ExecutionDetail:
         """Wait until a run of a job or workflow has finished, and return it, even if it failed.
@@ -353,7 +349,7 @@ class AsyncClient(AsyncCalls):
             url, api_key or _key_of_environment(), timeout_s, Patience(retries), is_confirmed
         )
         self._http = http or httpx.AsyncClient(**self._settings.http_options())
-        super().__init__(self._call)
+        super().__init__(self.request)
 
     async def __aenter__(self) -> AsyncClient:
         return self
@@ -364,9 +360,6 @@ class AsyncClient(AsyncCalls):
     async def close(self) -> None:
         """Close the client's HTTP connections."""
         await self._http.aclose()
-
-    async def _call(self, method: str, path: str, *arguments: Any, **options: Any) -> Any:
-        return with_rows(path, await self.request(method, path, *arguments, **options))
 
     async def wait_for_run(
         self,

@@ -1,9 +1,7 @@
-"""The results of API lists: iterators over pages, and responses that act as lists."""
+"""Iterators over the pages of API lists."""
 
 from __future__ import annotations
 
-import sys
-import warnings
 from collections.abc import AsyncIterator, Iterator, Mapping
 from typing import Any, Generic, TypeVar
 
@@ -11,38 +9,6 @@ from .asking import Asks, AsyncAsks
 
 Row = TypeVar("Row")
 Page = TypeVar("Page")
-
-
-class Rows(dict[str, Any]):
-    """The response of a list without a cursor: a dictionary that iterates and counts its rows.
-
-    Keys, `in`, `items()` and comparisons are those of the dictionary. `dict(rows)` is a plain one.
-    """
-
-    key = ""
-    """The key that holds the rows."""
-
-    def __iter__(self) -> Iterator[Any]:
-        if (total := self.get("total", 0)) > len(self):
-            message = f"the response has {len(self)} of {total} {self.key}; set limit or a filter"
-            warnings.warn(message, stacklevel=2)
-        return iter(self[self.key])
-
-    def __len__(self) -> int:
-        return len(self.get(self.key, ()))
-
-
-def with_rows(path: str, data: Any) -> Any:
-    """Return a response as `Rows` if it lists a collection without a cursor, or else unchanged."""
-    key = path.removeprefix("/api/v1/").replace("-", "_")
-    is_list = isinstance(data, dict) and isinstance(data.get(key), list)
-    if not is_list or "next_cursor" in data or "total" not in data:
-        return data
-    if dumper := getattr(sys.modules.get("yaml"), "SafeDumper", None):  # it rejects subclasses
-        dumper.add_representer(Rows, dumper.represent_dict)
-    rows = Rows(data)
-    rows.key = key
-    return rows
 
 
 class Pages(Generic[Row, Page]):

@@ -268,9 +268,11 @@ def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path)
         ".placeholder": "left by a package",
         "old.dpkg-dist": "0 1 * * * root /srv/old.sh\n",
     }
+    folder = tmp_path / "tabs"
+    folder.mkdir()
     for name, text in lines.items():
-        (tmp_path / name).write_text(text)
-    args = ("import", "crontab", str(tmp_path), "--host", "db1", "--timezone", "UTC")
+        (folder / name).write_text(text)
+    args = ("import", "crontab", str(folder), "--host", "db1", "--timezone", "UTC")
     report = json_output(run(*args, "-o", "json"))
     names = [Path(line["file"]).name for line in report]
     assert names == [".placeholder", "old.dpkg-dist", "one", "two", "two"]
@@ -286,7 +288,7 @@ def test_crontab_directory_is_imported_as_command_jobs(run: Run, tmp_path: Path)
     assert (jobs[0]["timeout"], jobs[0]["concurrency"]) == ("24h", "allow")
     repeated = run(*args)
     assert "3 known" in repeated.output
-    assert f"{tmp_path}/two:" in repeated.stdout
+    assert f"{folder}/two:" in repeated.stdout
     local = run("import", "crontab", "-", "--here", "--dry-run", stdin="0 1 * * * date\n")
     assert "use the time zone of this machine" in local.output
     assert run("import", "crontab", "-", "--here", "--host", "a", stdin="").exit_code == 2

@@ -1,10 +1,8 @@
 """Tests of how the SDK lists, waits and names jobs."""
 
-import json
 from datetime import timedelta
 
 import pytest
-import yaml
 
 from chronos_client import AsyncClient, Client, NotFound, WaitTimeout
 
@@ -17,21 +15,10 @@ def chronos(served):
         yield client
 
 
-def test_lists_iterate_and_test_as_lists_and_keep_their_keys(chronos):
-    assert not any((chronos.jobs.list(), chronos.workflows.list(), chronos.calendars.list()))
-    for name in ("a", "b"):
-        chronos.workflows.create({"name": name, "nodes": {"sign": {"type": "approval"}}})
-    listed = chronos.workflows.list()
+def test_an_empty_list_is_false(chronos):
+    assert not chronos.jobs.list()
+    chronos.jobs.create(JOB)
     assert chronos.jobs.list()
-    assert [workflow["name"] for workflow in listed] == ["a", "b"]
-    assert (len(listed), listed["total"], "workflows" in listed) == (2, 2, True)
-    plain = {"workflows": listed["workflows"], "total": 2}
-    assert listed == dict(listed) == {**listed} == plain
-    assert (
-        json.loads(json.dumps(listed, indent=2)) == yaml.safe_load(yaml.safe_dump(listed)) == plain
-    )
-    with pytest.warns(UserWarning, match="1 of 2 workflows"):
-        iter(chronos.workflows.list(limit=1))
 
 
 async def test_a_wait_returns_the_finished_run_or_times_out(chronos, served):
