@@ -11,9 +11,10 @@ import typer
 
 from app.cli.documents import FileDocument, reject_duplicate_jobs
 from app.cli.older_nodes import apply_singly
-from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice
+from app.cli.session import DONE, WOULD_CHANGE, exit_code, print_notice, print_warning
 from app.client.api import ApiClient
 from app.client.errors import ApiError, Unreachable
+from engine.core.errors import Problem
 from engine.core.ids import new_request_id
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ def apply_all(
     for batch in _batches(entries, "checked"):
         checked = _check(client, [entries[index] for index in batch], results.values(), detail)
         results |= zip(batch, checked, strict=True)
+    _check_references(entries, results, dry_run=dry_run)
     changed = [index for index in sorted(results) if results[index]["result"] != "unchanged"]
     if not dry_run:
         written = _write(client, [entries[index] for index in changed])
@@ -91,6 +93,30 @@ def _check(
             if not error.details or error.details[0].get("field") != "documents":
                 raise
         raise
+
+
+def _check_references(
+    entries: Sequence[FileDocument], results: Mapping[int, types.AppliedDocument], *, dry_run: bool
+) -> None:
+    """Refuse jobs that refer to something that does not exist. A dry run only warns about them."""
+    problems, earlier = [], set[str]()
+    for index, row in results.items():  # in the order of writing
+        problems += [
+            Problem(
+                entries[index].location,
+                f"there is no {key.replace('/', ' ', 1)}",
+                "create it first",
+            )
+            for key in row.get("missing", ())
+            if key not in earlier
+        ]
+        earlier.add(f"{'job' if is_job(row) else row['kind']}/{row['name']}")
+    if problems and not dry_run:
+        message = f"{problems[0].field}: {problems[0].reason}"
+        details = [{"field": p.field, "reason": p.reason, "hint": p.hint} for p in problems]
+        raise ApiError("CONFLICT", message, details, 409)
+    for problem in problems:
+        print_warning(problem)
 
 
 def _write(client: ApiClient, entries: Sequence[FileDocument]) -> dict[int, types.AppliedDocument]:

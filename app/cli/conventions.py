@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from copy import copy
 from functools import cache, wraps
 from typing import Annotated, Any, Final
@@ -12,7 +13,7 @@ from typer.main import get_command
 
 QUALIFIED_NAME: Final = "namespace/name"
 """An argument whose help contains this text also takes its namespace from `-n`."""
-_ID_PREFIXES: Final = ("job_", "exe_", "fin_")
+_ID: Final = re.compile(r"(?:job|exe|fin)_[0-9a-f]{20}(?:\..+)?")
 _GLOBAL: Final = "global_"
 """The prefix that keeps the name of a global option apart from a command's own parameters."""
 
@@ -62,13 +63,18 @@ def with_namespace_option(command: Any) -> Any:
     return command
 
 
+def is_id(ref: str) -> bool:
+    """Return whether an argument is the ID of a job, run or anomaly, and not a name."""
+    return bool(_ID.fullmatch(ref))
+
+
 def qualified(ref: str, namespace: str | None) -> str:
     """Return a name as `namespace/name`. An ID or a URL stays as it is.
 
     Raises:
         typer.BadParameter: the name is in another namespace.
     """
-    if not namespace or ref.startswith((*_ID_PREFIXES, f"{namespace}/")) or "://" in ref:
+    if not namespace or is_id(ref) or ref.startswith(f"{namespace}/") or "://" in ref:
         return ref
     if "/" in ref:
         raise typer.BadParameter(f"{ref} is not in the namespace {namespace}", param_hint="-n")

@@ -53,7 +53,18 @@ def read_files(
                 reason = f"is in the namespace {document['namespace']}, not {namespace}"
                 raise InvalidDocument([Problem(location, reason, "leave out -n")])
             entries.append(FileDocument(document, location))
-    return entries
+    return entries if kind in ("", "job") else _last_definitions(entries)
+
+
+def _last_definitions(entries: list[FileDocument]) -> list[FileDocument]:
+    """Keep the last document with each name, as the `apply` command of a single kind does."""
+    last: dict[str, FileDocument] = {}
+    for entry in entries:
+        name = str(entry.document.get("id") or reference(entry.document))
+        if name in last:
+            print_warning(f"{entry.location} replaces {last[name].location}")
+        last[name] = entry
+    return [*last.values()]
 
 
 def _files(paths: Iterable[Path]) -> Iterator[Path]:

@@ -73,7 +73,9 @@ def get(
         for span in data["spans"]
     ]
     closed = [
-        closure for closure in closures if year is None or closure["from"].startswith(f"{year:04}-")
+        closure
+        for closure in closures
+        if year is None or closure["from"][:4] <= f"{year:04}" <= closure["to"][:4]
     ]
     weekend = " ".join(data["weekend"]) or "none"
     head = f"{data['name']}: weekend {weekend}, known through {data['through']}"
@@ -143,5 +145,14 @@ def countries(
     """List the countries whose public holidays are available, with their subdivision codes."""
     term = q.casefold()
     page = listing.client.calendars.list_countries()
-    listing.keeps = lambda row: term in row["name"].casefold() or term == row["code"].casefold()
-    listing.show(page, "countries", ("code", "name", "subdivisions"), as_object=True)
+
+    def matches(row: Any) -> bool:
+        return term in row["name"].casefold() or term == row["code"].casefold()
+
+    def table(found: list[Any]) -> list[str]:
+        spaced = [row | {"subdivisions": " ".join(row["subdivisions"])} for row in found]
+        return rows(spaced, ("code", "name", "subdivisions"))
+
+    if listing.output not in ("json", "yaml"):  # these have always had all countries
+        listing.keeps = matches
+    listing.show(page, "countries", table, as_object=True)

@@ -205,7 +205,7 @@ def crontab(
     show(rows, output, report_lines(rows))
     for item in report["items"]:
         if item["outcome"] == GONE and not upload.unreadable:  # else it may be in such a file
-            print_notice(f"the line of {item['job']} is no longer in its crontab: {item['name']}")
+            print_notice(f"the line of {item['job']} is not in these crontabs: {item['name']}")
     for remark in report["remarks"]:
         print_notice(remark)
     if settings.default_timezone and runs_commands and source_jobs:

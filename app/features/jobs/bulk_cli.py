@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from app.cli.assignments import patch_of
+from app.cli.conventions import is_id, qualified
 from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
@@ -28,7 +29,12 @@ Refs = Annotated[
     typer.Argument(metavar="[JOB]...", help="The jobs, each by ID or as namespace/name."),
 ]
 Namespace = Annotated[
-    str | None, typer.Option("--namespace", "-n", help="Select all jobs in this namespace.")
+    str | None,
+    typer.Option(
+        "--namespace",
+        "-n",
+        help="The namespace of the named jobs. Without names, select all of its jobs.",
+    ),
 ]
 Tags = Annotated[
     list[str] | None,
@@ -140,9 +146,16 @@ def _act(
 ) -> None:
     if not jobs and not any(filters.values()):
         refuse("name the jobs, or select them with --tag, --namespace or -q", 2)
+    chosen, namespace = list(jobs or []), filters["namespace"]
+    selects = any(filters.values())
+    if namespace and any(
+        not is_id(ref) and ref.rpartition("/")[0] in ("", namespace) for ref in chosen
+    ):
+        # With the name of one of its jobs, -n does not stand for the whole namespace.
+        chosen = [qualified(ref, namespace) for ref in chosen]
+        selects = bool(filters["tag"] or filters["q"])
     with connected(context) as client:
-        chosen = list(jobs or [])
-        if any(filters.values()):
+        if selects:
             page = client.jobs.list(limit=JOBS_MAX, **filters).first()
             if page["next_cursor"]:
                 refuse(

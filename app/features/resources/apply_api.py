@@ -57,9 +57,15 @@ async def apply_documents(
         await plan.write()
     rows = []
     for index, document in enumerate(documents):
-        row = {"kind": kind_of(document), "name": name_of(document), "result": plan.results[index]}
+        row: Document = {
+            "kind": kind_of(document),
+            "name": name_of(document),
+            "result": plan.results[index],
+        }
         if dry_run and detail and row["result"] != "unchanged":
             row |= plan.details(index)
+        if index in plan.missing:
+            row |= {"missing": plan.missing[index]}
         rows.append(cast("AppliedDocument", row))
     return answer({"documents": rows})
 

@@ -72,6 +72,8 @@ class ApplyPlan:
     ):
         self.results: dict[int, str] = {}
         """`created`, `updated` or `unchanged`, by the index of the document."""
+        self.missing: dict[int, list[str]] = {}
+        """`KIND/NAME` of what each job refers to, but is neither stored nor in the documents."""
         self._services = services
         self._documents = [_without_derived_values(services, document) for document in documents]
         self._actor = actor
@@ -106,7 +108,18 @@ class ApplyPlan:
             raise InvalidDocument(self._problems)
         if self._violations:
             raise merge_violations(self._violations)
-        if missing := tuple(self._missing_references()):
+        self.missing = {index: keys for index in self._jobs if (keys := self._missing_keys(index))}
+        # A preview may come before the secrets and other resources are provided.
+        if self.missing and not dry_run:
+            missing = tuple(
+                Problem(
+                    f"documents[{index}]",
+                    f"there is no {key.replace('/', ' ', 1)}",
+                    "create it first",
+                )
+                for index, keys in self.missing.items()
+                for key in keys
+            )
             raise Refused("CONFLICT", f"{missing[0].field}: {missing[0].reason}", missing)
 
     async def write(self) -> None:
@@ -203,16 +216,15 @@ class ApplyPlan:
             return field
         return f"documents[{match[1]}].{match[2]}"
 
-    def _missing_references(self) -> Iterator[Problem]:
+    def _missing_keys(self, index: int) -> list[str]:
         # A job may use a secret that its author may not read, so this is not the caller's view.
-        view = self._services.context.view
-        for index, (_, job) in self._jobs.items():
-            for kind, name in _references(job.spec) if self.results[index] != "unchanged" else ():
-                stored = view.job(name) if kind == "job" else view.resource(f"{kind}/{name}")
-                if stored is None and key_of(kind, name) not in self._keys:
-                    reason = f"there is no {kind} {name.removeprefix('/')}"
-                    hint = "create it first, or apply both together"
-                    yield Problem(f"documents[{index}]", reason, hint)
+        view, (_, job) = self._services.context.view, self._jobs[index]
+        return [
+            key_of(kind, name)
+            for kind, name in (_references(job.spec) if self.results[index] != "unchanged" else ())
+            if (view.job(name) if kind == "job" else view.resource(f"{kind}/{name}")) is None
+            and key_of(kind, name) not in self._keys
+        ]
 
 
 def _references(spec: JobSpec) -> Iterator[tuple[str, str]]:

@@ -39,6 +39,8 @@ class AppliedDocument(ResponseModel):
     kind: str
     name: str
     result: ApplyResult
+    missing: NotRequired[list[str]]
+    """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 

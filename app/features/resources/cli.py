@@ -158,8 +158,8 @@ def get(
     with connected(context) as client:
         items = [read_document(client, plural, name) for name in names]
         if len(items) != 1 or not is_plain:
-            identity = "id" if plural == "policies" else "name"
-            columns = ["namespace", identity, "version", "updated_by"][is_global(plural) :]
+            identity = ["id", "name"] if plural == "policies" else ["name"]
+            columns = ["namespace", *identity, "version", "updated_by"][is_global(plural) :]
             name = {"templates": "{namespace}/{category}/{name}", "policies": "id"}.get(plural, "")
             listing = Listing(client, output or ListFormat.TABLE, limit, name)
             listing.show(items or [*list_documents(client, plural, namespace)], plural, columns)
@@ -172,7 +172,9 @@ def get(
 def _in_namespace(plural: str, ref: str, namespace: str | None) -> str:
     if plural == "templates" and namespace and ref.count("/") == 1:
         return f"{namespace}/{ref}"
-    return ref if is_global(plural) else qualified(ref, namespace)
+    if namespace and is_global(plural):
+        raise typer.BadParameter(f"{plural} belong to the whole cluster", param_hint="-n")
+    return qualified(ref, namespace)
 
 
 def delete(
@@ -188,6 +190,9 @@ def delete(
     with connected(context) as client:
         if file:
             entries = _in_deletion_order(read_files(file, namespace))
+            for kind_name in {_kind(entry) for entry in entries if namespace}:
+                if is_global(plural_of(kind_name)):
+                    print_warning(f"a {kind_name} belongs to the whole cluster, not to {namespace}")
             for_each(entries, partial(_delete_entry, client))
             return
         plural = plural_of(str(kind))

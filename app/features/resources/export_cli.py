@@ -17,7 +17,7 @@ from app.cli.session import REFUSED, connected, print_warning
 from app.client.api import ApiClient
 from app.client.documents import SET_BY_CHRONOS
 from app.client.errors import ApiError
-from app.features.resources.redacted import redacted_fields
+from app.features.resources.redacted import exposed_fields, redacted_fields
 from app.features.resources.stored import PLURALS, Document, is_global, list_documents
 from app.formats.document import write_yaml
 from engine.model.kinds import KINDS, READ_ONLY
@@ -52,8 +52,8 @@ def export(
 ) -> None:
     """Print all jobs, resources, calendars and templates as documents that `apply` accepts.
 
-    Secret values are never exported. Standard error lists them, and everything else that is left
-    out. Exits with code 1 if a kind could not be read.
+    Stored secrets are never exported, but bodies and commands are. Standard error lists all that is
+    left out. Exits with code 1 if a kind could not be read.
     """
     documents: list[Document] = []
     notes, failures = [], []
@@ -116,9 +116,11 @@ def _notes(documents: Sequence[Document]) -> Iterator[str]:
     """Yield what the documents lack if they are applied to another cluster."""
     present = {_protocol(document) or document["kind"] for document in documents}
     yield from (f"on another cluster, {INCOMPLETE[name]}" for name in INCOMPLETE if name in present)
+    for label in (label for document in documents for label in exposed_fields(document)):
+        yield f"{label} seems to contain a secret in plain text; check it before sharing"
     if labels := [field.label for document in documents for field in redacted_fields(document)]:
         yield (
-            "SECRET VALUES ARE NOT EXPORTED. This cluster keeps its values. For another one, give "
+            "Stored secrets are not exported. This cluster keeps its values. For another one, give "
             "these keys and their values to: chronosctl apply --secrets FILE"
         )
         yield from (f"  {label}" for label in labels)

@@ -9,30 +9,55 @@ from typing import Any, NamedTuple
 from app.cli.files import read_text
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.redaction import HIDDEN
+from engine.model.credentials.redaction import (
+    HIDDEN,
+    is_secret_reference,
+    map_body_secrets,
+    redacted_url,
+)
 
 
-class RedactedField(NamedTuple):
-    """A redacted value, as `container[key]`. Its label is like `secret/default/token.value`."""
+class TextField(NamedTuple):
+    """A text in a document, as `container[key]`. Its label is like `secret/default/token.value`."""
 
     label: str
     container: Any
     key: str | int
 
 
-def redacted_fields(document: dict[str, Any]) -> Iterator[RedactedField]:
+def redacted_fields(document: dict[str, Any]) -> Iterator[TextField]:
     """Yield the fields of a document that are redacted, or are URLs with a redacted part."""
+    for field in _fields(document):
+        text = field.container[field.key]
+        if text == HIDDEN or (field.key == "url" and HIDDEN in text):
+            yield field
+
+
+def _fields(document: dict[str, Any]) -> Iterator[TextField]:
     name = document.get("id") or document.get("name")
     parts = (document.get("kind", "job"), document.get("namespace"), name)
-    return _redacted_below("/".join(str(part) for part in parts if part), document)
+    return _texts_below("/".join(str(part) for part in parts if part), document)
 
 
-def _redacted_below(label: str, container: Any) -> Iterator[RedactedField]:
+def _texts_below(label: str, container: Any) -> Iterator[TextField]:
     for key, value in container.items() if isinstance(container, dict) else enumerate(container):
         if isinstance(value, dict | list):
-            yield from _redacted_below(f"{label}.{key}", value)
-        elif value == HIDDEN or (key == "url" and HIDDEN in str(value)):
-            yield RedactedField(f"{label}.{key}", container, key)
+            yield from _texts_below(f"{label}.{key}", value)
+        elif isinstance(value, str):
+            yield TextField(f"{label}.{key}", container, key)
+
+
+def exposed_fields(document: dict[str, Any]) -> Iterator[str]:
+    """Yield the labels of the bodies and URLs that seem to contain a secret in plain text."""
+    for field in _fields(document):
+        text = field.container[field.key]
+        is_body = field.key == "body" and map_body_secrets(text, _hidden) != text
+        if is_body or (field.key == "url" and redacted_url(text) != text):
+            yield field.label
+
+
+def _hidden(_name: str, value: str) -> str:
+    return value if not value or is_secret_reference(value) else HIDDEN
 
 
 def fill_secrets(documents: Iterable[dict[str, Any]], file: Path) -> None:

@@ -144,6 +144,8 @@ class AppliedDocument(TypedDict):
     kind: str
     name: str
     result: Literal["created", "updated", "unchanged"]
+    missing: NotRequired[list[str]]
+    """In a dry run, `KIND/NAME` of what a job refers to, and must exist before it is written."""
     before: NotRequired[dict[str, Any] | None]
     after: NotRequired[dict[str, Any] | None]
 

@@ -188,3 +188,30 @@ def test_a_long_wait_outlasts_an_outage(run, served_door, monkeypatch):
     monkeypatch.setattr(waiting, "sleep", pause)
     result = run("job", "run", "a", "--wait", "2h", "--linearizable")
     assert (result.exit_code, result.stdout.split()[1], len(pauses)) == (0, "success", 2)
+
+
+def apply_jobs(run, *refs, **fields):
+    base = {"schedule": "@daily", "webhook": {"url": "http://127.0.0.1:9/"}}
+    names = [dict(zip(("namespace", "name"), ref.split("/"), strict=True)) for ref in refs]
+    text = json.dumps([base | name | fields for name in names])
+    assert run("apply", "-f", "-", stdin=text).exit_code == 0
+
+
+@pytest.mark.parametrize("command", [("job", "delete"), ("job", "bulk", "do", "delete")])
+def test_a_name_with_a_namespace_means_only_that_job(run, command):
+    apply_jobs(run, "default/fin_report", "team/fin_report", "team/other")
+    assert run(*command, "fin_report", "-n", "team").exit_code == 0
+    assert run("job", "list", "-o", "name").stdout.split() == ["default/fin_report", "team/other"]
+
+
+def test_a_dry_run_only_warns_about_a_secret_that_is_not_stored_yet(run):
+    job = {"name": "a", "schedule": "@daily", "webhook": {"url": "http://h/?k=${secret:later}"}}
+    dry = run("job", "apply", "-f", "-", "--dry-run", stdin=json.dumps(job))
+    real = run("job", "apply", "-f", "-", stdin=json.dumps(job))
+    assert (dry.exit_code, real.exit_code) == (0, 1)
+    assert all("there is no secret default/later" in result.stderr for result in (dry, real))
+
+
+def test_an_export_names_a_body_with_a_secret(run):
+    apply_jobs(run, "default/a", webhook={"url": "http://h/", "body": '{"password": "x"}'})
+    assert "job/default/a.webhook.body seems to contain" in run("config", "export").stderr

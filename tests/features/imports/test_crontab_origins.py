@@ -10,6 +10,7 @@ from typing import Any
 import httpx
 import pytest
 
+from app.features.imports.crontab_files import machine_timezone
 from tests.kit.fixtures.cli import Run
 
 BACKUP = "0 3 * * * /srv/backup.sh\n"
@@ -69,6 +70,7 @@ def test_the_same_line_of_two_users_or_two_services_is_two_jobs(run: Run) -> Non
         (("shop.tab", "blog.tab"), (BACKUP, BACKUP)),
         (("shop/crontab", "blog/crontab"), (f"SITE=shop\n{BACKUP}", f"SITE=blog\n{BACKUP}")),
         (("a/crontab", "b/crontab"), tuple(f"0 3 * * * curl e.test/?key={key}\n" for key in "ab")),
+        (("a/app.tab", "b/app.tab"), (f"USER=shop\n{BACKUP}", f"USER=blog\n{BACKUP}")),
         (("-", "-"), ("0 3 * * * /srv/backup.sh shop\n", "0 3 * * * /srv/backup.sh blog\n")),
     ],
 )
@@ -108,6 +110,30 @@ def test_edited_lines_with_one_schedule_and_program_are_never_swapped(run, tmp_p
     assert [(row["job"], "changed") for row in before] == [(r["job"], r["outcome"]) for r in after]
     fewer = write(tmp_path / "a.tab", text.partition("\n")[2])
     assert set(outcomes(run, fewer, "--here", "--dry-run")) == {"imported"}
+
+
+def test_one_shared_line_does_not_make_two_crontabs_one(run: Run) -> None:
+    for site in ("shop", "blog"):
+        imported(run, "-", "--here", stdin=f"0 1 * * * /srv/ping\n0 3 * * * /srv/backup {site}\n")
+    assert {"/srv/backup shop", "/srv/backup blog"} < {command["run"] for command in commands(run)}
+
+
+def test_a_moved_line_keeps_its_url_and_a_new_one_gets_its_own(run: Run) -> None:
+    template = ("--url-template", "http://web1.test/run/{name}?line={line}")
+    text = "0 3 * * * /bin/echo db1\n0 4 * * * /bin/echo db2\n"
+    imported(run, "-", *template, "--method", "POST", stdin=text)
+    before = {job["name"]: job["webhook"] for job in jobs(run)}
+    for comment in ("# First\n", "# Second\n"):
+        imported(run, "-", *template, stdin=f"0 2 * * * /bin/echo db0\n{comment}{text}")
+    after = {job["name"]: job["webhook"] for job in jobs(run)}
+    assert after.pop("echo-1-2")["url"] == "http://web1.test/run/echo-1-2?line=1"
+    assert after == before
+
+
+def test_removing_cron_tz_returns_to_the_machines_zone(run: Run) -> None:
+    imported(run, "-", "--here", stdin=f"CRON_TZ=Pacific/Chatham\n{BACKUP}")
+    imported(run, "-", "--here", stdin=BACKUP)
+    assert [job["timezone"] for job in jobs(run)] == [machine_timezone(Path("/"))]
 
 
 def test_each_value_of_a_variable_gets_its_own_secret(run: Run) -> None:
@@ -158,6 +184,7 @@ def test_jobs_of_an_earlier_release_are_recognized_per_host(run: Run, tmp_path: 
     assert outcomes(run, file, "--host", "db1") == ["known"]
     assert jobs(run)[0]["tags"]["origin-host"] == "db1"
     assert outcomes(run, file, "--host", "db2") == ["imported"]
+    assert outcomes(run, file, "--host", "db1") == ["known"]
     write(file, BACKUP.replace("0 3", "0 4"))
     assert [row["job"] for row in imported(run, file, "--host", "db1")] == ["default/old"]
     assert outcomes(run, file, "--host", "db1") == ["known"]

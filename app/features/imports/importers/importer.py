@@ -150,6 +150,8 @@ class SourceJob:
         line: the crontab line that it was read from.
         other_name: the name to try before adding a number, if the job's name is taken.
         defaults: the fields that neither the source nor the user set. An existing job keeps them.
+        finish: completes the definition once it has its name. It also receives the last imported
+            definition, if there is one.
     """
 
     name: str
@@ -173,6 +175,7 @@ class SourceJob:
     line: SourceLine | None = None
     other_name: str = ""
     defaults: tuple[str, ...] = ()
+    finish: Callable[[Document, Document | None], Document] | None = None
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -51,7 +51,7 @@ _TIMING_ATTRIBUTES: Final = {
     "ends_at": "ends_us",
 }
 """The `JobSpec` attribute for each document field that determines the fire times."""
-_ORIGIN_PATHS: Final = [("tags", name) for name in ORIGIN_TAGS]
+_RECORD_PATHS: Final = {("description",), *(("tags", name) for name in ORIGIN_TAGS)}
 _TIMES_NEED_ID: Final = "its exact fire times derive from its job ID: see the job after the import"
 
 Outcome: TypeAlias = Literal["equal", "differs", "refused", "known", "changed", "conflict", "gone"]
@@ -222,8 +222,9 @@ def plan_import(
         if same and importer.stays and source_job.name == importer.origin(present.before(same)):
             # only its position in the file has changed
             document["description"] = same.spec.description
-        if same:
-            document |= {name: present.before(same)[name] for name in source_job.defaults}
+        source_job, document = _completed(
+            source_job, document, present.before(same) if same else None
+        )
         item = items[index] = _classify(source_job, document, same, present, now)
         if same:
             changes = {change.field: change.incoming for change in item.reimport.changes}
@@ -237,6 +238,19 @@ def plan_import(
         _removed_item(matches.gone[job.id], job, _timing_differences(job, parents, timings_by_job))
         for job in gone
     ]
+
+
+def _completed(
+    source_job: SourceJob, document: Document, before: Document | None
+) -> tuple[SourceJob, Document]:
+    """Return an item and its definition, with the values that an existing job keeps."""
+    if source_job.finish:
+        document = source_job.finish(document, before)
+    kept = {name: before[name] for name in source_job.defaults} if before else {}
+    if (zone := kept.get("timezone")) and zone != document["timezone"]:
+        note = f"keeps its time zone {zone}; to change it, set the time zone of the import"
+        source_job = _with_notes(source_job, [note])
+    return source_job, document | kept
 
 
 def _shared_timing(spec: JobSpec) -> Document:
@@ -397,7 +411,8 @@ def _classify(
             has_place=present.has_placement,
         )
         # Recording the origin of a job from an earlier release is not a change in the source.
-        is_changed = any(change.path not in _ORIGIN_PATHS for change in reimport.changes)
+        paths = {change.path for change in reimport.changes}
+        is_changed = paths - _RECORD_PATHS if ("tags", ORIGIN) in paths else paths
         outcome: Outcome = CONFLICT if reimport.conflicts else CHANGED if is_changed else KNOWN
         kept_note = (
             f"these edits made in Chronos are kept: {', '.join(reimport.local_changes)}"

@@ -6,6 +6,7 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field, replace
+from functools import partial
 from typing import Final
 from urllib.parse import quote, urlsplit
 
@@ -21,7 +22,12 @@ from app.features.imports.importers.crontab.lines import (
     lookalike,
 )
 from app.features.imports.importers.crontab.options import PLACEHOLDER
-from app.features.imports.importers.crontab.origins import normalized, origin_fields
+from app.features.imports.importers.crontab.origins import (
+    JobLine,
+    normalized,
+    origin_fields,
+    with_line_number,
+)
 from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ImportOptions, Note, SourceJob, SourceLine
 from app.features.imports.importers.literals import literal
@@ -167,6 +173,7 @@ class Converter:
         options, name = self.options.crontab, f"{job_name(entry.command)}-{entry.number}"
         timeout = options.timeout or ("24h" if self._runs_commands else "5m")
         notes, differs = [*self._notes(entry)], [*self.crontab.differs, *self._differences(entry)]
+        finish = None
         remarks = [f"cron has no timeout, but a job is stopped after {timeout}"]
         if self.crontab.is_kind_inferred and entry.user:
             remarks.append(_SYSTEM_REMARK)
@@ -181,7 +188,8 @@ class Converter:
             if without_secrets(entry.command) != entry.command:
                 notes.append("may contain a secret, which everyone who can read the job can see")
         else:
-            target = self._template_target(entry, name)
+            self._check_template(entry)
+            target, finish = self._template_target(entry, name), partial(self._with_url, entry)
             if self._variables.keys() - _VARIABLE_NOTES.keys() - {"CRON_TZ"}:
                 differs.append("does not pass the crontab's variables to the service")
         document = {
@@ -207,6 +215,7 @@ class Converter:
             document=document,
             differs=tuple(differs),
             sources=(),
+            finish=finish,
             notes=tuple(notes),
             remarks=tuple(remarks),
             defaults=tuple(name for name, applies in is_default.items() if applies),
@@ -239,24 +248,33 @@ class Converter:
         }
         return place.target(literal(entry.command), options)
 
-    def _template_target(self, entry: Entry, name: str) -> Document:
-        options = self.options.crontab
+    def _check_template(self, entry: Entry) -> None:
         if entry.stdin is not None:
             raise _Refusal(
                 "an unescaped % ends the command; cron passes the rest of the line as standard "
                 "input",
                 r"write \% for a percent sign, or let the target supply the input",
             )
-        if not options.url_template:
+        if not self.options.crontab.url_template:
             raise _Refusal(
                 "is not a single curl or wget request that saves no file, so it needs a service "
                 "to run it",
                 "give a URL template for the service that runs commands",
             )
-        user = entry.user or self.crontab.owner
+
+    def _with_url(self, entry: Entry, job: Document, before: Document | None) -> Document:
+        """Put a job's final name in its URL. A line that has moved keeps its former number."""
+        if before is None or not (old := JobLine.of(before)) or not old.is_request:
+            return job | self._template_target(entry, job["name"])
+        moved = replace(entry, number=old.number)
+        target = self._template_target(moved, before["name"], before["webhook"]["method"])
+        return job | target | {"description": with_line_number(job["description"], old.number)}
+
+    def _template_target(self, entry: Entry, name: str, method: str = "GET") -> Document:
+        options, user = self.options.crontab, entry.user or self.crontab.owner
         values = {"command": entry.command, "name": name, "user": user, "line": str(entry.number)}
         url = PLACEHOLDER.sub(lambda match: quote(values[match[1]], safe=""), options.url_template)
-        return {"webhook": {"url": url, "method": options.method or "GET"}}
+        return {"webhook": {"url": url, "method": options.method or method}}
 
     def _notes(self, entry: Entry) -> Iterator[str]:
         if entry.stdin is not None and _is_incomplete(entry.command):

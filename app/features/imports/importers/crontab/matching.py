@@ -11,6 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
+from typing import Final
 
 from app.features.imports.importers.crontab.file_kinds import read_path
 from app.features.imports.importers.crontab.origins import (
@@ -25,6 +26,9 @@ from app.features.imports.importers.crontab.origins import (
 from app.features.imports.importers.importer import ORIGIN_TAGS, Matches, Origin, Scope, SourceJob
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document
+
+_ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
+"""Variables that releases up to 0.1.2 did not pass to commands."""
 
 
 def match_lines(
@@ -49,7 +53,14 @@ def match_lines(
     def result(index: int, item: SourceJob) -> tuple[SourceJob, str | None]:
         line = lines[index]
         if job_id := matcher.matches.get(index):
-            return replace(item, document=_with_record(line, imported[job_id]) or None), job_id
+            old = imported[job_id]
+            had_own_zone = "CRON_TZ" in old.variables
+            defaults = tuple(
+                name for name in item.defaults if name != "timezone" or not had_own_zone
+            )
+            return replace(
+                item, document=_with_record(line, old) or None, defaults=defaults
+            ), job_id
         if other := similar.get(line.command) or similar.get(line.slot):
             note = (
                 f"the job {other.job['name']} was imported from {other.text!r} in "
@@ -84,15 +95,23 @@ class _Matcher:
 
     def pair_all(self) -> None:
         """Pair unchanged lines first, then those with new variables, and then edited ones."""
-        self._pair(lambda line: (line.origin.file, line.work), lambda *_: True)
-        self._pair(lambda line: line.work, _may_be_copy)
+        self._pair(lambda line: (line.origin.file, line.work()), lambda *_: True)
+        self._pair(JobLine.work, _may_be_copy)
+        self._pair(
+            lambda line: line.work(without=_ONCE_LEFT_OUT),
+            lambda new, old: old.is_legacy and _may_be_copy(new, old),
+        )
         self._recognize_rescheduled()
         self._pair(lambda line: (_file_name(line.origin), line.text), self._has_new_variables)
         self._pair(lambda line: line.text, _may_be_legacy_request)
         self._pair(
             lambda line: (_file_name(line.origin), line.command), self._is_edit, needs_all=True
         )
-        self._pair(lambda line: (_file_name(line.origin), line.slot), self._is_edit, needs_all=True)
+        self._pair(
+            lambda line: (_file_name(line.origin), line.slot),
+            self._has_new_arguments,
+            needs_all=True,
+        )
 
     def _pair(
         self,
@@ -137,10 +156,8 @@ class _Matcher:
 
     def _is_same_crontab(self, new: JobLine, old: JobLine) -> bool:
         """Return whether two lines are known to be in one crontab, by its path or its lines."""
-        files = {new.origin.file, old.origin.file}
-        has_same_name = STDIN not in files and (len(files) == 1 or files <= {*UNNAMED})
         return _may_be_same_file(new.origin, old.origin) and (
-            has_same_name
+            _has_same_name({new.origin.file, old.origin.file})
             or (new.origin, old.origin) in self.recognized
             or read_path(new.origin.file).kind is not None
         )
@@ -150,13 +167,20 @@ class _Matcher:
         return self._is_same_crontab(new, old) or (is_piped and new.run in ("", old.run))
 
     def _is_edit(self, new: JobLine, old: JobLine) -> bool:
-        if not new.job or (old.is_legacy and old.is_request):
-            return False
+        has_host = not (old.is_legacy and old.is_request)
+        return bool(new.job) and has_host and self._is_same_crontab(new, old)
+
+    def _has_new_arguments(self, new: JobLine, old: JobLine) -> bool:
+        """Require a file's name, because two crontabs can share all lines but this one."""
+        files = {new.origin.file, old.origin.file}
+        is_known = read_path(new.origin.file).kind or (len(files) == 1 and "/" in new.origin.file)
         # Uploads from different folders can have the same name.
-        is_certain = "/" in new.origin.file or (new.origin, old.origin) in self.recognized
-        return self._is_same_crontab(new, old) and (
-            is_certain or new.program_path == old.program_path
-        )
+        is_likely = _has_same_name(files) and new.program_path == old.program_path
+        return bool(is_known or is_likely) and self._is_edit(new, old)
+
+
+def _has_same_name(files: set[str]) -> bool:
+    return STDIN not in files and (len(files) == 1 or files <= {*UNNAMED})
 
 
 def _has_same_owner(new: JobLine, old: JobLine) -> bool:
@@ -233,7 +257,7 @@ def _with_record(new: JobLine, old: JobLine) -> Document:
     if not new.job or new.text != old.text:
         return new.job
     job = dict(new.job)
-    if old.is_legacy or comment_of(job) == comment_of(old.job):
+    if comment_of(job) == comment_of(old.job):
         job["description"] = old.job["description"]
     has_better_origin = old.is_legacy or (
         old.origin.file in UNNAMED and read_path(new.origin.file).kind

@@ -7,7 +7,7 @@ Jobs from releases up to 0.1.2 have no such tags, so their origin is derived fro
 from __future__ import annotations
 
 import re
-from collections.abc import Hashable
+from collections.abc import Collection, Hashable
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Final
@@ -29,8 +29,6 @@ _LINE_BYTES_MAX: Final = 1_500
 _DESCRIPTION: Final = re.compile(
     r"(?:(?P<comment>.*)\n\n)?(?P<file>.*?):(?P<number>[0-9]+): (?P<line>.+)"
 )
-_ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
-"""Variables that releases up to 0.1.2 did not pass to commands."""
 
 
 def host_of(job: Document) -> str:
@@ -72,6 +70,13 @@ def recorded_line(description: str) -> str:
     """
     match = _DESCRIPTION.fullmatch(description)
     return normalized(match["line"]) if match else ""
+
+
+def with_line_number(description: str, number: int) -> str:
+    """Return an imported job's description with another line number."""
+    match = _DESCRIPTION.fullmatch(description)
+    start, end = match.span("number") if match else (0, 0)
+    return f"{description[:start]}{number}{description[end:]}" if match else description
 
 
 def comment_of(job: Document) -> str:
@@ -119,11 +124,15 @@ class JobLine:
         return str(_command_options(self.job).get("run", "")).strip()
 
     @property
-    def work(self) -> Hashable:
-        """The line, together with the command and the variables that its job has."""
-        env = _command_options(self.job).get("env") or {}
-        variables = frozenset(item for item in env.items() if item[0] not in _ONCE_LEFT_OUT)
-        return self.text, self.run, variables
+    def variables(self) -> dict[str, str]:
+        """The variables that the job passes to its command."""
+        return dict(_command_options(self.job).get("env") or {})
+
+    def work(self, without: Collection[str] = ()) -> Hashable:
+        """Return the line together with its job's command, shell and variables."""
+        variables = frozenset(item for item in self.variables.items() if item[0] not in without)
+        shell = _command_options(self.job).get("shell", "/bin/sh")
+        return self.text, self.run, shell, variables
 
     @property
     def command(self) -> str:

@@ -69,7 +69,8 @@ def _read(files: Sequence[ImportFile], options: ImportOptions) -> Iterator[Sourc
             name = item.document["name"]
             qualifier = PurePosixPath(file.name).name if name in names else host
             names.add(name)
-            yield replace(item, other_name=qualifier and f"{name}-{qualifier}")
+            is_numbered = options.crontab.url_template or not qualifier  # services expect that name
+            yield replace(item, other_name="" if is_numbered else f"{name}-{qualifier}")
     for script in scripts:
         effect = _describe_script(script, runners.get(_periodic_folder(script.name)))
         source = SourceLine(script.name, Origin(host, "", script.name))
