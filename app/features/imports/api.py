@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import asdict, replace
 from typing import Annotated, Any, Final
@@ -16,6 +17,7 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
+from app.features.imports.importers.crontab.matching import describe_stray_jobs
 from app.features.imports.importers.crontab.options import CrontabOptions, Kind
 from app.features.imports.importers.files import unpack_files
 from app.features.imports.importers.importer import Importer, ImportOptions, importers
@@ -34,6 +36,7 @@ from app.features.imports.importers.secrets import (
     candidate_secret_names,
     rename_secrets,
     secret_names_in,
+    without_numbers,
 )
 from app.features.imports.reimports import apply_source_changes, imported_before
 from app.features.imports.report_documents import item_document, note_document
@@ -295,6 +298,10 @@ async def import_jobs(
     remarks = [
         f"before you import, {error.hint}" for error in _connection_problems(missing)
     ] + remarks
+    if options.scope.files:
+        matched = {item.existing_job.id for item in items if item.existing_job}
+        others = [job for job in services.view.jobs() if job.id not in matched]
+        remarks[:0] = describe_stray_jobs(others, namespace, options.scope)
     secret_documents = dict(secrets.values())
     created: list[Job] = []
     if not dry_run:
@@ -332,23 +339,37 @@ async def _assign_secret_names(
 ) -> dict[str, tuple[str, Document]]:
     """Map each imported secret's provisional name to its final name and document.
 
-    A name is chosen that does not overwrite an existing secret with a different value.
+    A value that is already stored for its variable keeps that name. Otherwise, a name is chosen
+    that does not overwrite an existing secret.
     """
-    named: dict[str, tuple[str, Document]] = {}
-    used_names: set[str] = set()
-    for provisional, value in values.items():
-        for name in candidate_secret_names(provisional):
-            document = {"name": name, "namespace": namespace, "value": value}
-            resources = [(KINDS[SECRET], document)]
-            if name in used_names:
-                continue
-            if await services.gate.resources.apply(resources, dry_run=True, **write_options) != [
-                "updated"
-            ]:
+
+    def document(name: str, provisional: str) -> Document:
+        return {"name": name, "namespace": namespace, "value": values[provisional]}
+
+    async def effect(name: str, provisional: str) -> str:
+        resources = [(KINDS[SECRET], document(name, provisional))]
+        return (await services.gate.resources.apply(resources, dry_run=True, **write_options))[0]
+
+    unclaimed = defaultdict[str, list[str]](list)
+    for secret in services.view.resources(SECRET) if values else ():
+        if secret.namespace == namespace:
+            unclaimed[without_numbers(secret.name)].append(secret.name)
+    names: dict[str, str] = {}
+    for provisional in values:
+        stored = unclaimed[without_numbers(provisional)]
+        for name in sorted(stored, key=provisional.__ne__):
+            if await effect(name, provisional) == "unchanged":
+                stored.remove(name)
+                names[provisional] = name
                 break
-        used_names.add(name)
-        named[provisional] = name, document
-    return named
+    used = set(names.values())
+    for provisional in [name for name in values if name not in names]:
+        for name in candidate_secret_names(provisional):
+            if name not in used and await effect(name, provisional) != "updated":
+                break
+        used.add(name)
+        names[provisional] = name
+    return {old: (new, document(new, old)) for old, new in names.items()}
 
 
 def _check_run_location(importer: Importer, location: JobPlacement) -> None:

@@ -136,6 +136,26 @@ def test_removing_cron_tz_returns_to_the_machines_zone(run: Run) -> None:
     assert [job["timezone"] for job in jobs(run)] == [machine_timezone(Path("/"))]
 
 
+def test_an_inserted_block_does_not_take_the_job_of_another_secret(run: Run) -> None:
+    block = "DB=postgres://u:pw@{}/d\n0 3 * * * echo reset\n"
+    imported(run, "-", "--here", stdin=block.format("live"))
+    both = block.format("test") + block.format("live")
+    assert outcomes(run, "-", "--here", stdin=both) == ["imported", "known"]
+    assert [command["env"]["DB"] for command in commands(run)] == ["${secret:db}", "${secret:db-2}"]
+
+
+def test_jobs_that_cannot_be_matched_any_more_are_reported(run: Run) -> None:
+    args = ("import", "crontab", "-", "--host", "db1")
+    assert "same crontab" not in run(*args, stdin=BACKUP).stderr
+    job = json.loads(run("job", "get", "backup.sh-1", "-o", "json").stdout)
+    copy = {name: job[name] for name in ("schedule", "tags", "dispatch")} | {"name": "copy"}
+    assert run("job", "apply", "-f", "-", stdin=json.dumps(copy)).exit_code == 0
+    assert run("job", "set", "backup.sh-1", "namespace=team").exit_code == 0
+    for _ in range(2):
+        strays = re.findall(r"(\S+) was imported from the same", run(*args, stdin=BACKUP).stderr)
+        assert sorted(strays) == ["default/copy", "team/backup.sh-1"]
+
+
 def test_each_value_of_a_variable_gets_its_own_secret(run: Run) -> None:
     line = "DATABASE_URL=postgres://app:{0}@{0}.invalid/shop\n0 1 * * * /srv/{0}.sh\n"
     imported(run, "-", "--here", "-n", "team", stdin=line.format("live") + line.format("test"))

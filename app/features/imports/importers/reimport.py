@@ -15,7 +15,7 @@ from app.features.imports.importers.merge import (
     with_changes,
     with_target_of,
 )
-from app.features.imports.importers.secrets import rename_secrets, secret_names_in
+from app.features.imports.importers.secrets import rename_secrets, secret_names_in, without_numbers
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant, JobId
 from engine.model.credentials.redaction import HIDDEN
@@ -161,26 +161,14 @@ def _keep_local_secrets(
     """
     local_names, names = {*secret_names_in(local)}, {}
     for name in {*secret_names_in(incoming)} - local_names:
-        plain = _without_number_suffix(name)
-        same = [
-            candidate for candidate in local_names if _without_number_suffix(candidate) == plain
-        ]
+        plain = without_numbers(name)
+        same = [candidate for candidate in local_names if without_numbers(candidate) == plain]
         if len(same) == 1:
             names[name] = same[0]
     changes = tuple(
         FieldChange(("secret", secret), HIDDEN, _ANOTHER) for secret in sorted(names.values())
     )
     return rename_secrets(document, names), rename_secrets(incoming, names), changes
-
-
-def _without_number_suffix(name: str) -> str:
-    """Return a secret's name without its numeric suffix.
-
-    >>> _without_number_suffix("pg-password-2"), _without_number_suffix("pg-password")
-    ('pg-password', 'pg-password')
-    """
-    first, _, number = name.rpartition("-")
-    return first if first and number.isdecimal() else name
 
 
 def _redacted_changes(

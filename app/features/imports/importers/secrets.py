@@ -54,6 +54,15 @@ def candidate_secret_names(variable: str) -> Iterator[str]:
     return (name if number == 1 else f"{name}-{number}" for number in count(1))
 
 
+def without_numbers(name: str) -> str:
+    """Return a secret's name without the numbers that tell a variable's values apart.
+
+    >>> without_numbers("pg-password-2-3"), without_numbers("pg-password")
+    ('pg-password', 'pg-password')
+    """
+    return re.sub(r"(?:-[0-9]+)+\Z", "", name)
+
+
 def reference(name: str) -> str:
     """Return the `${secret:NAME}` reference to a secret."""
     return f"${{secret:{name}}}"

@@ -8,7 +8,7 @@ crontab of the same user on the same host.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Hashable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import PurePosixPath
 from typing import Final
@@ -22,10 +22,11 @@ from app.features.imports.importers.crontab.origins import (
     JobLine,
     comment_of,
     host_of,
+    recorded_line,
 )
 from app.features.imports.importers.importer import ORIGIN_TAGS, Matches, Origin, Scope, SourceJob
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import Document, Job
 
 _ONCE_LEFT_OUT: Final = ("MAILTO", "MAILFROM", "RANDOM_DELAY", "CRON_TZ", "USER", "LOGNAME")
 """Variables that releases up to 0.1.2 did not pass to commands."""
@@ -78,6 +79,24 @@ def match_lines(
         if _was_read(line, by_name[_file_name(line.origin)]) or _was_deleted(line.origin, scope)
     }
     return Matches([result(*pair) for pair in enumerate(source_jobs)], gone)
+
+
+def describe_stray_jobs(jobs: Iterable[Job], namespace: str, scope: Scope) -> Iterator[str]:
+    """Yield a warning for each job from these crontabs that the import cannot match to a line."""
+    origins = set(scope.files)
+    for job in jobs:
+        if Origin(*(job.spec.tags.get(name, "") for name in ORIGIN_TAGS)) not in origins:
+            continue
+        if job.namespace != namespace:
+            cause = "is in another namespace"
+        elif not recorded_line(job.spec.description):
+            cause = "no longer has its line in its description"
+        else:
+            continue
+        yield (
+            f"{job.namespace}/{job.name} was imported from the same crontab, but {cause}; if its "
+            "line has another job here, delete one of the two"
+        )
 
 
 @dataclass(slots=True)
