@@ -13,7 +13,7 @@ from streamlit.testing.v1 import AppTest
 from app.console.widgets.button_keys import DROPPED
 from app.features.plugins.compiler import compile_into
 from app.features.plugins.upload import upload_module
-from pages.imports.missing_resources import MissingResource
+from pages.imports.missing_connections import MissingConnection
 from tests.app.pages.test_changed_resources import DOCUMENTS, RULE
 from tests.kit.fixtures.pages import Pages, pages_of
 from tests.kit.modules import constant_plugin
@@ -197,13 +197,13 @@ def test_a_plugin_is_not_replaced_or_switched_back(
     assert not plugins.read("x")["enabled"]
 
 
-def test_a_value_is_not_saved_as_the_next_missing_secret(module_pages: Pages) -> None:
-    missing = [MissingResource("secret", f"default/{name}", "", {"value": {}}) for name in "abc"]
-    at = module_pages.open_part("imports.missing_resources", "add_button", missing)
-    fill(press(at, "Add secret"), {"Value ∗": "the value of a"}).run()
+def test_a_url_is_not_saved_as_the_next_missing_connection(module_pages: Pages) -> None:
+    missing = [MissingConnection(f"default/{name}", "", {"url": {}}) for name in "abc"]
+    at = module_pages.open_part("imports.missing_connections", "add_button", missing)
+    fill(press(at, "Add connection"), {"URL ∗": "ssh://host-of-a"}).run()
     del missing[0]
     assert_dropped(press(at, "Save"))
-    assert "b" not in [secret["name"] for secret in module_pages.client.secrets.list()]
+    assert "b" not in [connection["name"] for connection in module_pages.client.connections.list()]
 
 
 def test_a_pause_does_not_end_another(module_pages: Pages) -> None:

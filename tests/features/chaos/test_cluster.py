@@ -139,8 +139,10 @@ class Cases:
 
     def run(self, fault: str, verdict: str) -> Status:
         durations = DURATIONS if FAULTS[fault].on_node else DURATIONS[1:]
+        final_states = ("held", "broken")
         if (fault, verdict) == ("slow", "broken"):
-            durations = DURATIONS[2:]  # a busy leader queues late runs instead of skipping them
+            # A busy leader queues late runs instead of skipping them, so the job can really hold.
+            durations, final_states = DURATIONS[2:], ("broken",)
         for duration in durations:
             name = f"{fault}-{verdict}-{duration}"
             spec = {"fault": fault, "duration": duration, **SETTINGS.get(fault, {})}
@@ -148,7 +150,7 @@ class Cases:
             inject(name, spec, must_hold=verdict == "held")
             outcome = result(self._node, name)
             self._node.request("DELETE", f"/api/v1/jobs/default%2F{name}")
-            if outcome["state"] in ("held", "broken"):
+            if outcome["state"] in final_states:
                 break
         return outcome
 

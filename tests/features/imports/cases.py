@@ -11,7 +11,9 @@ PAST_RUN = {
 }
 
 CASES = {
-    "import_jobs": Case("imports/crontab?dry_run=true", b"0 3 * * * curl http://backup.test/\n"),
+    "import_jobs": Case(
+        "imports/crontab?direct=true&dry_run=true", b"0 3 * * * curl http://backup.test/\n"
+    ),
     "export_jobs": Case("exports/crontab"),
     "import_history": Case("history/import", {"label": "$new_name", "executions": [PAST_RUN]}),
 }

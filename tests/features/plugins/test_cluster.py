@@ -105,7 +105,8 @@ def test_a_hanging_plugin_blocks_no_other_job_and_is_suspended(
         what="it rests",
     )
     assert "did not finish within 200 ms" in status["fault"]
-    assert "temporarily paused" in run_job(node, "stuck-0")["error"]
+    # On a busy machine the first pause can be over already. The next failure starts a longer one.
+    wait_for(lambda: "temporarily paused" in run_job(node, "stuck-0")["error"], what="a pause")
     node.request("PATCH", "/api/v1/plugins/endless", json={"on_error": "ignore"})
     assert run_job(node, "stuck-0")["status"] == "success"
     assert sink.arrivals[-1].path == "/stuck"
