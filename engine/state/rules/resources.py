@@ -27,6 +27,7 @@ from engine.model.resource import (
     key_of,
 )
 from engine.model.workflows.workflow import semaphores_of
+from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
     ApplyResources,
@@ -41,7 +42,6 @@ from engine.state.rules.slots import set_quotas
 from engine.state.rules.subscriptions import LISTENERS, follow
 from engine.state.state import State, full_name
 
-RESOURCES_MAX: Final = 10_000
 RULE_JOBS_MAX: Final = 1_000
 JOB_REFERENCES: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
     SECRET: attrgetter("secrets"),
@@ -104,9 +104,8 @@ def _refusal(
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
         if user := next(_referrers(state, key, set(command.delete)), None):
             return _conflict(f"{user} names {key}", "remove that reference first")
-    if len(remaining_keys) > RESOURCES_MAX and saved:
-        return _conflict(f"there are {RESOURCES_MAX:,} resources, which is the most", "delete some")
-    return None
+    growth = caps.resource_growth(state, saved, command.delete)
+    return caps.reject_over_limit(state, caps.RESOURCES, growth, state.level) if saved else None
 
 
 def _referrers(state: State, key: str, going: Collection[str]) -> Iterator[str]:
