@@ -10,50 +10,182 @@ changes how the log is replayed, and so needs a new log level.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
-from engine.core.limits.limit import BYTES, CHARACTERS, MIB, MICROSECONDS, Limit, Scope
+from engine.core.clock import HOUR_US, SECOND_US
+from engine.core.limits.limit import BYTES, CHARACTERS, KIB, MIB, MICROSECONDS, Limit, Scope
 
-_RUN, _NAMESPACE = Scope.RUN, Scope.NAMESPACE
+_DAY: Final = 24 * HOUR_US
+_body = partial(
+    Limit, unit=BYTES, scope=Scope.REQUEST, hint="send less in one request", code="TOO_LARGE"
+)
+_request = partial(Limit, scope=Scope.REQUEST)
+_document = partial(Limit, scope=Scope.DOCUMENT)
+_run = partial(Limit, scope=Scope.RUN, code="")
+_namespace = partial(Limit, scope=Scope.NAMESPACE, code="CONFLICT")
+_node = partial(Limit, scope=Scope.NODE)
+_cluster = partial(Limit, scope=Scope.CLUSTER)
 
-# Expressions
+# Request bodies. A route declares a limit other than the first two with `app.api.body.accepts`.
 
-EXPRESSION_LENGTH: Final = Limit(
-    10_000, CHARACTERS, "an expression", Scope.DOCUMENT, "split it over several steps or triggers"
+ANONYMOUS_BODY: Final = _body(16 * KIB, subject="a request that needs no API key, such as a login")
+REQUEST_BODY: Final = _body(4 * MIB, subject="a request body")
+WEBHOOK_BODY: Final = _body(MIB, subject="an incoming webhook or callback")
+BULK_BODY: Final = _body(64 * MIB, subject="a request with jobs, workflows, events or imports")
+YAML_BODY: Final = _body(256 * KIB, subject="a request in YAML", hint="send it as JSON")
+JSON_VALUES: Final = _body(2_000_000, unit="values", subject="a request in JSON")
+
+# Other input in requests
+
+LIST_ROWS: Final = _request(1_000, "rows", "one page of a list")
+BATCH_JOBS: Final = _request(10_000, "jobs", "creating jobs in one batch")
+APPLIED_JOBS: Final = _request(1_000, "jobs", "one apply request")
+APPLIED_DOCUMENTS: Final = _request(12_000, "documents", "one apply request")
+BULK_JOBS: Final = _request(1_000, "jobs", "one bulk action")
+EVENTS: Final = _request(1_000, "events", "one request", code="TOO_LARGE")
+EVENT_SIZE: Final = _request(MIB, BYTES, "one event", code="TOO_LARGE")
+EVENT_DEPTH: Final = _request(250, "levels", "the nesting of an event")
+EVENT_ATTRIBUTE: Final = _request(1_000, CHARACTERS, "an event's attribute")
+EVENT_HOPS: Final = _request(25, "hops", "forwarding one event")
+IMPORT_SIZE: Final = _request(8 * MIB, BYTES, "the files of one import")
+IMPORT_FILES: Final = _request(20_000, "files", "one import")
+IMPORT_DEPTH: Final = _request(100, "levels", "the nesting of an imported file")
+IMPORT_JOBS: Final = _request(5_000, "jobs", "one import")
+IMPORT_LINES: Final = _request(100_000, "lines", "the crontabs of one import")
+IMPORT_RUNS: Final = _request(5_000, "runs", "one request to import history")
+SQL_LENGTH: Final = _request(100_000, BYTES, "a SQL query")
+SQL_ROWS: Final = _request(100_000, "rows", "a SQL result that is not streamed")
+SQL_RESULT: Final = _request(64 * MIB, BYTES, "a SQL result that is not streamed")
+REPORT_RANGE: Final = _request(366 * _DAY, MICROSECONDS, "the time range of a report or timeline")
+BACKFILL_FIRES: Final = _request(1_000_000, "fire times", "one backfill")
+REDRIVE_RUNS: Final = _request(10_000, "runs", "one redrive")
+PAUSE_DURATION: Final = _request(5 * 366 * _DAY, MICROSECONDS, "a pause with an end")
+TARGET_OVERRIDE: Final = _request(30 * _DAY, MICROSECONDS, "opening or closing a circuit by hand")
+NOTE: Final = _request(500, BYTES, "the note of a pause, backfill, redrive, canary or circuit")
+CANARY_RUNS: Final = _request(1_000, "runs", "one step of a canary")
+CANARY_STEPS: Final = _request(10, "steps", "a canary")
+COMMENT: Final = _request(4_000, CHARACTERS, "a comment")
+PASSWORD: Final = _request(1_000, CHARACTERS, "a password")
+SEARCH_TEXT: Final = _request(200, CHARACTERS, "a search")
+ASSISTANT_QUESTION: Final = _request(500, CHARACTERS, "a question or schedule in words")
+ASSISTANT_SENTENCE: Final = _request(2_000, CHARACTERS, "a job in words")
+CAPTURED_BODY: Final = _request(25 * MIB, BYTES, "a request to a request bin", code="TOO_LARGE")
+PLUGIN_MODULE: Final = _request(8 * MIB, BYTES, "a plugin's module", code="TOO_LARGE")
+
+# Jobs and resources
+
+TEMPLATE_TEXT: Final = _document(32 * KIB, BYTES, "a template", code="TOO_LARGE")
+EXPRESSION_LENGTH: Final = _document(
+    10_000, CHARACTERS, "an expression", hint="split it over several steps or triggers"
 )
-EXPRESSION_MEMORY: Final = Limit(
-    128 * MIB, BYTES, "the memory of one evaluation", _RUN, "process less data", code=""
+SCHEDULE_LENGTH: Final = _document(1_000, CHARACTERS, "a schedule")
+SCHEDULES: Final = _document(10, "schedules", "one job")
+START_WINDOW: Final = _document(_DAY, MICROSECONDS, "a job's start window")
+CATCH_UP_WINDOW: Final = _document(366 * _DAY, MICROSECONDS, "a job's catch-up window")
+ATTEMPTS: Final = _document(200, "attempts", "a retry policy")
+CALL_TIMEOUT: Final = _document(_DAY, MICROSECONDS, "the timeout of a call, and a retry interval")
+LONG_WAIT: Final = _document(
+    366 * _DAY, MICROSECONDS, "waiting for a callback, a heartbeat or a workflow step"
 )
-EXPRESSION_TIME: Final = Limit(
-    1_000_000, MICROSECONDS, "the CPU time of one evaluation", _RUN, "process less data", code=""
+SEMAPHORES: Final = _document(20, "semaphores", "one job")
+DEPENDENCIES: Final = _document(100, "dependencies", "one job")
+DEPENDENCY_TIMEOUT: Final = _document(31 * _DAY, MICROSECONDS, "waiting for dependencies")
+INPUTS: Final = _document(200, "inputs", "one job")
+PAYLOAD: Final = _document(
+    64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
 )
-EXPRESSION_RESULT: Final = Limit(
-    4 * MIB, BYTES, "a computed value", _RUN, "select only the fields that you need", code=""
+MESSAGE_HEADERS: Final = _document(100, "headers", "a message")
+MESSAGE_HEADERS_SIZE: Final = _document(64 * KIB, BYTES, "the headers of a message")
+COMMAND_OUTPUT: Final = _document(64 * KIB, BYTES, "the output that a command's run keeps")
+SIGNING_KEYS: Final = _document(4, "signing keys", "one job")
+CLOUDEVENT_ATTRIBUTES: Final = _document(50, "attributes", "a job's CloudEvent")
+LIST_ITEMS: Final = _document(
+    100, "items", "a field of variables, arguments, hosts, patterns or event types"
 )
+WORKFLOW_STEPS: Final = _document(10_000, "steps", "a workflow")
+WORKFLOW_EDGES: Final = _document(50_000, "edges", "a workflow")
+WORKFLOW_SOURCE: Final = _document(MIB, BYTES, "the YAML text that a workflow keeps")
+PARALLEL_ITEMS: Final = _document(1_000, "items", "the parallelism of a fan-out step")
+SECRET: Final = _document(16 * KIB, BYTES, "a secret")
+CERTIFICATE: Final = _document(64 * KIB, BYTES, "a connection's certificate or key")
+GRPC_DESCRIPTORS: Final = _document(512 * KIB, BYTES, "a connection's gRPC descriptors")
+CHANNEL_ADDRESS: Final = _document(4_096, CHARACTERS, "a channel's address")
+CALENDAR_DATES: Final = _document(2_000, "dates", "a calendar")
+CALENDAR_FILE: Final = _document(256 * KIB, BYTES, "a calendar's iCalendar text")
+EGRESS_RULES: Final = _document(200, "hosts", "a namespace's allowed or denied hosts")
+POLICY_RULES: Final = _document(1_000, "rules", "a policy")
+POLICY_DEPTH: Final = _document(20, "levels", "the nesting of a policy's condition")
+TRIGGER_BATCH: Final = _document(1_000, "events", "a trigger's batch")
+TRIGGER_STEPS: Final = _document(10, "steps", "a trigger's sequence")
+TRIGGER_WAIT: Final = _document(_DAY, MICROSECONDS, "a trigger's debounce or throttle")
+BASELINE_DOCUMENTS: Final = _document(200, "documents", "a baseline")
+BIN_CAPTURES: Final = _document(100_000, "requests", "what a request bin keeps")
+BIN_RESPONSE: Final = _document(100_000, CHARACTERS, "a request bin's response")
+PLUGIN_MEMORY: Final = _document(256, "MiB", "a plugin's memory")
+PLUGIN_TIMEOUT: Final = _document(SECOND_US, MICROSECONDS, "one call of a plugin")
+PLUGIN_SETTINGS: Final = _document(16_384, CHARACTERS, "a plugin's settings")
+EXPERIMENT_DURATION: Final = _document(HOUR_US, MICROSECONDS, "a chaos experiment")
+AUTOSCALED_WORKERS: Final = _document(100_000, "workers", "an autoscaler")
+TEMPLATE_VARIABLES: Final = _document(40, "variables", "a template")
+TEMPLATE_VALUE: Final = _document(4_096, CHARACTERS, "the value of a template's variable")
+COMMENTS: Final = _document(200, "comments", "one job or resource", code="CONFLICT")
+
+# Runs and other work in the background
+
+EXPRESSION_MEMORY: Final = _run(
+    128 * MIB, BYTES, "the memory of one evaluation", hint="process less data"
+)
+EXPRESSION_TIME: Final = _run(
+    SECOND_US, MICROSECONDS, "the CPU time of one evaluation", hint="process less data"
+)
+EXPRESSION_RESULT: Final = _run(
+    4 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
+)
+QUEUED_RUNS: Final = _run(
+    100, "runs", "the queue of a job with `concurrency: queue`", code="CONFLICT"
+)
+RESPONSE: Final = _run(4 * MIB, BYTES, "a response that a condition, step or plugin reads")
+REDIRECTS: Final = _run(10, "redirects", "one attempt")
+STEP_OUTPUT: Final = _run(MIB, BYTES, "the output of one step")
+VALUE_DEPTH: Final = _run(200, "levels", "the nesting of an input, variable or output")
+RUN_OUTPUTS: Final = _run(16 * MIB, BYTES, "all outputs of a workflow run")
+FAN_OUT_ITEMS: Final = _run(50_000, "items", "a fan-out step")
+NESTED_WORKFLOWS: Final = _run(20, "levels", "workflows that run workflows")
+JOB_CHAIN: Final = _run(100, "runs", "a chain of jobs that trigger each other")
+PLUGIN_MESSAGE: Final = _run(4 * MIB, BYTES, "the input or output of a plugin")
+VAULT_VALUE: Final = _run(64 * KIB, BYTES, "a value from a secret store")
+WATCHED_FILES: Final = _run(250_000, "files", "a trigger that watches files")
+REPOSITORY_FILES: Final = _run(20_000, "files", "one Git sync")
+REPOSITORY_SIZE: Final = _run(64 * MIB, BYTES, "one Git sync")
 
 # Namespaces
 
-_EVENTS_HINT: Final = "resume or delete the jobs that the events wait for, or group the events"
-WAITING_EVENT_RUNS: Final = Limit(
-    20_000, "runs", "events that wait to start a run", _NAMESPACE, _EVENTS_HINT, "RATE_LIMITED"
+_waiting_events = partial(
+    _namespace,
+    subject="events that wait to start a run",
+    hint="resume or delete the jobs that the events wait for, or group the events",
+    code="RATE_LIMITED",
 )
-WAITING_EVENT_BYTES: Final = Limit(
-    64 * MIB, BYTES, "events that wait to start a run", _NAMESPACE, _EVENTS_HINT, "RATE_LIMITED"
+WAITING_EVENT_RUNS: Final = _waiting_events(20_000, "runs")
+WAITING_EVENT_BYTES: Final = _waiting_events(64 * MIB, BYTES)
+RESOURCES: Final = _namespace(10_000, "resources", "a namespace", hint="delete some of them")
+PAUSES: Final = _namespace(1_000, "pauses", "a namespace", hint="end some of them")
+BACKFILLS: Final = _namespace(
+    100, "running backfills", "a namespace", hint="wait for one, or cancel one"
 )
-RESOURCES: Final = Limit(
-    10_000, "resources", "a namespace", _NAMESPACE, "delete some of them", "CONFLICT"
+REDRIVES: Final = _namespace(
+    20, "running redrives", "a namespace", hint="wait for one, or cancel one"
 )
-PAUSES: Final = Limit(1_000, "pauses", "a namespace", _NAMESPACE, "end some of them", "CONFLICT")
-BACKFILLS: Final = Limit(
-    100, "running backfills", "a namespace", _NAMESPACE, "wait for one, or cancel one", "CONFLICT"
+TEMPLATES: Final = _namespace(200, "templates", "a namespace", hint="withdraw one")
+WORKERS: Final = _namespace(10_000, "workers", "a namespace", hint="delete those that are gone")
+STREAMED_EXPORTS: Final = _namespace(
+    2, "streamed exports", "a namespace on one node", hint="wait for one", code="RATE_LIMITED"
 )
-REDRIVES: Final = Limit(
-    20, "running redrives", "a namespace", _NAMESPACE, "wait for one, or cancel one", "CONFLICT"
-)
-TEMPLATES: Final = Limit(200, "templates", "a namespace", _NAMESPACE, "withdraw one", "CONFLICT")
-WORKERS: Final = Limit(
-    10_000, "workers", "a namespace", _NAMESPACE, "delete those that are gone", "CONFLICT"
-)
-STREAMED_EXPORTS: Final = Limit(
-    2, "streamed exports", "a namespace on one node", _NAMESPACE, "wait for one", "RATE_LIMITED"
-)
+
+# Nodes and the cluster
+
+EVENT_STREAMS: Final = _node(200, "event streams", "one node", code="RATE_LIMITED")
+CALLER_EVENT_STREAMS: Final = _node(100, "event streams", "one caller", code="RATE_LIMITED")
+LOG_ENTRY: Final = _cluster(16 * MIB, BYTES, "the changes of one request")
+CALENDARS: Final = _cluster(200, "calendars", "the cluster", code="CONFLICT")
