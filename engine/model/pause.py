@@ -29,14 +29,21 @@ class ScopeKind(StrEnum):
 class Scope:
     """The jobs that a pause covers: all jobs, a namespace, a tag, or a single job.
 
-    `value` is the namespace, the tag as `key=value`, or the job's ID.
+    `value` is the namespace, the tag as `key=value`, or the job's ID. If `namespace` is set, a tag
+    selects only the jobs in that namespace.
     """
 
     kind: ScopeKind
     value: str = ""
+    namespace: str = ""
 
     def __str__(self) -> str:
         return f"{self.kind}:{self.value}" if self.value else self.kind.value
+
+    @property
+    def covered_namespace(self) -> str:
+        """The namespace of a scope that is not a single job, or "" if it covers all namespaces."""
+        return self.value if self.kind is ScopeKind.NAMESPACE else self.namespace
 
     def covers(self, job: Job) -> bool:
         """Return whether a job is in this scope."""
@@ -46,7 +53,7 @@ class Scope:
             return job.namespace == self.value
         if self.kind is ScopeKind.TAG:
             key, _, value = self.value.partition("=")
-            return job.spec.tags.get(key) == value
+            return job.spec.tags.get(key) == value and self.namespace in ("", job.namespace)
         return True
 
 
@@ -69,6 +76,10 @@ class Pause:
     def holds(self, instant: Instant) -> bool:
         """Return whether a fire time falls within the pause."""
         return self.from_us <= instant and (self.until_us is None or instant < self.until_us)
+
+    def has_ended(self, now: Instant) -> bool:
+        """Return whether the pause is neither active nor planned."""
+        return self.until_us is not None and self.until_us <= now
 
 
 P = TypeVar("P", bound=Pause)

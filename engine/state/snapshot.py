@@ -57,7 +57,8 @@ _rows = msgspec.json.Decoder(list[_JobRow])
 
 def encode_state(state: State, level: int = LEVEL_OF_FORMAT) -> Iterator[bytes]:
     """Yield the canonical snapshot lines of a state, for nodes at log format level `level`."""
-    state = replace(state, by_name={}, run_by={}, pauses_by_job={})
+    batches = replace(state.batches, runs_by_trigger={}, size_by_trigger={})
+    state = replace(state, by_name={}, run_by={}, pauses_by_job={}, batches=batches)
     if level < LEVEL_OF_FORMAT:
         parts = {
             state_field.name: getattr(state, state_field.name) for state_field in fields(state)
@@ -107,6 +108,7 @@ def decode_state(lines: Iterable[bytes]) -> State:
         if row.last is not None:
             state.last_runs[key] = row.last
     index_pauses(state)
+    state.batches.recount()
     return state
 
 

@@ -51,6 +51,11 @@ class Worker(Record, frozen=True, kw_only=True):
         return NamespaceSet(frozenset(self.namespaces), self.others)
 
     @property
+    def namespace(self) -> str:
+        """The namespace whose limit the worker counts for, or "" if it serves the whole cluster."""
+        return "" if self.others else min(self.namespaces, default="")
+
+    @property
     def all_labels(self) -> frozenset[str]:
         """The worker's labels, plus the label that pins runs of `every_worker` steps to it."""
         return frozenset((*self.labels, PIN + self.name))

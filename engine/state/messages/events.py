@@ -72,13 +72,20 @@ class TakeEvents(Command, frozen=True, kw_only=True):
 
 
 class HearJobs(Command, frozen=True, kw_only=True):
-    """Record that job completions up to log index `upto` have been passed to triggers."""
+    """Record that job completions up to log index `upto` have been passed to triggers.
+
+    `behind` has an earlier index for each namespace whose triggers had no room for them.
+    """
 
     LEVEL = 3
     FEATURE = "event triggers"
     IS_AUTOMATIC = True
 
     upto: int
+    behind: tuple[tuple[str, int], ...] = ()
+
+    def required_level(self) -> tuple[int, str]:
+        return (5, "event queues of namespaces") if self.behind else (self.LEVEL, self.FEATURE)
 
 
 class ReadyBatch(NamedTuple):
@@ -148,6 +155,7 @@ class JobsHeard(Event, frozen=True, kw_only=True):
     """Job completions up to log index `upto` were passed to triggers and are not read again."""
 
     upto: int
+    behind: tuple[tuple[str, int], ...] = ()
 
 
 class BatchLeft(Event, frozen=True, kw_only=True):

@@ -11,6 +11,7 @@ from engine.model.runs.backfill import BackfillState
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
 from engine.model.runs.outcome import Outcome
+from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.backfills import (
     BackfillAdvanced,
@@ -28,9 +29,8 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.runs import add_run, new_run
 from engine.state.state import State
 
-RUNNING_MAX: Final = 100
 KEPT_MAX: Final = 300
-"""Maximum number of stored backfills.
+"""Maximum number of stored backfills in a namespace.
 
 Beyond it the oldest finished ones are removed; their runs stay in the history.
 """
@@ -45,17 +45,8 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
         return job_not_found(backfill.job_id)
     if refusal := reject_stale_generation(job, command.generation):
         return refusal
-    if (
-        sum(existing.state is BackfillState.RUNNING for existing in state.backfills.values())
-        >= RUNNING_MAX
-    ):
-        message = f"{RUNNING_MAX} backfills are running, which is the most"
-        return Rejected(
-            code="CONFLICT",
-            message=message,
-            field="from",
-            hint="wait for a backfill to finish, or cancel one",
-        )
+    if refusal := caps.reject_over_limit(state, caps.BACKFILLS, {job.namespace: 1}, context.level):
+        return refusal
     skips_done = backfill.skips_done and context.level >= 5
     for run in state.executions.values() if skips_done and job.spec.is_workflow else ():
         if run.replay_of and run.job_id != job.id and backfill.will_run(run.full_context.work):
@@ -69,13 +60,14 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
 @evolves(BackfillStarted)
 def started(state: State, event: BackfillStarted) -> None:
     """Append a new backfill, removing the oldest finished ones if the limit is reached."""
-    over = [
-        existing.id
-        for existing in state.backfills.values()
-        if existing.state is not BackfillState.RUNNING
-    ]
-    for identity in over[: max(0, len(state.backfills) - KEPT_MAX + 1)]:
-        del state.backfills[identity]
+    # The backfills of deleted jobs are trimmed too, because no new backfill would displace them.
+    for namespace in (caps.backfill_namespace(state, event.backfill), ""):
+        records = (
+            (key, caps.backfill_namespace(state, stored), stored.state is not BackfillState.RUNNING)
+            for key, stored in state.backfills.items()
+        )
+        for identity in caps.surplus_ids(state, namespace, records, KEPT_MAX):
+            del state.backfills[identity]
     state.backfills[event.backfill.id] = event.backfill
 
 

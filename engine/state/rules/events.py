@@ -6,7 +6,7 @@ by the log's time alone, regardless of when the leader checks them.
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Generator, Iterable, Sequence
 from itertools import groupby, islice
 from typing import Final
@@ -23,13 +23,8 @@ from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.trace_context import traceparent_of_events
-from engine.state.event_batches import (
-    PLACES_MAX,
-    TAKEN_MAX,
-    WAITING_BYTES_MAX,
-    WAITING_MAX,
-    EventBatches,
-)
+from engine.state import caps
+from engine.state.event_batches import PLACES_MAX, TAKEN_MAX, EventBatches, namespace_of
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.events import (
     BatchLeft,
@@ -71,7 +66,7 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
     if command.known_upto and batches.forgotten > command.known_upto:
         message = "the history that was searched for these events is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
-    if command.events and (refusal := _reject_over_limit(batches, command)):
+    if command.events and (refusal := _reject_over_limit(state, command, context.level)):
         return refusal
     runs: list[ExecutionId] = [""] * len(command.events)
     numbers_by_key: defaultdict[str, list[int]] = defaultdict(list)
@@ -101,19 +96,15 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
     return Accepted(value=[[run, len([*group])] for run, group in groupby(run_ids)])
 
 
-def _reject_over_limit(batches: EventBatches, command: TakeEvents) -> Rejected | None:
-    """Return a rejection if the events would exceed the limits on waiting event batches."""
-    size = batches.size + sum(len(event.event) for event in command.events)
-    alone = sum(command.intakes[event.intake].size == 1 for event in command.events)
-    message = ""
-    if size > WAITING_BYTES_MAX:
-        message = f"events of {WAITING_BYTES_MAX >> 20} MiB wait for their runs, which is the most"
-    elif len(batches.waiting) + alone > WAITING_MAX:
-        message = f"{WAITING_MAX:,} runs wait to be started by events, which is the most"
-    if not message:
-        return None
-    hint = "send the events again later, or group them with the trigger's debounce or batch setting"
-    return Rejected(code="RATE_LIMITED", message=message, field="events", hint=hint)
+def _reject_over_limit(state: State, command: TakeEvents, level: int) -> Rejected | None:
+    """Return a rejection if too many events would wait in the namespace of one of the triggers."""
+    namespaces = [namespace_of(intake.trigger) for intake in command.intakes]
+    sizes, runs = Counter[str](), Counter[str]()
+    for event in command.events:
+        sizes[namespaces[event.intake]] += len(event.event)
+        runs[namespaces[event.intake]] += command.intakes[event.intake].size == 1
+    refusal = caps.reject_over_limit(state, caps.WAITING_EVENT_BYTES, sizes, level)
+    return refusal or caps.reject_over_limit(state, caps.WAITING_EVENT_RUNS, runs, level)
 
 
 def _add_to_batches(
@@ -194,9 +185,7 @@ def _batch_event(
 def taken(state: State, event: EventsTaken) -> None:
     """Store a batch that waits for its run, and remember its events for deduplication."""
     batches, batch = state.batches, event.batch
-    previous = batches.waiting.get(batch.id)
-    batches.size += batch.size - (previous.size if previous else 0)
-    batches.waiting[batch.id] = batch
+    batches.add_batch(batch)
     if event.grows:
         batches.growing[batch.place] = batch.id
     else:
@@ -241,14 +230,14 @@ def hear(state: State, command: HearJobs, context: Context) -> Decision:
     Never refused, because completions that are read again are recognized as duplicates.
     """
     if command.upto > state.batches.heard:
-        yield JobsHeard(upto=command.upto)
+        yield JobsHeard(upto=command.upto, behind=command.behind)
     return Accepted()
 
 
 @evolves(JobsHeard)
 def heard(state: State, event: JobsHeard) -> None:
     """Store how far job completions have been passed to triggers, for the next leader."""
-    state.batches.heard = event.upto
+    state.batches.heard, state.batches.behind = event.upto, dict(event.behind)
 
 
 @decides(StartBatches)
@@ -306,8 +295,4 @@ def _batch_run(state: State, job: Job, batch: EventBatch, ready: ReadyBatch) -> 
 @evolves(BatchLeft)
 def batch_left(state: State, event: BatchLeft) -> None:
     """Remove an event batch from the waiting batches, which frees capacity for others."""
-    batches = state.batches
-    batch = batches.waiting.pop(event.id)
-    batches.size -= batch.size
-    if batches.growing.get(batch.place) == batch.id:
-        del batches.growing[batch.place]
+    state.batches.remove_batch(event.id)

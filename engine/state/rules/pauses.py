@@ -8,6 +8,7 @@ from typing import Final
 
 from engine.core.ids import pause_id
 from engine.model.pause import AUTOMATIC_PAUSE, Pause, Scope, ScopeKind
+from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.pauses import JobsPaused, JobsResumed, PauseJobs, ResumeJobs
 from engine.state.pause_index import add_pause, pauses_for, remove_pause
@@ -15,8 +16,6 @@ from engine.state.rules.jobs import job_not_found
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
-PAUSES_MAX: Final = 1_000
-"""The most pauses that users may create. Automatic pauses do not count."""
 PAUSE_RETENTION_US: Final = 40 * 24 * 3600 * 1_000_000
 """How long a pause is stored after it ends.
 
@@ -30,12 +29,15 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     scope = command.pause.scope
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
         return job_not_found(scope.value)
-    count = sum(stored.by != AUTOMATIC_PAUSE for stored in state.pauses.values())
-    if count >= PAUSES_MAX and not _expired_ids(state):
-        message = f"there are {PAUSES_MAX} pauses, which is the most"
-        return Rejected(code="CONFLICT", message=message, field="scope", hint="end one")
+    namespace, forgotten = caps.pause_namespace(state, command.pause), _expired_ids(state)
+    if (context.level >= 5 or not forgotten) and (
+        refusal := caps.reject_over_limit(state, caps.PAUSES, {namespace: 1}, context.level)
+    ):
+        return refusal
+    if context.level >= 5:
+        forgotten = tuple(dict.fromkeys((*forgotten, *_surplus_ids(state, namespace))))
     new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
-    yield JobsPaused(pause=new_pause, forgotten=_expired_ids(state))
+    yield JobsPaused(pause=new_pause, forgotten=forgotten)
     return Accepted(value=command.pause.id)
 
 
@@ -93,6 +95,15 @@ def resumed(state: State, event: JobsResumed) -> None:
         remove_pause(state, event.pause.id)
     else:
         state.pauses[event.pause.id] = event.pause
+
+
+def _surplus_ids(state: State, namespace: str) -> list[str]:
+    """Return the ended pauses that a namespace at its limit gives up for a new one."""
+    records = (
+        (stored.id, caps.pause_namespace(state, stored), stored.has_ended(state.now))
+        for stored in caps.manual_pauses(state)
+    )
+    return caps.surplus_ids(state, namespace, records, caps.PAUSES.limit.maximum)
 
 
 def _expired_ids(state: State) -> tuple[str, ...]:

@@ -13,6 +13,7 @@ from engine.model.runs.context import first_context
 from engine.model.runs.execution import Trigger
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.redrive import Redrive, RedriveState
+from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.redrives import (
     BeginRedrive,
@@ -29,9 +30,8 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.runs import add_run, new_run
 from engine.state.state import State
 
-RUNNING_MAX: Final = 20
 KEPT_MAX: Final = 100
-"""Maximum number of stored redrives.
+"""Maximum number of stored redrives in a namespace.
 
 Beyond it the oldest finished ones are removed; their runs stay in the history.
 """
@@ -42,15 +42,9 @@ CATCH_UP_US: Final = 2 * SECOND_US
 @decides(StartRedrive)
 def start(state: State, command: StartRedrive, context: Context) -> Decision:
     """Start a redrive. Its first run may start immediately."""
-    running = sum(existing.state is RedriveState.RUNNING for existing in state.redrives.values())
-    if running >= RUNNING_MAX:
-        message = f"{RUNNING_MAX} redrives are running, which is the most"
-        return Rejected(
-            code="CONFLICT",
-            message=message,
-            field="runs",
-            hint="wait for a redrive to finish, or cancel one",
-        )
+    growth = {caps.redrive_namespace(command.redrive): 1}
+    if refusal := caps.reject_over_limit(state, caps.REDRIVES, growth, context.level):
+        return refusal
     at = context.at
     yield RedriveStarted(redrive=replace(command.redrive, started_us=at, next_us=at))
     return Accepted(value=command.redrive.id)
@@ -59,12 +53,12 @@ def start(state: State, command: StartRedrive, context: Context) -> Decision:
 @evolves(RedriveStarted)
 def started(state: State, event: RedriveStarted) -> None:
     """Append a new redrive, removing the oldest finished ones if the limit is reached."""
-    over = [
-        existing.id
-        for existing in state.redrives.values()
-        if existing.state is not RedriveState.RUNNING
-    ]
-    for identity in over[: max(0, len(state.redrives) - KEPT_MAX + 1)]:
+    records = (
+        (key, caps.redrive_namespace(stored), stored.state is not RedriveState.RUNNING)
+        for key, stored in state.redrives.items()
+    )
+    namespace = caps.redrive_namespace(event.redrive)
+    for identity in caps.surplus_ids(state, namespace, records, KEPT_MAX):
         del state.redrives[identity]
     state.redrives[event.redrive.id] = event.redrive
 

@@ -208,6 +208,8 @@ def deleted(state: State, event: ResourceDeleted) -> None:
         follow(state, event.resource, gone=True)
     elif event.resource.kind == "user":
         forget_identity(state, event.resource.name)
+    elif event.resource.kind == "trigger" and state.level >= 5:
+        state.batches.discard_trigger(event.resource.key)
     elif event.resource.kind == REPOSITORY:
         state.repositories.pop(event.resource.name, None)
     elif event.resource.kind == BACKUP:

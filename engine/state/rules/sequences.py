@@ -164,24 +164,13 @@ def _batch_event(
 def moved(state: State, event: SequenceMoved) -> None:
     """Store an event sequence's partial matches, latest last, and drop expired ones."""
     batches = state.batches
-    _forget(batches, event.place)
+    batches.remove_sequence(event.place)
     if event.until_us:
-        batches.begun[event.place] = event.until_us, event.begun
-        batches.size += _size(event.begun)
+        batches.add_sequence(event.place, event.until_us, event.begun)
         if event.sent_by:
             batches.senders[event.place] = SequenceSenders(sent_by=event.sent_by)
     while batches.begun:
         oldest = next(iter(batches.begun))
         if batches.begun[oldest][0] > state.now and len(batches.begun) <= PLACES_MAX:
             return
-        _forget(batches, oldest)
-
-
-def _forget(batches: EventBatches, group_key: str) -> None:
-    _, begun = batches.begun.pop(group_key, (0, ()))
-    batches.senders.pop(group_key, None)
-    batches.size -= _size(begun)
-
-
-def _size(begun: tuple[PartialSequence | None, ...]) -> int:
-    return sum(len(text) for partial in begun if partial for text in partial.events)
+        batches.remove_sequence(oldest)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Final
 
 from engine.model.templates.template import PublishedTemplate, template_id, version_order
+from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.templates import (
     PublishTemplate,
@@ -15,7 +16,6 @@ from engine.state.messages.templates import (
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
 
-TEMPLATES_MAX: Final = 200
 VERSIONS_MAX: Final = 10
 """Maximum number of versions per template. The oldest is dropped to keep the state small."""
 
@@ -28,21 +28,17 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
     if len(parts) != 3 or order is None:
         message = f"{command.id} {command.version} does not name a version of a template"
         return Rejected(code="VALIDATION_ERROR", message=message, field="version", hint="1.0.0")
+    namespace, category, name = parts
     versions = state.templates.get(command.id)
-    if versions is None and len(state.templates) >= TEMPLATES_MAX:
-        message = f"there are {TEMPLATES_MAX} own templates, which is the most"
-        return Rejected(
-            code="CONFLICT",
-            message=message,
-            field="name",
-            hint="withdraw a template that is no longer used",
-        )
+    if versions is None and (
+        refusal := caps.reject_over_limit(state, caps.TEMPLATES, {namespace: 1}, context.level)
+    ):
+        return refusal
     if versions is not None and order <= (version_order(versions[0].version) or ()):
         message = f"{command.version} is not later than the published {versions[0].version}"
         return Rejected(
             code="CONFLICT", message=message, field="version", hint="use a higher version number"
         )
-    namespace, category, name = parts
     yield TemplatePublished(
         template=PublishedTemplate(
             namespace=namespace,

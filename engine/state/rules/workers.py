@@ -20,6 +20,7 @@ from engine.model.runs.execution import (
     Lease,
     Status,
 )
+from engine.state import caps
 from engine.state.broadcast import why_stranded
 from engine.state.command_leases import is_node_command
 from engine.state.messages import Accepted, Event, Rejected
@@ -55,7 +56,6 @@ from engine.state.workers import (
     runs_by_worker,
 )
 
-WORKERS_MAX: Final = 10_000
 OVERRUN_US: Final = 30 * SECOND_US
 """How long after a job's timeout its worker has to report that timeout."""
 _MIN_REPORTED_WAIT_US: Final = SECOND_US
@@ -66,19 +66,8 @@ _MIN_REPORTED_WAIT_US: Final = SECOND_US
 def register(state: State, command: RegisterWorker, context: Context) -> Decision:
     """Register a worker process under a name.
 
-    A process can take over a name that its own API key registered. It can only take another key's
-    name once that worker has stopped responding.
+    A process can take over a name that its own API key registered; see `_reject_takeover`.
     """
-    existing = state.workers.known.get(command.worker)
-    if existing is None and len(state.workers.known) >= WORKERS_MAX:
-        message = f"there are {WORKERS_MAX:,} workers, which is the most"
-        return Rejected(code="CONFLICT", message=message, field="name", hint="end some")
-    if existing is not None and existing.by != context.actor and not existing.is_silent(context.at):
-        message = f"another key's worker is called {command.worker}"
-        return Rejected(code="CONFLICT", message=message, field="name", hint="choose another name")
-    if existing is not None and existing.session != command.session:
-        error = f"the worker {command.worker} began anew"
-        yield from _lose(state, _runs_of(state, command.worker), error, context)
     fresh = Worker(
         name=command.worker,
         session=command.session,
@@ -91,8 +80,31 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     )
     if context.level >= 4:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
+    existing = state.workers.known.get(command.worker)
+    if existing is None:
+        refusal = caps.reject_over_limit(state, caps.WORKERS, {fresh.namespace: 1}, context.level)
+    else:
+        refusal = _reject_takeover(existing, fresh, context)
+    if refusal:
+        return refusal
+    if existing is not None and existing.session != command.session:
+        error = f"the worker {command.worker} began anew"
+        yield from _lose(state, _runs_of(state, command.worker), error, context)
     yield WorkerJoined(worker=fresh)
     return Accepted()
+
+
+def _reject_takeover(existing: Worker, fresh: Worker, context: Context) -> Rejected | None:
+    """Return a rejection if a key may not take the name of another key's worker.
+
+    That worker must have stopped responding. The key must also serve all of its namespaces, or
+    their `every_worker` steps would leave the machine out without failing.
+    """
+    drops_namespaces = context.level >= 5 and existing.scope.except_for(fresh.scope)
+    if existing.by == fresh.by or (existing.is_silent(context.at) and not drops_namespaces):
+        return None
+    message = f"another key's worker is called {fresh.name}"
+    return Rejected(code="CONFLICT", message=message, field="name", hint="choose another name")
 
 
 @evolves(WorkerJoined)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from engine.core.ids import ExecutionId
 from engine.model.events.event_batch import EventBatch
+from engine.state.caps import ReachedLimit, reached_limits
 from engine.state.subscriptions import DeliveryPosition
 from engine.state.view.position import BaseView
 
@@ -30,6 +31,15 @@ class EventView(BaseView):
     def job_completions_index(self) -> int:
         """The log index up to which job completions have been passed to triggers."""
         return self._state.batches.heard
+
+    def held_completions(self) -> dict[str, int]:
+        """Return that index for the namespaces that are behind, because their queues were full."""
+        return dict(self._state.batches.behind)
+
+    def reached_limits(self) -> list[ReachedLimit]:
+        """Return the limits that namespaces have reached, such as that of waiting events."""
+        with self._lock:
+            return list(reached_limits(self._state))
 
     @property
     def evicted_events_index(self) -> int:
