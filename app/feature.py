@@ -141,7 +141,7 @@ class Feature:
             are in `pages/<feature>/` for a built-in feature, and in its own package for any other.
         metrics: factories that take the `NodeContext` and return a Prometheus collector.
         alarms: a function that takes the `NodeContext` and the namespaces that the caller may see,
-            and yields the texts of alarms. It loads at start-up, so its module should be small.
+            and yields `Alarm`s or texts. It loads at start-up, so its module should be small.
         lifespan: a context manager function that takes the `NodeContext`. It is entered before the
             API starts, and left after the API has stopped.
         setup: a function that takes the `NodeContext`, and sets its `hooks` or subscribes to the

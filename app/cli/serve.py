@@ -163,7 +163,7 @@ def check_config(
     sys.stdout.write(yaml.safe_dump(displayable_settings(document), sort_keys=False))
     if (files := settings.server.http.tls.files) and (expiry := certificate_expiry(files)):
         for alarm in expiry.alarms(settings.cluster.node_id, SystemClock().now_us()):
-            typer.echo(f"chronos: warning: {alarm}", err=True)
+            typer.echo(f"chronos: warning: {alarm.message}", err=True)
     # A node would start regardless, but these sections have not been validated.
     for package, part in failed_parts():
         typer.echo(

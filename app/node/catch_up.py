@@ -9,6 +9,7 @@ from typing import Final
 import structlog
 
 from app.node.replication import Replication
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.supervisor import Supervisor
@@ -58,11 +59,15 @@ class CatchUp:
             return f"copying the history, at entry {stored:,} of {target:,}"
         return "exporting the history for SQL"
 
-    def alarms(self) -> Iterator[str]:
+    def alarms(self) -> Iterator[Alarm]:
         if self._is_stalled:
             yield (
-                f"{self._node.id} serves an incomplete history: check its disk and its log, and "
-                "that it can reach the HTTP addresses of the other nodes"
+                Alarm(
+                    AlarmCode.HISTORY_INCOMPLETE,
+                    f"{self._node.id} serves an incomplete history: check its disk and its log, "
+                    "and that it can reach the HTTP addresses of the other nodes",
+                    self._node.id,
+                )
             )
 
     async def run(self) -> None:

@@ -11,6 +11,7 @@ from app.node.catch_up import CatchUp
 from app.node.health import (
     HealthProblem,
     RunAlarmCache,
+    alarm_fields,
     alarms,
     calendar_alarms,
     clock_alarms,
@@ -25,6 +26,7 @@ from app.node.leadership_transfer import LeadershipTransfer
 from app.node.standby import StandbyGate
 from app.node.status import add_reports, describe, describe_dispatch, leader_of
 from app.node.task_monitor import NodeReport, TaskMonitor, task_alarms
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.certificates import Expiry
 from engine.core.clock import Clock, rfc3339
 from engine.core.version import LEVEL, VERSION
@@ -38,7 +40,7 @@ from engine.scheduler.loop import Scheduler
 from engine.state.view import View
 
 ROWS_WAIT_S: Final = 3.0
-HELD: Final = "this node is held: it runs no job until it is released"
+HELD: Final = Alarm(AlarmCode.NODE_HELD, "this node is held: it runs no job until it is released")
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -68,26 +70,12 @@ class Control:
     hold: StandbyGate
     hand_over: LeadershipTransfer
     keyring: Keyring
-    feature_alarms: Callable[[NamespaceSet], Iterator[str]]
+    feature_alarms: Callable[[NamespaceSet], Iterator[Alarm]]
     hooks: NodeHooks
     run_alarms: RunAlarmCache = field(default_factory=RunAlarmCache)
 
     def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
-        cluster = self.config.cluster
-        wait_alarm_us = self.config.scheduler.wait_alarm_us
-        address = cluster.raft.address
-        status = describe(
-            raft=self.raft.status(),
-            view=self.view,
-            history=self.history,
-            own_address=address,
-            node_id=cluster.node_id,
-            is_leader=bool(self.leadership.epoch),
-            backfilling=self.feed.is_filling_gap,
-        )
-        reports = {cluster.node_id: self.report(), **self.tasks.reports}
-        add_reports(status["nodes"], reports)
-        run_alarms = self.run_alarms.get(self.view, self.clock, wait_alarm_us, namespaces)
+        status = self._describe()
         return status | {
             "uptime_s": round(self.uptime_s(), 1),
             "version": VERSION,
@@ -102,21 +90,7 @@ class Control:
             ),
             "healthy": self.health_problem() is None,
             "held": self.hold.is_held,
-            "alarms": [
-                *([HELD] if self.hold.is_held else []),
-                *alarms(self.raft, self.history, self.feed.lost, cluster.node_id),
-                *task_alarms({node: report.failing_tasks for node, report in reports.items()}),
-                *(alarm for report in reports.values() for alarm in report.alarms),
-                *clock_alarms(status["nodes"]),
-                *time_alarm(self.clock.now_us(), self.view.now_us),
-                *run_alarms.workers,
-                *suspension_alarms(self.view),
-                *calendar_alarms(self.view, namespaces, self.clock.now_us()),
-                *self.keyring.alarms(cluster.node_id),
-                *run_alarms.waits,
-                *(self.history.cold_storage.alarms() if namespaces.is_everywhere else ()),
-                *self.feature_alarms(namespaces),
-            ],
+            **alarm_fields(self._alarms(status["nodes"], namespaces)),
             **{name: read() for name, read in self.hooks.status_fields.items()},
             "planning_faults": [
                 {"job_id": job, "error": error} for job, error in self.scheduler.errors.items()
@@ -126,6 +100,48 @@ class Control:
                 for at, step_us in self.scheduler.steps
             ],
         }
+
+    def alarms(self) -> list[Alarm]:
+        return self._alarms(self._describe()["nodes"], EVERYWHERE)
+
+    def _describe(self) -> dict[str, Any]:
+        cluster = self.config.cluster
+        status = describe(
+            raft=self.raft.status(),
+            view=self.view,
+            history=self.history,
+            own_address=cluster.raft.address,
+            node_id=cluster.node_id,
+            is_leader=bool(self.leadership.epoch),
+            backfilling=self.feed.is_filling_gap,
+        )
+        add_reports(status["nodes"], self._reports())
+        return status
+
+    def _reports(self) -> dict[str, NodeReport]:
+        return {self.config.cluster.node_id: self.report(), **self.tasks.reports}
+
+    def _alarms(self, nodes: list[dict[str, Any]], namespaces: NamespaceSet) -> list[Alarm]:
+        """Return the alarms that a reader of these namespaces may see."""
+        node_id, reports = self.config.cluster.node_id, self._reports()
+        wait_alarm_us = self.config.scheduler.wait_alarm_us
+        run_alarms = self.run_alarms.get(self.view, self.clock, wait_alarm_us, namespaces)
+        found = [
+            *([HELD] if self.hold.is_held else []),
+            *alarms(self.raft, self.history, self.feed.lost, node_id),
+            *task_alarms({node: report.failing_tasks for node, report in reports.items()}),
+            *(alarm for report in reports.values() for alarm in report.alarms),
+            *clock_alarms(nodes),
+            *time_alarm(self.clock.now_us(), self.view.now_us),
+            *run_alarms.workers,
+            *suspension_alarms(self.view),
+            *calendar_alarms(self.view, namespaces, self.clock.now_us()),
+            *self.keyring.alarms(node_id),
+            *run_alarms.waits,
+            *(self.history.cold_storage.alarms() if namespaces.is_everywhere else ()),
+            *self.feature_alarms(namespaces),
+        ]
+        return [alarm for alarm in found if not alarm.namespace or alarm.namespace in namespaces]
 
     def report(self) -> NodeReport:
         cluster, raft, expiry = self.config.cluster, self.raft.status(), self.certificate_expiry()

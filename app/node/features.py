@@ -14,6 +14,7 @@ from prometheus_client.registry import Collector
 
 from app.feature import Feature, Service, builtin_features, failed_parts, features
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import ChronosError
 from engine.core.extensions import installed
 from engine.core.registry import add_installed
@@ -73,7 +74,7 @@ class FeatureHost:
     def __init__(self, node: NodeContext):
         self._node = node
         self._services: list[tuple[Feature, Service]] = []
-        self._alarms: list[tuple[Feature, Callable[..., Iterable[str]]]] = []
+        self._alarms: list[tuple[Feature, Callable[..., Iterable[Alarm | str]]]] = []
         self._lifespans: list[tuple[Feature, Callable[..., AbstractContextManager[object]]]] = []
         for feature in features():
             for service in feature.services:
@@ -106,17 +107,21 @@ class FeatureHost:
     def exit_lifespans(self) -> None:
         self._entered.close()
 
-    def alarms(self, namespaces: NamespaceSet) -> Iterator[str]:
-        """Yield the alarms of all features that a reader of these namespaces may see."""
-        texts: list[str] = []
+    def alarms(self, namespaces: NamespaceSet) -> Iterator[Alarm]:
+        """Yield the alarms of all features, for a reader of these namespaces."""
+        found: list[Alarm] = []
         for feature, alarms in self._alarms:
             with feature.isolate("alarms"):
-                texts += map(str, alarms(self._node, namespaces))
-        yield from texts
+                found += map(_as_alarm, alarms(self._node, namespaces))
+        yield from found
         for package, part in failed_parts():
             yield (
-                f"feature {package} failed on {self._node.id} ({part}): see that node's log for "
-                "the traceback"
+                Alarm(
+                    AlarmCode.FEATURE_FAILED,
+                    f"feature {package} failed on {self._node.id} ({part}): see that node's log "
+                    "for the traceback",
+                    f"{self._node.id}/{package}/{part}",
+                )
             )
 
     def _start(self, on: str) -> list[asyncio.Task[None]]:
@@ -173,3 +178,8 @@ def _check_samples(metrics: Iterable[Metric]) -> None:
             float(sample.value)
             if not all(isinstance(value, str) for value in sample.labels.values()):
                 raise TypeError(f"the label values of the metric {sample.name} must be strings")
+
+
+def _as_alarm(alarm: object) -> Alarm:
+    """Convert the plain text that an extension may yield to an alarm."""
+    return alarm if isinstance(alarm, Alarm) else Alarm(AlarmCode.OTHER, str(alarm))

@@ -5,11 +5,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import shutil
-from collections.abc import Iterable, Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.durations import format_duration
 from engine.core.english import counted
@@ -17,7 +18,6 @@ from engine.core.ids import Instant
 from engine.core.system.files import flush_data, flush_file
 from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.history.store import History
-from engine.model.ownership import SUSPENSION_ALARM
 from engine.raft.pysync.disk import NO_DESCRIPTOR
 from engine.raft.pysync.node import RaftNode
 from engine.scheduler.time_correction import BEHIND_US
@@ -44,11 +44,12 @@ ALARM_SCAN_RUNS_PER_S: Final = 5_000
 
 @dataclass(frozen=True, slots=True)
 class HealthProblem:
-    """The reason why a node cannot serve requests, with an error code and a hint."""
+    """The reason why a node cannot serve requests, with an error code, a hint and its alarm."""
 
     code: str
     reason: str
     hint: str
+    alarm: AlarmCode = AlarmCode.OTHER
 
 
 def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
@@ -60,92 +61,151 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
         if NO_DESCRIPTOR in raft.error:
             cure = "raise the node's open file limit, or stop whatever holds the files open"
         hint = f"{cure}; the node restarts by itself once writes succeed again"
-        return HealthProblem("STORE_ERROR", reason, hint)
+        return HealthProblem("STORE_ERROR", reason, hint, AlarmCode.DISK_FAILED)
     if raft.error:
         return HealthProblem(
             "STORE_ERROR",
             f"{node_id} stopped: {raft.error}",
             "check the node's log, then restart it",
+            AlarmCode.NODE_STOPPED,
         )
     if raft.flushing_s() > STALL_THRESHOLD_S:
         reason = f"the disk of {node_id} has not completed a flush for {raft.flushing_s():.0f} s"
         return HealthProblem(
-            "STORE_ERROR", reason, "check the disk; the node resumes once the disk responds"
+            "STORE_ERROR",
+            reason,
+            "check the disk; the node resumes once the disk responds",
+            AlarmCode.DISK_HUNG,
         )
     if raft.silent_s() > STALL_THRESHOLD_S:
         reason = f"{node_id} has not processed the Raft log for {raft.silent_s():.0f} s"
-        return HealthProblem("STORE_ERROR", reason, "check the load on the node's machine")
+        return HealthProblem(
+            "STORE_ERROR", reason, "check the load on the node's machine", AlarmCode.NODE_STALLED
+        )
     if status.slow_disk:
         reason = f"the disk of {node_id} is slow: the last flush took {status.flush_s:.1f} s"
-        return HealthProblem("STORE_ERROR", reason, "check which other processes write to the disk")
+        return HealthProblem(
+            "STORE_ERROR",
+            reason,
+            "check which other processes write to the disk",
+            AlarmCode.DISK_SLOW,
+        )
     if status.obstacle:
         reason, _, hint = status.obstacle.partition(": ")
-        return HealthProblem("NO_LEADER", f"{node_id} {reason}", hint)
+        return HealthProblem("NO_LEADER", f"{node_id} {reason}", hint, AlarmCode.NODE_EXCLUDED)
     if status.rejoining and not status.is_voter:
         reason = f"{node_id} is joining the cluster"
         hint = "wait for it to catch up, and check that the nodes reach each other's Raft address"
-        return HealthProblem("NO_LEADER", reason, hint)
+        return HealthProblem("NO_LEADER", reason, hint, AlarmCode.NODE_JOINING)
     if status.unheard:
         reason = f"{node_id} lost its data and must first reach {', '.join(status.unheard)}"
         return HealthProblem(
             "NO_LEADER",
             reason,
             "start or remove those nodes: this node rejoins once all others have responded",
+            AlarmCode.PEERS_NOT_REACHED,
         )
     if status.rejoining:
         reason = f"{node_id} lost its data and is copying it from the leader"
         return HealthProblem(
-            "NO_LEADER", reason, "wait for the node to catch up; it does not vote until then"
+            "NO_LEADER",
+            reason,
+            "wait for the node to catch up; it does not vote until then",
+            AlarmCode.NODE_REJOINING,
         )
     if status.leader is None:
         hint = "try another node, or wait until a majority of the nodes is up"
-        return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint)
+        return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint, AlarmCode.NO_LEADER)
     if status.stalled_s > COMMIT_STALL_S:
         reason = f"{node_id} has seen no log entry committed for {status.stalled_s:.0f} s"
-        return HealthProblem("NO_LEADER", reason, "check the disks and logs of the other nodes")
+        return HealthProblem(
+            "NO_LEADER",
+            reason,
+            "check the disks and logs of the other nodes",
+            AlarmCode.COMMITS_STALLED,
+        )
     return None
 
 
-def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[str]:
+def alarms(raft: RaftNode, history: History, lost: str, node_id: str) -> Iterator[Alarm]:
     """Yield the problems of this node that need attention, even if it can still serve.
 
     `lost` describes the log entries whose history rows no node can recover.
     """
     problem = find_health_problem(raft, node_id)
     if problem is not None:
-        yield f"{problem.reason}: {problem.hint}"
+        yield Alarm(problem.alarm, f"{problem.reason}: {problem.hint}", node_id)
     if raft.status().snapshot_fault:
-        yield f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}"
+        yield Alarm(
+            AlarmCode.SNAPSHOT_FAILED,
+            f"no snapshot can be written, so the log grows: {raft.status().snapshot_fault}",
+            node_id,
+        )
     yield from raft.status().conflicts
     for stranger in raft.status().strangers:
         yield (
-            f"{stranger} lists this node as a peer, but is not a member of this cluster: stop it, "
-            "or make cluster.raft.peers and the release the same on all nodes"
+            Alarm(
+                AlarmCode.UNKNOWN_PEER,
+                f"{stranger} lists this node as a peer, but is not a member of this cluster: stop "
+                "it, or make cluster.raft.peers and the release the same on all nodes",
+                stranger,
+            )
         )
     for path in (*raft.quarantined_files, *history.quarantined_files):
-        yield f"a damaged file was quarantined, and its data is restored from peers: {path}"
+        yield Alarm(
+            AlarmCode.FILE_QUARANTINED,
+            f"a damaged file was quarantined, and its data is restored from peers: {path}",
+            str(path),
+        )
     if history.over:
-        yield f"the history is unavailable until this node restarts: {history.over}"
+        yield Alarm(
+            AlarmCode.HISTORY_UNAVAILABLE,
+            f"the history is unavailable until this node restarts: {history.over}",
+            node_id,
+        )
     elif history.keeps_failing:
-        # The text identifies the incident, so it omits the error, which may vary between retries.
         yield (
-            f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
-            "history.fault in its cluster status for the error"
+            Alarm(
+                AlarmCode.HISTORY_WRITES_FAILING,
+                f"{node_id} cannot write its history and keeps retrying: check its disk, and see "
+                "history.fault in its cluster status for the error",
+                node_id,
+            )
         )
     if is_low_on_space(history.data_dir):
         yield (
-            f"the disk of {node_id} is almost full: set a retention policy and run chronosctl "
-            "cluster history prune, or enlarge the disk"
+            Alarm(
+                AlarmCode.DISK_ALMOST_FULL,
+                f"the disk of {node_id} is almost full: set a retention policy and run chronosctl "
+                "cluster history prune, or enlarge the disk",
+                node_id,
+            )
         )
     if history.retention_error:
         yield (
-            f"retention deletes nothing on {node_id} because legal holds cannot be evaluated: "
-            "see that node's log for the reason"
+            Alarm(
+                AlarmCode.RETENTION_BLOCKED,
+                f"retention deletes nothing on {node_id} because legal holds cannot be evaluated: "
+                "see that node's log for the reason",
+                node_id,
+            )
         )
     if lost:
         yield (
-            f"the history lacks the entries {lost}, and no other node has them: restore a backup"
+            Alarm(
+                AlarmCode.HISTORY_LOST,
+                f"the history lacks the entries {lost}, and no other node has them: restore a "
+                "backup",
+            )
         )
+
+
+def alarm_fields(alarms: Sequence[Alarm]) -> dict[str, Any]:
+    """Return the fields of a response that list alarms."""
+    return {
+        "alarms": [alarm.message for alarm in alarms],
+        "alarm_details": [asdict(alarm) | {"manual": alarm.topic} for alarm in alarms],
+    }
 
 
 def is_low_on_space(folder: Path) -> bool:
@@ -157,27 +217,34 @@ def is_low_on_space(folder: Path) -> bool:
     return usage.free < min(usage.total // 10, FREE_BYTES_MIN)
 
 
-def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[str]:
+def clock_alarms(nodes: Iterable[Mapping[str, Any]]) -> Iterator[Alarm]:
     """Yield an alarm for each node in the cluster status whose clock is out of sync."""
     for node in nodes:
         if node["clock_agrees"] is False:
             offset = f"{node['clock_offset_us'] / 1e6:+.3f} s"
             yield (
-                f"the clock of {node['node_id']} is {offset} off the cluster's time: the node "
-                "uses cluster time, but cannot be the leader until its clock is corrected"
+                Alarm(
+                    AlarmCode.CLOCK_SKEW,
+                    f"the clock of {node['node_id']} is {offset} off the cluster's time: the node "
+                    "uses cluster time, but cannot be the leader until its clock is corrected",
+                    node["node_id"],
+                )
             )
 
 
-def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[str]:
+def time_alarm(now_us: Instant, reached_us: Instant) -> Iterator[Alarm]:
     """Yield an alarm if the latest time in the Raft log is ahead of the cluster's time."""
     if reached_us - now_us > BEHIND_US:
         yield (
-            f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader "
-            "corrects this within a minute, or you can run chronosctl cluster set-time-back"
+            Alarm(
+                AlarmCode.LOG_TIME_AHEAD,
+                f"a clock was ahead, so schedules wait until {rfc3339(reached_us)}: the leader "
+                "corrects this within a minute, or you can run chronosctl cluster set-time-back",
+            )
         )
 
 
-def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
+def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[Alarm]:
     """Yield an alarm if runs are waiting for workers that are not connected.
 
     The alarm names no runs, because only callers who can read their jobs may see them.
@@ -185,38 +252,49 @@ def missing_worker_alarms(view: View, now_us: Instant) -> Iterator[str]:
     runs = sum(missing.runs for missing in view.missed_workers(now_us))
     if runs:
         subject = counted(runs, "run waits", "runs wait")
-        yield f"{subject} for a worker that is not connected: see chronosctl cluster worker list"
+        yield Alarm(
+            AlarmCode.WORKER_MISSING,
+            f"{subject} for a worker that is not connected: see chronosctl cluster worker list",
+        )
 
 
-def silent_worker_alarms(view: View) -> Iterator[str]:
+def silent_worker_alarms(view: View) -> Iterator[Alarm]:
     """Yield an alarm for each unresponsive worker with runs that no other can take over."""
     silent = [worker.name for worker in view.workers() if worker.is_lost]
     runs = runs_by_worker(view.open_executions() if silent else ())
     for name in [name for name in silent if runs[name]][:WORKER_ALARMS_MAX]:
         count = counted(len(runs[name]), "run")
         yield (
-            f"the worker {name} is not responding and still has {count}: restart the worker, or "
-            "cancel its runs; see chronosctl cluster worker list"
+            Alarm(
+                AlarmCode.WORKER_SILENT,
+                f"the worker {name} is not responding and still has {count}: restart the worker, "
+                "or cancel its runs; see chronosctl cluster worker list",
+                name,
+            )
         )
 
 
 def wait_alarms(
     view: View, now_us: Instant, limit_us: int, namespaces: NamespaceSet = EVERYWHERE
-) -> Iterator[str]:
+) -> Iterator[Alarm]:
     """Yield an alarm for each semaphore, quota or job that runs wait too long for."""
     waits = view.long_waits(now_us, limit_us, namespaces) if limit_us else {}
     for subject in sorted(waits)[:WAIT_ALARMS_MAX]:
         yield (
-            f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
-            f"{format_duration(limit_us)}; see chronosctl run list --status pending"
+            Alarm(
+                AlarmCode.LONG_WAIT,
+                f"runs wait unusually long for {subject}: {waits[subject]} waiting for more than "
+                f"{format_duration(limit_us)}; see chronosctl run list --status pending",
+                subject,
+            )
         )
 
 
 class RunAlarms(NamedTuple):
     """The alarms about missing or silent workers, and about runs that wait too long."""
 
-    workers: list[str]
-    waits: list[str]
+    workers: list[Alarm]
+    waits: list[Alarm]
 
 
 class RunAlarmCache:
@@ -245,13 +323,17 @@ class RunAlarmCache:
         return cached[namespaces][1]
 
 
-def suspension_alarms(view: View) -> Iterator[str]:
+def suspension_alarms(view: View) -> Iterator[Alarm]:
     """Yield an alarm if any jobs or resources are suspended.
 
     The alarm does not name them, because anyone may read it.
     """
     if count := len(view.suspensions()):
-        yield f"{SUSPENSION_ALARM}: {count} affected; see chronosctl access owner list --suspended"
+        yield Alarm(
+            AlarmCode.RESOURCES_SUSPENDED,
+            f"resources are suspended because their owners lack permissions: {count} affected; see "
+            "chronosctl access owner list --suspended",
+        )
 
 
 async def wait_for_writable_disk(folder: Path) -> None:
@@ -278,11 +360,15 @@ def _can_write_file(probe: Path) -> bool:
     return True
 
 
-def calendar_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Iterator[str]:
+def calendar_alarms(view: View, namespaces: NamespaceSet, now: Instant) -> Iterator[Alarm]:
     """Yield an alarm for each calendar whose holidays run out while an enabled job uses it."""
     for calendar in view.calendars():
         if (warning := calendar.expiry_warning(now)) and any(
             job.spec.calendar == calendar.name and job.enabled and job.namespace in namespaces
             for job in view.jobs()
         ):
-            yield f"jobs may run on holidays, because {warning}"
+            yield Alarm(
+                AlarmCode.CALENDAR_EXPIRING,
+                f"jobs may run on holidays, because {warning}",
+                calendar.name,
+            )

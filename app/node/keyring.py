@@ -27,6 +27,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from app.node.datadir import KEYS
 from app.node.peers import request_peer
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.files import write_atomically
 from engine.core.lazy_imports import httpx
@@ -254,12 +255,16 @@ class Keyring:
             log.error("encryption key is missing", values=count, file=str(self._path))
         self._undecryptable = count
 
-    def alarms(self, node: str) -> Iterator[str]:
+    def alarms(self, node: str) -> Iterator[Alarm]:
         """Yield an alarm if this node cannot decrypt some stored values."""
         if self._undecryptable:
             yield (
-                f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
-                f"that need them fail (affected: {self._undecryptable}); {MISSING_KEY_HINT}"
+                Alarm(
+                    AlarmCode.ENCRYPTION_KEY_MISSING,
+                    f"{node} cannot decrypt some secrets and passwords: logins, jobs and channels "
+                    f"that need them fail (affected: {self._undecryptable}); {MISSING_KEY_HINT}",
+                    node,
+                )
             )
 
     def export_keys(self) -> bytes:

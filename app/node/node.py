@@ -37,6 +37,7 @@ from app.node.server import ApiServer
 from app.node.standby import StandbyGate
 from app.node.task_monitor import TaskMonitor
 from app.writes.gate import Gate
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.core.extras import missing_extra
 from engine.core.skewed_clock import SkewedClock
@@ -328,7 +329,7 @@ class Node:
     def _start_leader_services(self) -> list[asyncio.Task[None]]:
         return self._features.start_leader_services()
 
-    def _feature_alarms(self, namespaces: NamespaceSet) -> Iterator[str]:
+    def _feature_alarms(self, namespaces: NamespaceSet) -> Iterator[Alarm]:
         return self._features.alarms(namespaces)
 
     def end_tasks(self) -> None:

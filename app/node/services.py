@@ -18,6 +18,7 @@ from app.node.keyring import Keyring
 from app.node.run_metrics import RunMetrics
 from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.egress import Egress
@@ -35,6 +36,10 @@ class NodeControl(Protocol):
 
     def status(self, namespaces: NamespaceSet = EVERYWHERE) -> dict[str, Any]:
         """Return the cluster status, with the alarms that a reader of these namespaces may see."""
+        ...
+
+    def alarms(self) -> list[Alarm]:
+        """Return the alarms of the cluster and of all namespaces."""
         ...
 
     def report(self) -> NodeReport:

@@ -12,6 +12,7 @@ from prometheus_client.registry import Collector
 
 from app.node.leader_calls import call_node
 from app.writes.refused import Refused
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.lazy_imports import httpx
 from engine.core.supervisor import Supervisor, TaskStatus
 from engine.state.messages.cluster import NodeRegistered
@@ -39,7 +40,7 @@ class NodeReport(msgspec.Struct, frozen=True):
 
     failing_tasks: list[TaskStatus]
     progress: str | None = None
-    alarms: tuple[str, ...] = ()
+    alarms: tuple[Alarm, ...] = ()
     lags: dict[str, int] = {}
 
 
@@ -75,7 +76,7 @@ class TaskMonitor(Collector):
         """Return the failing background tasks of this node."""
         return [task for task in self._supervisor.statuses() if task.is_failing]
 
-    def alarms(self) -> list[str]:
+    def alarms(self) -> list[Alarm]:
         """Return the alarms for the failing background tasks of this node."""
         return list(task_alarms({self._node: self.failing_tasks()}))
 
@@ -131,22 +132,30 @@ def task_documents(tasks: Iterable[TaskStatus]) -> list[dict[str, Any]]:
     return [msgspec.to_builtins(task) for task in tasks]
 
 
-def task_alarms(failing: Mapping[str, Iterable[TaskStatus]]) -> Iterator[str]:
+def task_alarms(failing: Mapping[str, Iterable[TaskStatus]]) -> Iterator[Alarm]:
     """Yield the alarms for failing background tasks, which are given by node ID.
 
-    Every user can read alarms, so they contain neither error messages nor the names of items. The
-    text identifies the incident, so only its numbers may change while an alarm lasts.
+    Every user can read alarms, so they contain neither error messages nor the names of items.
     """
     for node, tasks in failing.items():
         for task in tasks:
             if task.state != "running":
                 yield (
-                    f"background task {task.name} failed on {node}: it is restarted automatically "
-                    f"(restarts: {task.restarts}); see that node's log for the traceback"
+                    Alarm(
+                        AlarmCode.TASK_FAILED,
+                        f"background task {task.name} failed on {node}: it is restarted "
+                        f"automatically (restarts: {task.restarts}); see that node's log for the "
+                        "traceback",
+                        f"{node}/{task.name}",
+                    )
                 )
             if task.failing_items:
                 yield (
-                    f"background task {task.name} cannot process some items on {node}: it "
-                    f"continues with the others (failing: {task.failing_items}); see that node's "
-                    "log for their names"
+                    Alarm(
+                        AlarmCode.TASK_ITEMS_FAILING,
+                        f"background task {task.name} cannot process some items on {node}: it "
+                        f"continues with the others (failing: {task.failing_items}); see that "
+                        "node's log for their names",
+                        f"{node}/{task.name}",
+                    )
                 )

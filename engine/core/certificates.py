@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Final, NamedTuple
 
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import DAY_US, SECOND_US, rfc3339
 from engine.core.errors import Problem
 from engine.core.ids import Instant
@@ -31,12 +32,16 @@ class Expiry(NamedTuple):
     expires_us: Instant
     warning_us: Instant
 
-    def alarms(self, node: str, now_us: Instant) -> Iterator[str]:
+    def alarms(self, node: str, now_us: Instant) -> Iterator[Alarm]:
         if now_us >= self.warning_us:
             verb = "expired" if now_us >= self.expires_us else "expires"
             yield (
-                f"a TLS certificate of {node} {verb} at {rfc3339(self.expires_us)}: renew the "
-                "certificate or its chain in server.http.tls.cert_file; no restart is needed"
+                Alarm(
+                    AlarmCode.CERTIFICATE_EXPIRING,
+                    f"a TLS certificate of {node} {verb} at {rfc3339(self.expires_us)}: renew the "
+                    "certificate or its chain in server.http.tls.cert_file; no restart is needed",
+                    node,
+                )
             )
 
 

@@ -8,8 +8,6 @@ from engine.core.value import Record
 
 REPOSITORY_PREFIX: Final = "repository:"
 """The prefix of the actor name under which a Git repository writes and owns its documents."""
-SUSPENSION_ALARM: Final = "resources are suspended because their owners lack permissions"
-"""The title of the one alarm that suspended notification channels still receive."""
 
 
 class Ownership(Record, frozen=True, kw_only=True):

@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from engine.core.alarms import Alarm, AlarmCode
 from engine.raft.membership import JOIN_AGAIN, Membership
 
 _KEEP_DATA: Final = "to keep this node's data, stop that cluster and"
@@ -172,20 +173,29 @@ def find_obstacle(own: Hello, peers: Collection[Hello]) -> str:
     return ""
 
 
-def conflict_alarms(own: Hello, peers: Collection[Hello]) -> Iterator[str]:
+def conflict_alarms(own: Hello, peers: Collection[Hello]) -> Iterator[Alarm]:
     """Yield an alarm for each peer that belongs to another cluster or has this node's name."""
     for peer in _foreign(own, peers):
         yield (
-            f"{peer.address} belongs to another cluster, and is ignored: it has the data of "
-            f"{peer.cluster}, not of {own.cluster}; stop the node that is wrong, or {JOIN_AGAIN}"
+            Alarm(
+                AlarmCode.FOREIGN_NODE,
+                f"{peer.address} belongs to another cluster, and is ignored: it has the data of "
+                f"{peer.cluster}, not of {own.cluster}; stop the node that is wrong, or "
+                f"{JOIN_AGAIN}",
+                peer.address,
+            )
         )
     for peer in peers:
         member = own.latest.find(peer.name)
         is_candidate = peer.is_empty or peer.address in own.latest.addresses
         if is_candidate and member is not None and member.address != peer.address:
             yield (
-                f"{peer.address} has the same node ID as {member.address}: give each node its own "
-                "cluster.node_id"
+                Alarm(
+                    AlarmCode.DUPLICATE_NODE_ID,
+                    f"{peer.address} has the same node ID as {member.address}: give each node its "
+                    "own cluster.node_id",
+                    peer.address,
+                )
             )
 
 

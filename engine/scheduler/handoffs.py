@@ -13,6 +13,7 @@ from typing import Final, NamedTuple
 
 from msgspec import convert, structs
 
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.errors import ChronosError
@@ -107,7 +108,7 @@ class HandoffService:
         store.subscribe(self._on_committed)
 
     def _reset(self) -> None:
-        self.alarms: list[str] = []
+        self.alarms: list[Alarm] = []
         self._federation: Federation | None = None
         self._log = ReportLog(new_request_id())
         self._others: dict[str, RegionReports] = {}
@@ -345,7 +346,7 @@ class HandoffService:
 
     # ---- alarms -------------------------------------------------------------------------------
 
-    def _find_alarms(self, federation: Federation) -> Iterator[str]:
+    def _find_alarms(self, federation: Federation) -> Iterator[Alarm]:
         """Yield the current alarms about handing jobs over between regions.
 
         They name no job, because every user may read them.
@@ -356,20 +357,30 @@ class HandoffService:
             for job_id, fire_us in self._view.next_fires().items()
         ):
             yield (
-                "scheduled runs of shared jobs are overdue, and no region has confirmed them: see "
-                "chronosctl cluster region status and chronosctl cluster region jobs"
+                Alarm(
+                    AlarmCode.SHARED_RUNS_OVERDUE,
+                    "scheduled runs of shared jobs are overdue, and no region has confirmed them: "
+                    "see chronosctl cluster region status and chronosctl cluster region jobs",
+                )
             )
         misplaced_us = self._clock.monotonic_us() - MISPLACED_US
         if any(since_us < misplaced_us for since_us in self._misplaced_us.values()):
             yield (
-                "some jobs do not run in the regions that their placement requires: "
-                "chronosctl cluster region jobs shows why"
+                Alarm(
+                    AlarmCode.JOBS_MISPLACED,
+                    "some jobs do not run in the regions that their placement requires: "
+                    "chronosctl cluster region jobs shows why",
+                )
             )
         for name in sorted(federation.others.keys() - federation.in_contact):
             if count := sum(self._view.job(job) is None for job in federation.stranded_jobs(name)):
                 yield (
-                    f"the region {name} is not responding, and no other region has {count} of its "
-                    "jobs: they may not be running"
+                    Alarm(
+                        AlarmCode.JOBS_STRANDED,
+                        f"the region {name} is not responding, and no other region has {count} of "
+                        "its jobs: they may not be running",
+                        name,
+                    )
                 )
 
     def _is_unaccounted(self, federation: Federation, job_id: JobId, fire_us: Instant) -> bool:

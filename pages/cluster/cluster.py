@@ -15,6 +15,7 @@ from app.console.page import Page
 from app.console.session import Console
 from app.console.widgets.format import clock, manual_link, plain
 from app.console.widgets.layout import card, header, unreachable
+from engine.core.alarms import AlarmCode
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -127,10 +128,8 @@ def _leader_after(console: Console, former: str) -> str:
     return former
 
 
-def _help_link(alarm: str) -> str:
-    from app.manual_links import alarm_topic
-
-    return f"({manual_link(alarm_topic(alarm), 'see the manual')})"
+def _help_link(topic: str) -> str:
+    return f"({manual_link(topic, 'see the manual')})"
 
 
 @st.fragment(run_every="2s", key="cluster_live")
@@ -142,15 +141,16 @@ def _live(console: Console) -> None:
         return
     history = status["history"]
     for alarm in status.get("alarms", []):
+        topic = status.get("alarm_manual", {}).get(alarm, AlarmCode.OTHER.topic)
         st.error(
-            f"**{plain(status['node_id'])}**: {plain(alarm)} {_help_link(alarm)}",
+            f"**{plain(status['node_id'])}**: {plain(alarm)} {_help_link(topic)}",
             icon=":material/error:",
         )
     for failure in status.get("planning_faults", []):
         st.error(
             f"The job `{failure['job_id']}` cannot be scheduled, and is retried every "
             f"minute: {plain(failure['error'])}. Other jobs are not affected. "
-            + _help_link("job cannot be scheduled"),
+            + _help_link(AlarmCode.JOB_NOT_SCHEDULED.topic),
             icon=":material/error:",
         )
     for step in status.get("clock_steps", [])[-1:]:
@@ -158,7 +158,7 @@ def _live(console: Console) -> None:
             f"The clock was adjusted by {step['seconds']:+g} s while this node was the "
             f"leader, at {clock(step['at'], console.zone)}. Scheduled times that it jumped "
             "over are treated as missed, and those that it repeats are not run again. "
-            + _help_link("the clock jumped by"),
+            + _help_link(AlarmCode.CLOCK_JUMPED.topic),
             icon=":material/schedule:",
         )
     dispatch = status.get("dispatch")

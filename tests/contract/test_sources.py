@@ -184,7 +184,7 @@ def test_a_rabbitmq_stream_is_read_without_permission_to_store_its_offset(
     source = loop.run(_open(peer.protocol, options))
     states = SourceStates(CLOCK)
     states.note("default/audit", None, source.position_error)
-    assert "misses messages during outages" in next(states.alarms())
+    assert "misses messages during outages" in next(states.alarms()).message
     for message in "12":
         peer.broker.publish_to("audit", {RUN: message})
         assert _names(wait_for(lambda: loop.run(_read(source)))) == [message]

@@ -36,6 +36,7 @@ from app.node.keyring import Keyring
 from app.node.peers import Peers
 from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
@@ -307,6 +308,9 @@ class Door:
                 "fault": self.history.write_error,
             },
         }
+
+    def alarms(self) -> list[Alarm]:
+        return []
 
     def report(self) -> NodeReport:
         return NodeReport(self.context.tasks.failing_tasks())

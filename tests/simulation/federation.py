@@ -190,7 +190,7 @@ class Region:
 
     @property
     def alarms(self):
-        return self.scheduler.regions.handoffs.alarms
+        return [alarm.message for alarm in self.scheduler.regions.handoffs.alarms]
 
 
 def job(name, **fields):

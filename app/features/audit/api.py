@@ -258,7 +258,8 @@ def _note_conflict(services: Services, actor: str, action: str, target: str = ""
 def _verification_status(services: Services, is_thorough: bool) -> AuditVerdict:
     verifier = services.context.get(audit_verifier)
     verified, reason = verifier.status(is_thorough=is_thorough)
-    return {"verified": verified, "reason": reason, "alarms": [*verifier.alarms()]}
+    alarms = [alarm.message for alarm in verifier.alarms()]
+    return {"verified": verified, "reason": reason, "alarms": alarms}
 
 
 @router.get("/inclusion", responses=errors(400, 404))

@@ -18,6 +18,7 @@ from msgspec import structs
 from app.features.audit.status import AuditStatus, cluster_status
 from app.node.datadir import AUDIT_ALARM
 from app.node.keyring import Keyring
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError, NotReady
 from engine.core.system.files import flush_file
@@ -89,7 +90,7 @@ class AuditVerifier:
         self._file = history.data_dir / AUDIT_ALARM
         self._unreported = self._file.read_text(errors="replace") if self._file.exists() else ""
 
-    def alarms(self) -> Iterator[str]:
+    def alarms(self) -> Iterator[Alarm]:
         """Yield the unresolved audit alarms of all nodes."""
         alarms = {self._node: self._unreported}
         alarms |= {
@@ -100,9 +101,14 @@ class AuditVerifier:
         for node, alarm in sorted(alarms.items()):
             if alarm:
                 yield (
-                    f"the audit log of {node} was altered: {alarm}; run "
-                    "chronosctl access audit verify on that node, repair its log by rebuilding "
-                    "the node or restoring a backup, and then run chronosctl access audit resolve"
+                    Alarm(
+                        AlarmCode.AUDIT_LOG_ALTERED,
+                        f"the audit log of {node} was altered: {alarm}; run "
+                        "chronosctl access audit verify on that node, repair its log by rebuilding "
+                        "the node or restoring a backup, and then run chronosctl access audit "
+                        "resolve",
+                        node,
+                    )
                 )
 
     def status(self, *, is_thorough: bool = False) -> AuditStatus:
@@ -122,7 +128,12 @@ class AuditVerifier:
         unproven = len({blank.record for blank in self._scanned.unproven}) if self._scanned else 0
         now_ms = self._clock.now_us() // 1000
         return cluster_status(
-            [*self.alarms()], checks, self._node_count(), view.audit_head, now_ms, unproven
+            [alarm.message for alarm in self.alarms()],
+            checks,
+            self._node_count(),
+            view.audit_head,
+            now_ms,
+            unproven,
         )
 
     def unproven_blanks(self) -> list[Blank]:

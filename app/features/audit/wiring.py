@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from app.features.audit.holds import LegalHolds
 from app.features.audit.verifier import AuditVerifier
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.audit.tree import AuditTree
 from engine.state.rules.audit import HOLD
@@ -43,5 +44,5 @@ def audit_verifier(node: NodeContext) -> AuditVerifier:
     )
 
 
-def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     return node.get(audit_verifier).alarms()

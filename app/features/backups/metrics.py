@@ -10,6 +10,7 @@ from prometheus_client.registry import Collector
 
 from app.features.backups.ownership import FOREIGN
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import MINUTE_US, SECOND_US
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
@@ -44,11 +45,10 @@ def backup_error(view: View, backup: Resource, now_us: Instant, uptime_s: float)
     )
 
 
-def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]:
+def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[Alarm]:
     """Yield an alarm for each backup that fails, or that hangs without an error.
 
-    The text identifies the incident, so it omits errors that may vary between retries. A node
-    that has just started gives the leader time to catch up.
+    A node that has just started gives the leader time to catch up.
     """
     for backup in view.resources(BACKUP):
         if not backup.body.get("enabled", True):
@@ -58,8 +58,12 @@ def backup_alarms(view: View, now_us: Instant, uptime_s: float) -> Iterator[str]
                 "see chronosctl cluster backup status for the error and the last successful backup"
             )
             yield (
-                f"backup {backup.name} is failing: recent changes cannot be restored; "
-                f"{error if FOREIGN in error else advice}"
+                Alarm(
+                    AlarmCode.BACKUP_FAILING,
+                    f"backup {backup.name} is failing: recent changes cannot be restored; "
+                    f"{error if FOREIGN in error else advice}",
+                    backup.name,
+                )
             )
 
 
@@ -95,6 +99,6 @@ def collector(node: NodeContext) -> BackupMetrics:
     return BackupMetrics(node.view, node.is_leader)
 
 
-def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     if not node.is_standby():
         yield from backup_alarms(node.view, node.clock.now_us(), node.control.uptime_s())

@@ -19,13 +19,13 @@ from msgspec import structs
 from app.features.chaos.fault_coordinator import FaultCoordinator
 from app.features.chaos.queries import DueRuns, OpenRun, watched_jobs
 from app.writes.refused import Refused
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import contained
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
 from engine.dispatch.fault_injection import Fault
-from engine.guard.namespace_set import NamespaceSet
 from engine.history.readable import Readable
 from engine.model.faults import FAULTS, LEADER, RESTART
 from engine.model.kinds.experiment import ExperimentSpec
@@ -423,7 +423,7 @@ def is_due(spec: ExperimentSpec, trial: Trial, now: Instant) -> bool:
     return last_us is not None and last_us > trial.begun_us and now - last_us < GRACE_US
 
 
-def experiment_alarms(view: View, namespaces: NamespaceSet) -> Iterator[str]:
+def experiment_alarms(view: View) -> Iterator[Alarm]:
     """Yield alarms for automatic chaos experiments that last failed or had no verdict.
 
     An alarm lasts until the experiment starts again, or until a user stops or disables it.
@@ -434,9 +434,14 @@ def experiment_alarms(view: View, namespaces: NamespaceSet) -> Iterator[str]:
             continue
         spec = spec_of(experiment)
         is_automatic = spec.mode == "continuous" or (spec.mode == "scheduled" and spec.schedule)
-        if spec.enabled and is_automatic and experiment.namespace in namespaces:
+        if spec.enabled and is_automatic:
             result = "is broken" if trial.verdict == BROKEN else "has no verdict"
-            yield f"the experiment {_name(experiment)} {result}: {trial.notes[-1].text}"
+            yield Alarm(
+                AlarmCode.EXPERIMENT_FAILED,
+                f"the experiment {_name(experiment)} {result}: {trial.notes[-1].text}",
+                experiment.name,
+                experiment.namespace,
+            )
 
 
 def _result(

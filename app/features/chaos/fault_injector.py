@@ -10,6 +10,7 @@ from app.features.chaos.faults import FAULT_HANDLERS, Effects, FaultHooks, Fault
 from app.features.chaos.faults.disk import apply_disk_fault
 from app.features.chaos.resource_load import StressProcesses
 from app.writes.refused import Refused
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import Clock
 from engine.core.expiring import FAULT_TTL_US, ExpiringValue
 from engine.core.ids import Instant
@@ -91,11 +92,16 @@ class NodeFaultInjector:
         if self._latest is not None and self._hits > before:
             self._effective[self._latest.experiment] = self._latest.given_us
 
-    def alarms(self) -> list[str]:
+    def alarms(self) -> list[Alarm]:
         """Return an alarm while a chaos experiment is injecting a fault into this node."""
         order = self._order.value
         if order is None:
             return []
         return [
-            f"the experiment {order.experiment} is injecting a fault into this node: {order.fault}"
+            Alarm(
+                AlarmCode.FAULT_INJECTED,
+                f"the experiment {order.experiment} is injecting a fault into this node: "
+                f"{order.fault}",
+                order.experiment,
+            )
         ]

@@ -8,6 +8,7 @@ from app.features.chaos.experiments import ExperimentRunner, experiment_alarms
 from app.features.chaos.fault_coordinator import FaultCoordinator
 from app.features.chaos.fault_injector import NodeFaultInjector, create_fault_hooks
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm
 from engine.guard.namespace_set import NamespaceSet
 
 
@@ -42,6 +43,6 @@ def experiment_runner(node: NodeContext) -> ExperimentRunner:
     )
 
 
-def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     yield from node.get(fault_injector).alarms()
-    yield from experiment_alarms(node.view, namespaces)
+    yield from experiment_alarms(node.view)

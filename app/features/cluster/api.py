@@ -48,10 +48,8 @@ async def cluster_status(request: Request) -> Reply[ClusterStatus]:
         "next_runs": [{"job_id": run["job_id"], "next_run": run["next_run"]} for run in runs],
     }
     status |= services.node.status(access_of(actor_of(request)).namespaces_with("job:read"))
-    if status["alarms"]:
-        from app.manual_links import alarm_topic
-
-        status["alarm_manual"] = {alarm: alarm_topic(alarm) for alarm in status["alarms"]}
+    if details := status.get("alarm_details"):
+        status["alarm_manual"] = {alarm["message"]: alarm["manual"] for alarm in details}
     if view is not node_services(request).view:
         errors = status["planning_faults"]
         status["planning_faults"] = [error for error in errors if view.job(error["job_id"])]

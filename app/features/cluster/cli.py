@@ -9,6 +9,7 @@ import typer
 
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
 from app.cli.session import connected, manual_hint, refuse
+from engine.core.alarms import AlarmCode
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -88,26 +89,24 @@ def _dispatch_summary(dispatch: types.DispatchStatus) -> str:
 
 def _alarm_lines(status: types.ClusterStatus) -> Iterator[str]:
     """Yield each alarm, followed by the command that shows the manual's section about it."""
-    for alarm in _alarms(status):
-        from app.manual_links import alarm_topic
-
-        yield alarm
-        yield f"  {manual_hint(alarm_topic(alarm))}"
+    for message, topic in _alarms(status):
+        yield message
+        yield f"  {manual_hint(topic)}"
 
 
-def _alarms(status: types.ClusterStatus) -> Iterator[str]:
-    """Yield one line for each cluster problem that needs an operator's attention."""
-    yield from status.get("alarms", [])
+def _alarms(status: types.ClusterStatus) -> Iterator[tuple[str, str]]:
+    """Yield the message and the manual topic of each problem that needs attention."""
+    for message in status.get("alarms", []):
+        yield message, status.get("alarm_manual", {}).get(message, AlarmCode.OTHER.topic)
     for error in status.get("planning_faults", []):
+        cause = f"{error['job_id']}: {error['error']}"
         yield (
-            f"job cannot be scheduled (other jobs are unaffected): {error['job_id']}: "
-            f"{error['error']}"
+            f"job cannot be scheduled (other jobs are unaffected): {cause}",
+            AlarmCode.JOB_NOT_SCHEDULED.topic,
         )
     for step in status.get("clock_steps", []):
-        yield (
-            f"the clock jumped by {step['seconds']:+g} s while this node was leader, at "
-            f"{step['at']}"
-        )
+        jump = f"the clock jumped by {step['seconds']:+g} s"
+        yield f"{jump} while this node was leader, at {step['at']}", AlarmCode.CLOCK_JUMPED.topic
 
 
 @app.command()

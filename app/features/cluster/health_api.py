@@ -11,7 +11,7 @@ from app.api.envelope import Envelope, documents
 from app.api.problems import Reply, answer, failure
 from app.api.routing import TypedRoute, operation_name
 from app.features.cluster.schemas import Alive, Health
-from app.node.health import time_alarm
+from app.node.health import alarm_fields, time_alarm
 from app.node.task_monitor import task_alarms
 from engine.core.clock import rfc3339
 from engine.core.errors import Problem
@@ -37,22 +37,22 @@ async def health(request: Request) -> Response:
             issue.code, "this node cannot serve requests right now", [problem], status=503
         )
     failing = services.tasks.failing_tasks()
-    report: Health = {
+    alarms = [
+        *time_alarm(services.clock.now_us(), services.view.now_us),
+        *task_alarms({node_id: failing}),
+        *services.node.report().alarms,
+        # Without the encryption key no password works, so this alarm must not need a login.
+        *services.keyring.alarms(node_id),
+    ]
+    report = {
         "status": "healthy",
         "degraded": bool(failing),
         "failing_tasks": [task.name for task in failing],
         "timestamp": rfc3339(services.clock.now_us()),
         "leader": services.node.leader(),
         "node_id": node_id,
-        "alarms": [
-            *time_alarm(services.clock.now_us(), services.view.now_us),
-            *task_alarms({node_id: failing}),
-            *services.node.report().alarms,
-            # Without the encryption key no password works, so this alarm must not need a login.
-            *services.keyring.alarms(node_id),
-        ],
     }
-    return answer(report)
+    return answer(report | alarm_fields(alarms))
 
 
 @router.get("/ready", responses=documents(200, Envelope[Health], 503))

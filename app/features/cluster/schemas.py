@@ -52,6 +52,20 @@ class TracesStatus(ResponseModel):
     dropped: int
 
 
+class AlarmDetails(ResponseModel):
+    """An alarm. Its code, subject and namespace identify it, whereas its message may change."""
+
+    code: str
+    """The kind of alarm, such as `disk_almost_full`."""
+    message: str
+    subject: str
+    """The node or resource that the alarm is about, or empty."""
+    namespace: str
+    """The namespace that the alarm concerns, or empty if it concerns the cluster."""
+    manual: str
+    """The section of the manual that helps, as `PAGE#ANCHOR`."""
+
+
 @renamed()
 class ClusterStatus(ResponseModel):
     """The status of this node, its peers and the Raft log."""
@@ -102,6 +116,8 @@ class ClusterStatus(ResponseModel):
     """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[Annotated[list[str], Field(default=[])]]
     """Problems on this node that need an operator's attention, one sentence each."""
+    alarm_details: NotRequired[Annotated[list[AlarmDetails], Field(default=[])]]
+    """The same alarms, with their codes."""
     alarm_manual: NotRequired[Annotated[dict[str, str], Field(default={})]]
     """The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by the
     alarm's text.
@@ -178,6 +194,8 @@ class Health(ResponseModel):
     leader: str | None
     node_id: str
     alarms: list[str]
+    alarm_details: NotRequired[Annotated[list[AlarmDetails], Field(default=[])]]
+    """The same alarms, with their codes."""
 
 
 class Alive(ResponseModel):

@@ -12,6 +12,7 @@ from prometheus_client.registry import Collector
 
 from app.features.fleet.health import ClusterHealth
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock, rfc3339
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
@@ -130,12 +131,16 @@ class FleetStates(Collector):
             for name, cluster in self.by_name.copy().items()
         }
 
-    def alarms(self) -> Iterator[str]:
+    def alarms(self) -> Iterator[Alarm]:
         """Yield an alarm for each cluster that has been unreachable beyond the grace period."""
         now = self.clock.now_us()
         for name, cluster in sorted(self.by_name.copy().items()):
             if cluster.state == UNREACHABLE and now - cluster.since_us >= GRACE_US:
-                yield f"the cluster {name} cannot be reached: {cluster.error}"
+                yield Alarm(
+                    AlarmCode.FLEET_CLUSTER_UNREACHABLE,
+                    f"the cluster {name} cannot be reached: {cluster.error}",
+                    name,
+                )
 
     def collect(self) -> Iterator[Metric]:
         """Yield the Prometheus gauges for each fleet cluster's reachability and health."""
@@ -167,6 +172,6 @@ async def polled_states(node: NodeContext) -> dict[str, dict[str, Any]]:
     return await node.leader_state("/internal/fleet", node.get(fleet_states).as_documents)
 
 
-def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[Alarm]:
     if namespaces.is_everywhere:
         yield from node.get(fleet_states).alarms()

@@ -26,6 +26,7 @@ from app.features.gitops.forges import (
 from app.features.gitops.preview import Planner
 from app.features.gitops.rate_limit import RateLimit
 from app.features.notifications.sending import console_page_url
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.containment import report_item_failure
 from engine.core.durations import parse_duration
@@ -106,11 +107,15 @@ class PullPlans:
             self._errors.clear()
             self._offers.forget()
 
-    def alarms(self) -> Iterator[str]:
+    def alarms(self) -> Iterator[Alarm]:
         """Yield an alarm for each repository whose pull requests cannot get a sync preview."""
         for name, error in sorted(self._errors.copy().items()):
             if self._view.resource(f"{REPOSITORY}//{name}"):
-                yield f"plans cannot be added to pull requests of the repository {name}: {error}"
+                yield Alarm(
+                    AlarmCode.PULL_REQUEST_PLANS_FAILING,
+                    f"plans cannot be added to pull requests of the repository {name}: {error}",
+                    name,
+                )
 
     def _is_due(self, repository: Resource) -> bool:
         if not (self._view.is_active(repository) and repository.body.get("forge")):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -21,8 +20,6 @@ PAUSE_TOPIC: Final = "paused"
 """Starts the key of an alert about a job that `pause_after_failures` has paused."""
 FRESH_US: Final = 300_000_000
 """Maximum age of an event that raises an alert, if it is unknown whether it already has."""
-_QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
-"""A number, duration or timestamp, but not the digits in a name such as `node-2`."""
 
 
 class AlertGroup(NamedTuple):
@@ -49,7 +46,7 @@ class Alert(NamedTuple):
         key: identifies the cause. Alerts with the same key form one incident.
         at: the fire time that the alert concerns.
         observed_at: when the problem was observed.
-        namespace: the job's namespace, for failed and missed runs.
+        namespace: the job's namespace, for failed and missed runs, or that of an alarm.
         runs_disabled: the job is disabled, and something other than its schedule starts it.
         workflows: the workflows that ran the job as a step, whose alert rules also apply to it.
         failed_step: for a workflow, the step whose failure ended the run.
@@ -80,13 +77,6 @@ def job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any
     """Build an alert about a job. Its alerts with the same topic form one incident."""
     key, title = f"{topic}:{job.id}", f"{name_of(job)} {problem}"
     return Alert(kind, key, title=title, job_id=job.id, namespace=job.namespace, job=job, **fields)
-
-
-def alarm_alert(text: str, now: Instant) -> Alert:
-    """Convert a cluster alarm to an alert. Its key ignores numbers, which change over time."""
-    key = "alarm:" + _QUANTITY.sub("", text)[:200]
-    title, _, cause = text.partition(": ")
-    return Alert(AlertKind.ALARM, key, now, now, title, cause or text)
 
 
 def open_alerts(view: View, now: Instant, kind: AlertKind, part: str = "") -> Iterator[Alert]:

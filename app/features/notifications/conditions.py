@@ -5,12 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
+from app.features.notifications.alarm_incidents import alarm_alerts
 from app.features.notifications.alerts import (
     COST_KEY_PREFIX,
     PAUSE_TOPIC,
     Alert,
     AlertGroup,
-    alarm_alert,
     job_alert,
     name_of,
     open_alerts,
@@ -21,6 +21,7 @@ from app.features.notifications.run_alerts import (
     run_alert,
     workflows_of,
 )
+from engine.core.alarms import Alarm
 from engine.core.containment import contained
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
@@ -41,7 +42,7 @@ Tally = tuple[int, int]
 def ongoing_alerts(
     view: View,
     rules: Sequence[Rule],
-    alarms: Callable[[], list[str]],
+    alarms: Callable[[], list[Alarm]],
     tallies: Mapping[JobId, Tally],
     now: Instant,
     foreseen: Sequence[Alert] | None = (),
@@ -88,7 +89,7 @@ def ongoing_alerts(
             title = f"{name_of(job)} has an anomaly" if job else "A job has an anomaly"
             key, first_us = f"finding:{finding.id}", finding.first_us
             yield Alert(kind, key, first_us, now, title, finding.evidence, finding.job_id)
-    yield from (alarm_alert(text, now) for text in alarms())
+    yield from alarm_alerts(view, alarms(), now)
 
 
 def _pause_alerts(view: View, now: Instant) -> Iterator[Alert]:

@@ -13,10 +13,12 @@ from typing import Final
 
 from msgspec import structs
 
-from app.features.notifications.alerts import Alert, alarm_alert
+from app.features.notifications.alarm_incidents import alarm_alerts
+from app.features.notifications.alerts import Alert
 from app.features.notifications.notifier import Send, attempt_delivery
 from app.features.notifications.planning import ENDED_US, plan
 from app.features.notifications.rules import rules_of
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.model.incident import Incident
@@ -35,7 +37,7 @@ class FallbackNotifier:
         send: delivers a message; called in a thread.
     """
 
-    def __init__(self, view: View, clock: Clock, alarms: Callable[[], list[str]], send: Send):
+    def __init__(self, view: View, clock: Clock, alarms: Callable[[], list[Alarm]], send: Send):
         self._view = view
         self._clock = clock
         self._alarms = alarms
@@ -67,7 +69,7 @@ class FallbackNotifier:
             await self._deliver(key, now)
 
     def _overdue_alerts(self, now: Instant) -> list[Alert]:
-        alerts = [alarm_alert(text, now) for text in self._alarms()]
+        alerts = list(alarm_alerts(self._view, self._alarms(), now, self._incidents.values()))
         self._first_seen = {alert.key: self._first_seen.get(alert.key, now) for alert in alerts}
         if not alerts:
             return []

@@ -20,6 +20,7 @@ from app.features.notifications.conditions import Tally, ongoing_alerts
 from app.features.notifications.planning import plan
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.sending import Undelivered
+from engine.core.alarms import Alarm
 from engine.core.clock import Clock
 from engine.core.containment import contained, report_item_failure
 from engine.core.errors import ChronosError, OutcomeUnknown
@@ -70,7 +71,7 @@ class Notifier:
         *,
         epoch: Callable[[], int],
         level: Callable[[], int],
-        alarms: Callable[[], list[str]],
+        alarms: Callable[[], list[Alarm]],
         send: Send,
         tallies: Callable[[Instant], Mapping[JobId, Tally]] = lambda _: {},
         foreseen: Callable[[], Sequence[Alert] | None] = tuple,

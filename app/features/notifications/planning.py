@@ -175,4 +175,5 @@ def _open_incident(resolved: Incident | None, alert: Alert, now: Instant) -> Inc
         cause=alert.cause,
         opened_us=now,
         last_us=alert.at,
+        namespace=alert.namespace if alert.kind is AlertKind.ALARM else "",
     )

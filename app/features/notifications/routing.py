@@ -174,7 +174,9 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
     if kind in _RULE_SPECIFIC_KINDS:
         return [] if incident.key.startswith(f"{kind}:{rule.key}:") else None
     if not incident.jobs:
-        return None if spec.jobs or spec.tags else []
+        # A rule that selects jobs reports only its own namespace's alarms, and only if `on` is set.
+        is_own = incident.namespace == rule.namespace and not spec.has_default_alerts
+        return None if (spec.jobs or spec.tags) and not is_own else []
     jobs = []
     for job_id in incident.jobs:
         job, recovered_us = job_in(view, incident, job_id), incident.recovered_us(job_id)
@@ -218,7 +220,7 @@ def _channels(
     Without `names`, they are the channels in `default` and in the namespace of the incident's jobs.
     """
     namespaces = {incident.namespace}
-    if not is_shared(incident):
+    if incident.jobs and not is_shared(incident):
         jobs = (job_in(view, incident, job_id) for job_id in incident.jobs)
         namespaces = {job.namespace for job in jobs if job} or {""}
     if not names:

@@ -13,10 +13,12 @@ import structlog
 from msgspec import structs
 
 from app.features.notifications.acknowledgement_links import acknowledgement_path
+from app.features.notifications.alarm_incidents import is_about
 from app.features.notifications.alerts import job_in
 from app.features.notifications.excerpts import output_tail, printable
 from app.features.notifications.grouping import job_name_of
 from app.node.keyring import Keyring
+from engine.core.alarms import AlarmCode
 from engine.core.clock import Clock, SystemClock, rfc3339
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId, incident_id
@@ -27,7 +29,6 @@ from engine.dispatch.secrets.redactor import redact
 from engine.model.incident import AlertKind, Incident, Message, NotificationReason
 from engine.model.jobs.job import Document
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
-from engine.model.ownership import SUSPENSION_ALARM
 from engine.state.view import View
 
 if TYPE_CHECKING:
@@ -207,7 +208,7 @@ class Sender:
             Undelivered: the channel did not accept it, or no longer exists.
         """
         note = self.note(incident, message)
-        if incident.kind is AlertKind.ALARM and incident.title == SUSPENSION_ALARM:
+        if is_about(incident, AlarmCode.RESOURCES_SUSPENDED):
             # even if the channel is suspended, or alerts could stop unnoticed
             self._deliver(message.channel, note)
         else:

@@ -16,6 +16,7 @@ from app.features.notifications.notifier import Notifier
 from app.features.notifications.sending import Sender
 from app.features.tracing.wiring import trace_url
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.recent_failures import recent_failures
 
@@ -32,11 +33,11 @@ def setup(node: NodeContext) -> None:
     node.hooks.protocols["notification"] = notification_protocol(node.get(sender))
 
 
-def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     if node.view.incidents():
         from app.features.notifications.delivery_alarms import delivery_alarms  # not at start-up
 
-        yield from delivery_alarms(node.view, namespaces, node.clock.now_us())
+        yield from delivery_alarms(node.view, node.clock.now_us())
 
 
 def sender(node: NodeContext) -> Sender:
@@ -66,7 +67,7 @@ def notifier(node: NodeContext) -> Notifier:
         node.clock,
         epoch=node.epoch,
         level=node.level,
-        alarms=lambda: node.control.status()["alarms"],
+        alarms=lambda: node.control.alarms(),  # noqa: PLW0108  # set later
         send=node.get(sender).send,
         tallies=node.replication.queries.tallies,
         foreseen=lambda: feeds.forecasts(),  # noqa: PLW0108  # set later

@@ -10,6 +10,7 @@ from prometheus_client.registry import Collector
 
 from app.features.regions.changes import NAME_CLASH
 from app.features.regions.locator import JobLocator
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US
 from engine.federation.members import AWAY, Member
 from engine.federation.peer import LOST_US, Peer
@@ -19,22 +20,29 @@ SILENT_US: Final = 15 * SECOND_US
 """Silence after which a region raises an alarm. A majority would have marked it away by then."""
 
 
-def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
+def region_alarms(view: View, peer: Peer | None) -> Iterator[Alarm]:
     """Yield alarms for regions that are away or do not respond, and for clashing names.
 
     `peer` is this region's participant in the membership protocol, which only the leader has.
     """
     if any(error.startswith(NAME_CLASH) for error in view.replicated.errors().values()):
         yield (
-            "regions have different jobs or resources with the same name, which are not shared "
-            "until you choose between them: see chronosctl cluster region conflicts"
+            Alarm(
+                AlarmCode.REGION_NAME_CLASH,
+                "regions have different jobs or resources with the same name, which are not shared "
+                "until you choose between them: see chronosctl cluster region conflicts",
+            )
         )
     members = view.register.value.members
     for member in members:
         if member.state == AWAY:
             yield (
-                f"the region {member.name} is away: chronosctl cluster region jobs "
-                f"--of {member.name} shows where its jobs run"
+                Alarm(
+                    AlarmCode.REGION_AWAY,
+                    f"the region {member.name} is away: chronosctl cluster region jobs "
+                    f"--of {member.name} shows where its jobs run",
+                    member.name,
+                )
             )
     if peer is None or len(members) < 2:
         return
@@ -42,7 +50,10 @@ def region_alarms(view: View, peer: Peer | None) -> Iterator[str]:
     silent = sorted(name for name in active if peer.silence_us(name) > SILENT_US)
     if silent:
         consequence = "jobs there cannot fail over" if peer.holds else "shared jobs do not run here"
-        yield f"there is no contact with {' and '.join(silent)}: without a majority, {consequence}"
+        yield Alarm(
+            AlarmCode.REGION_SILENT,
+            f"there is no contact with {' and '.join(silent)}: without a majority, {consequence}",
+        )
 
 
 class RegionMetrics(Collector):

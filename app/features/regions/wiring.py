@@ -8,6 +8,7 @@ from app.features.regions.coordinator import Regions
 from app.features.regions.health import RegionMetrics, region_alarms
 from app.node.context import NodeContext
 from app.node.remote_clusters import cluster_connector
+from engine.core.alarms import Alarm
 from engine.guard.namespace_set import NamespaceSet
 
 
@@ -33,7 +34,7 @@ def collector(node: NodeContext) -> RegionMetrics:
     return RegionMetrics(node.view, regions.locator, node.is_leader, lambda: regions.peer)
 
 
-def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
     router = node.scheduler.regions
     yield from region_alarms(node.view, router.peer)
     if router.handoffs:

@@ -9,6 +9,7 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant
 from engine.guard.namespace_set import NamespaceSet
@@ -27,13 +28,17 @@ def enabled_subscriptions(view: View) -> Iterator[tuple[str, DeliveryPosition]]:
             yield f"{subscription.namespace}/{subscription.name}", progress
 
 
-def subscription_alarms(view: View, now: Instant, namespaces: NamespaceSet) -> Iterator[str]:
-    """Yield alarms for subscriptions in these namespaces whose events cannot be delivered."""
+def subscription_alarms(view: View, now: Instant) -> Iterator[Alarm]:
+    """Yield alarms for subscriptions whose events cannot be delivered."""
     for name, progress in enabled_subscriptions(view):
-        if name.partition("/")[0] not in namespaces:
-            continue
+        namespace, _, subject = name.partition("/")
         if progress.fault and progress.waits_since_us and now - progress.waits_since_us >= GRACE_US:
-            yield f"events cannot be delivered to the subscription {name}: {progress.fault}"
+            yield Alarm(
+                AlarmCode.SUBSCRIPTION_FAILING,
+                f"events cannot be delivered to the subscription {name}: {progress.fault}",
+                subject,
+                namespace,
+            )
 
 
 class SubscriptionMetrics(Collector):
@@ -78,5 +83,5 @@ def collector(node: NodeContext) -> SubscriptionMetrics:
     return SubscriptionMetrics(node.view, node.clock, node.is_leader)
 
 
-def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
-    return subscription_alarms(node.view, node.view.now_us, namespaces)
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
+    return subscription_alarms(node.view, node.view.now_us)

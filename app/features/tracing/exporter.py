@@ -18,6 +18,7 @@ from app.features.tracing.buffer import TraceBuffer, TraceRecord
 from app.features.tracing.destinations import Destination
 from app.features.tracing.senders import SpanExportError, SpanSender, resource_attributes, sender_of
 from app.features.tracing.settings import TracesSettings
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
 from engine.core.extras import explain
 from engine.core.supervisor import supervised_thread
@@ -103,7 +104,7 @@ class TraceExporter:
         """The number of attempts whose spans were dropped from the buffer or rejected."""
         return self.ended.dropped + self._refused
 
-    def alarms(self) -> Iterator[str]:
+    def alarms(self) -> Iterator[Alarm]:
         """Yield one alarm if the tracing backend is unreachable or spans were recently lost."""
         now_us, dropped = self._clock.monotonic_us(), self.dropped
         if dropped > self._lost_before:
@@ -112,8 +113,10 @@ class TraceExporter:
         has_lost = self._lost_us is not None and now_us - self._lost_us < LOSS_ALARM_US
         if is_away or has_lost:
             reason = self._error or "the backend was unreachable or too slow"
-            # The wording must stay the same while the alarm lasts, or it would open a new incident.
-            yield f"some traces did not reach {self.url}: {reason}; dropped traces: {dropped}"
+            yield Alarm(
+                AlarmCode.TRACES_LOST,
+                f"some traces did not reach {self.url}: {reason}; dropped traces: {dropped}",
+            )
 
     # ---- in the exporter thread ----
 

@@ -9,6 +9,7 @@ from app.features.tracing.destinations import destination_of
 from app.features.tracing.sampling import TraceLinks, sampler_for
 from app.features.tracing.settings import TracesSettings
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm
 from engine.core.ids import ExecutionId
 from engine.guard.namespace_set import NamespaceSet
 
@@ -53,6 +54,6 @@ def trace_url(node: NodeContext, run: ExecutionId) -> str:
     return links.url(exporter.ended.root_of(run) if exporter else run)
 
 
-def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterable[str]:
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterable[Alarm]:
     exporter = node.get(trace_exporter)
     return exporter.alarms() if exporter else ()

@@ -10,8 +10,9 @@ from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
 from app.node.context import NodeContext
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import SECOND_US, Clock
-from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
+from engine.guard.namespace_set import NamespaceSet
 
 if TYPE_CHECKING:
     from app.features.triggers.schemas import TriggerSource
@@ -83,19 +84,33 @@ class SourceStates(Collector):
             for trigger in sorted({*read, *silent})
         ]
 
-    def alarms(self, namespaces: NamespaceSet = EVERYWHERE) -> Iterator[str]:
-        """Yield alarms for the triggers in these namespaces that fail or receive no events."""
+    def alarms(self) -> Iterator[Alarm]:
+        """Yield alarms for the triggers that fail or receive no events."""
         now_us = self.clock.monotonic_us()
         for trigger, state in sorted(self.read.copy().items()):
-            if trigger.partition("/")[0] not in namespaces:
-                continue
+            namespace, _, name = trigger.partition("/")
             if state.error and now_us - state.failing_us >= GRACE_US:
-                yield f"the trigger {trigger} cannot read its source: {state.error}"
+                yield Alarm(
+                    AlarmCode.TRIGGER_SOURCE_FAILING,
+                    f"the trigger {trigger} cannot read its source: {state.error}",
+                    name,
+                    namespace,
+                )
             if reason := state.position_error:
-                yield f"the trigger {trigger} misses messages during outages: {reason}"
+                yield Alarm(
+                    AlarmCode.TRIGGER_POSITION_NOT_STORED,
+                    f"the trigger {trigger} misses messages during outages: {reason}",
+                    name,
+                    namespace,
+                )
         for trigger, since in sorted(self.silent.copy().items()):
-            if trigger.partition("/")[0] in namespaces:
-                yield f"no event has reached the trigger {trigger} for {since}"
+            namespace, _, name = trigger.partition("/")
+            yield Alarm(
+                AlarmCode.TRIGGER_SILENT,
+                f"no event has reached the trigger {trigger} for {since}",
+                name,
+                namespace,
+            )
 
     def collect(self) -> Iterator[Metric]:
         """Yield the availability and lag of each trigger's source."""
@@ -118,5 +133,5 @@ def source_states(node: NodeContext) -> SourceStates:
     return SourceStates(node.clock)
 
 
-def alarms(node: NodeContext, namespaces: NamespaceSet) -> Iterator[str]:
-    return node.get(source_states).alarms(namespaces)
+def alarms(node: NodeContext, _namespaces: NamespaceSet) -> Iterator[Alarm]:
+    return node.get(source_states).alarms()

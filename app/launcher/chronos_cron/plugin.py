@@ -63,6 +63,7 @@ if TYPE_CHECKING:  # `_origins` reads these imports at run time
     )
     from app.features.notifications.sending import NotificationContent
     from app.node.context import NodeContext
+    from engine.core.alarms import Alarm
     from engine.dispatch.carrier import Carrier
     from engine.dispatch.dispatcher import Dispatcher, dispatchers
     from engine.dispatch.dispatcher import Request as DispatchRequest
@@ -84,6 +85,7 @@ if TYPE_CHECKING:  # `_origins` reads these imports at run time
     from engine.model.targets.server import hosts_of
 
 __all__ = [
+    "Alarm",
     "ApiClient",
     "ApiError",
     "ApiRouter",

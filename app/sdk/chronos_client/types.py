@@ -41,6 +41,20 @@ class AdviceBackTest(TypedDict):
     agreement: float
 
 
+class AlarmDetails(TypedDict):
+    """An alarm. Its code, subject and namespace identify it, whereas its message may change."""
+
+    code: str
+    """The kind of alarm, such as `disk_almost_full`."""
+    message: str
+    subject: str
+    """The node or resource that the alarm is about, or empty."""
+    namespace: str
+    """The namespace that the alarm concerns, or empty if it concerns the cluster."""
+    manual: str
+    """The section of the manual that helps, as `PAGE#ANCHOR`."""
+
+
 class Anomalies(TypedDict):
     """A job's latest runs, as scored by an anomaly detector.
 
@@ -1949,6 +1963,8 @@ class ClusterStatus(TypedDict):
     """Whether this node is on standby, and so runs no jobs until it is released."""
     alarms: NotRequired[list[str]]
     """Problems on this node that need an operator's attention, one sentence each."""
+    alarm_details: NotRequired[list[AlarmDetails]]
+    """The same alarms, with their codes."""
     alarm_manual: NotRequired[dict[str, str]]
     """The section of the manual that helps with each alarm, as `PAGE#ANCHOR`, by the alarm's
     text.
@@ -3931,6 +3947,8 @@ class Health(TypedDict):
     leader: str | None
     node_id: str
     alarms: list[str]
+    alarm_details: NotRequired[list[AlarmDetails]]
+    """The same alarms, with their codes."""
 
 
 class Heartbeat(TypedDict):

@@ -20,6 +20,7 @@ from typing import Final
 
 import msgspec
 
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import ChronosError, CorruptData, NotReady
 from engine.core.files import atomic_path, write_atomically
@@ -148,10 +149,14 @@ class ColdStorageCache:
             if not (self.folder / DAYS / f"{day.day}.json").exists():
                 self.learn(day)
 
-    def alarms(self) -> list[str]:
-        """Return an alarm message for each cold storage to which no data can be moved."""
+    def alarms(self) -> list[Alarm]:
+        """Return an alarm for each cold storage to which no data can be moved."""
         return [
-            f"cold storage {name} cannot be written to: {reason}"
+            Alarm(
+                AlarmCode.COLD_STORAGE_FAILING,
+                f"cold storage {name} cannot be written to: {reason}",
+                name,
+            )
             for name, reason in self.errors.items()
         ]
 

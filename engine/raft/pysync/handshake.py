@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from msgspec.structs import replace
 
+from engine.core.alarms import Alarm
 from engine.raft.hello import (
     Hello,
     conflict_alarms,
@@ -50,7 +51,7 @@ class Handshake(SyncObj):  # type: ignore[misc]  # the library has no type hints
         self.heard: dict[str, Hello] = {}
         self.heard_at: dict[str, float] = {}
         self.obstacle = self.rival = ""
-        self.conflicts: tuple[str, ...] = ()
+        self.conflicts: tuple[Alarm, ...] = ()
         self._contacts: set[Any] = set()
         self.sent_hello: Hello | None = None
         self._review_at = self._repeat_at = self._first_review_at = 0.0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Literal
 
+from engine.core.alarms import Alarm
 from engine.core.value import Record
 from engine.raft.pysync.library import LEADER, ROLES, now
 from engine.raft.pysync.replica import Replica
@@ -60,7 +61,7 @@ class RaftStatus(Record, frozen=True, kw_only=True):
     unheard: tuple[str, ...]
     strangers: tuple[str, ...]
     silence_s: float = 0.0
-    conflicts: tuple[str, ...] = ()
+    conflicts: tuple[Alarm, ...] = ()
     obstacle: str = ""
     has_caught_up: bool = True
     stalled_s: float = 0.0

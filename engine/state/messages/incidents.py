@@ -44,10 +44,10 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
     note: str = ""
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
-        """Require `incident:update` in the namespace of each of the incident's jobs."""
+        """Require `incident:update` in the namespace of the incident's alarm, or of each job."""
         incident = known.incident(self.id)
         if incident is not None and not incident.jobs:
-            yield Need("incident:update")
+            yield Need("incident:update", incident.namespace)
         for job in incident.jobs if incident else ():
             yield from needs_on_job("incident:update", known.job(job))
 

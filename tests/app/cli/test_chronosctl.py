@@ -18,7 +18,9 @@ from typer.testing import CliRunner, Result
 
 from app.cli.main import app
 from app.config.load import load_config
+from app.node.health import alarm_fields
 from app.sdk.chronos_client.client import Client
+from engine.core.alarms import Alarm, AlarmCode
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.state.messages.executions import RecordExecutions
 from tests.kit.cluster import wait_for
@@ -196,8 +198,7 @@ def test_explain_sql_cluster_and_demo_commands_work(run: Run, served_door: Door)
 def test_cluster_status_shows_alarms(
     run: Run, served_door: Door, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    alarms = {
-        "alarms": ["the disk of chronos-1 is slow: check which other processes write to the disk"],
+    alarms = alarm_fields([Alarm(AlarmCode.DISK_SLOW, "the disk of chronos-1 is slow")]) | {
         "planning_faults": [{"job_id": "job_1", "error": "ZeroDivisionError: a fault of ours"}],
         "clock_steps": [{"at": "2026-11-27T15:00:00Z", "seconds": 90.0}],
         "dispatch": {
@@ -222,6 +223,7 @@ def test_cluster_status_shows_alarms(
     assert f"failing: {', '.join(tasks)}" in output
     assert "10 of 10 slots in use, 3 queued, longest wait 4.5 s" in output
     assert "chronosctl docs 'operations/troubleshooting#jobs-and-workers'" in output
+    assert "chronosctl docs 'operations/recovery#disk-failures'" in output
     topics = json_output(run("cluster", "status", "-o", "json"))["alarm_manual"]
     assert list(topics) == alarms["alarms"]
 

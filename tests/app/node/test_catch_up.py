@@ -44,7 +44,7 @@ async def test_a_gap_that_no_peer_fills_ends_in_an_alarm(
         assert not state.is_serving
         assert state.progress() == "copying the history, at entry 0 of 9"
         await wait_until(lambda: state.is_serving)
-        assert "serves an incomplete history" in next(state.alarms())
+        assert "serves an incomplete history" in next(state.alarms()).message
         assert not state.is_complete
         raft.obstacle = "this node was removed"
         assert not state.is_serving

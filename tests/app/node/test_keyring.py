@@ -65,7 +65,7 @@ async def test_key_restored_late_is_merged_with_the_one_created_meanwhile(tmp_pa
     await ring.find_missing([meanwhile], presented=[before])
     assert not list(ring.alarms("n1"))
     await ring.find_missing([before, meanwhile])
-    assert "affected: 1" in next(ring.alarms("n1"))
+    assert "affected: 1" in next(ring.alarms("n1")).message
 
     path.write_bytes((tmp_path / "backup.key").read_bytes())
     await ring.find_missing([before, meanwhile])

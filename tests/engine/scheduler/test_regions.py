@@ -364,7 +364,7 @@ def test_an_overdue_job_raises_an_alarm_unless_another_region_runs_it(
     leader.wait(1)
     assert exchange.service.alarms == []
     leader.wait(0.2)
-    assert any("overdue" in alarm for alarm in exchange.service.alarms) == is_alarm
+    assert any("overdue" in alarm.message for alarm in exchange.service.alarms) == is_alarm
 
 
 @pytest.mark.parametrize("enabled", [True, False])
@@ -376,7 +376,9 @@ def test_an_enabled_job_that_stays_misplaced_raises_an_alarm(leader, exchange, e
     leader.wait(2)
     assert exchange.service.alarms == []
     leader.wait(1.5)
-    assert any("placement requires" in alarm for alarm in exchange.service.alarms) == enabled
+    assert (
+        any("placement requires" in alarm.message for alarm in exchange.service.alarms) == enabled
+    )
 
 
 def test_jobs_that_only_a_lost_region_has_raise_an_alarm(leader, exchange):
@@ -388,7 +390,7 @@ def test_jobs_that_only_a_lost_region_has_raise_an_alarm(leader, exchange):
     exchange.is_reachable = False
     leader.wait(3.5)
     (alarm,) = exchange.service.alarms
-    assert "no other region has 1 of its jobs" in alarm
+    assert "no other region has 1 of its jobs" in alarm.message
 
 
 @pytest.mark.parametrize("next_us", [NOW, NOW + HOUR], ids=["due", "idle"])

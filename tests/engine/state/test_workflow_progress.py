@@ -239,7 +239,7 @@ def test_a_long_wait_raises_an_alarm_that_names_its_cause():
         flows.now += minutes * 60 * SECOND
         flows.finish()
         alarms = wait_alarms(flows.view, flows.now, 15 * 60 * SECOND)
-        return [alarm.partition(": ")[0].partition(" for ")[2] for alarm in alarms]
+        return [alarm.subject for alarm in alarms]
 
     assert causes(14) == []
     assert causes(2) == ["another run of default/slow to end", "the semaphore default/db"]

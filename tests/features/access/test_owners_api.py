@@ -6,14 +6,13 @@ import pytest
 
 from app.features.access.owner_monitor import OwnerMonitor
 from app.features.audit.writes import AuditWrites
-from app.features.notifications.alerts import alarm_alert
 from app.features.notifications.rules import rules_of
 from app.features.notifications.sending import Undelivered
 from app.node.health import suspension_alarms
+from engine.core.alarms import AlarmCode
 from engine.guard.caller import Caller
 from engine.guard.delegation import OWNED_KINDS
 from engine.model.kinds import KINDS, Spec
-from engine.model.ownership import SUSPENSION_ALARM
 from engine.scheduler.events import DueBatches, prepare_batches
 from engine.state.messages.events import StartBatches
 from engine.state.snapshot import decode_state, encode_state
@@ -148,7 +147,7 @@ async def test_everything_that_crosses_a_namespace_is_suspended_and_resumed(team
     assert "rule/beta/rule" not in {rule.key for rule in rules_of(teams.view)}
     assert not teams.view.is_active(teams.view.resource("subscription/beta/subscription"))
     (alarm,) = suspension_alarms(teams.view)
-    assert alarm_alert(alarm, 0).title == SUSPENSION_ALARM
+    assert alarm.code == AlarmCode.RESOURCES_SUSPENDED
     state = teams.door.replica._state
     assert decode_state(encode_state(state)).ownerships == state.ownerships
 

@@ -200,7 +200,7 @@ async def test_tampering_with_an_old_record_fails_the_compliance_control(
     await watch.verify()
     control = await recorded()
     assert control["status"] == "failed"
-    assert next(watch.alarms()) in control["evidence"]
+    assert next(watch.alarms()).message in control["evidence"]
 
 
 async def test_audit_log_still_verifies_after_a_user_is_erased(

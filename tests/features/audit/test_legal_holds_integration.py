@@ -140,7 +140,9 @@ async def test_cold_storage_keeps_the_steps_of_a_renamed_workflow_that_still_run
         node.clock.ahead_us += DAY_US
         node.door.store.is_ready = False
         await node.depots.move_due_history()
-        assert "legal holds cannot be evaluated" in node.door.history.cold_storage.alarms()[0]
+        assert (
+            "legal holds cannot be evaluated" in node.door.history.cold_storage.alarms()[0].message
+        )
         assert sorted((tmp_path / "depot").rglob("*.parquet")) == before
         node.door.store.is_ready = True
         await node.depots.move_due_history()

@@ -138,7 +138,7 @@ async def test_a_leader_signs_only_records_that_a_majority_has(tmp_path):
         await nodes.look()
         assert nodes.signed == 0
         (alarm,) = follower.keeper.alarms()
-        assert "n1 was altered: its records differ from those of n2, n3" in alarm
+        assert "n1 was altered: its records differ from those of n2, n3" in alarm.message
         nodes.elect(follower)
         await nodes.look()
         assert nodes.signed == 2
@@ -218,8 +218,8 @@ async def test_an_old_erasure_does_not_account_for_another_actor(tmp_path):
         await nodes.look()
         assert node.verify().errors == ["record 3-0 was blanked, but no erasure covers it"]
         (alarm,) = node.keeper.alarms()
-        assert "record 3-0" in alarm
-        assert "repair" in alarm
+        assert "record 3-0" in alarm.message
+        assert "repair" in alarm.message
 
 
 @pytest.mark.slow

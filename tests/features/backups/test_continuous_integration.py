@@ -191,7 +191,7 @@ async def test_a_directory_outside_backup_folders_is_rejected(tmp_path: Path) ->
         status = await node.look()
         assert "cluster.backup_folders" in status["fault"]
         (alarm,) = backup_alarms(node.door.store.view, node.door.clock.now_us(), uptime_s=0)
-        assert alarm.startswith("backup night is failing")
+        assert alarm.message.startswith("backup night is failing")
 
 
 async def test_a_backup_that_hangs_without_an_error_raises_an_alarm(tmp_path, monkeypatch):
@@ -264,7 +264,7 @@ async def test_a_successor_backs_up_only_after_a_take_over(tmp_path):
         assert (await node.client.post(take_over, json={})).status_code == 409
         node.door.is_held = False
         assert (await node.look())["state"] == "failing"
-        assert next(backup_alarms(view, 0, 0)).endswith("cluster backup take-over night")
+        assert next(backup_alarms(view, 0, 0)).message.endswith("cluster backup take-over night")
         assert {*location.rglob("*")} == files
 
         assert (await node.client.post(take_over, json={})).is_success

@@ -35,7 +35,9 @@ async def create(client: httpx.AsyncClient, **fields: Any) -> Any:
 
 
 def alarms_on(door: Door, day: str) -> list[str]:
-    return list(calendar_alarms(door.gate.view, EVERYWHERE, day_of(day) * DAY_US))
+    return [
+        alarm.message for alarm in calendar_alarms(door.gate.view, EVERYWHERE, day_of(day) * DAY_US)
+    ]
 
 
 @pytest.mark.parametrize(

@@ -85,7 +85,7 @@ def test_fault_lasts_as_long_as_it_is_renewed(fault: str) -> None:
     for _ in range(10):
         node.order(fault)
         assert node.state() == HEALTHY | FAULT_EFFECTS[fault]
-        assert "default/e is injecting a fault into this node" in node.disturbed.alarms()[0]
+        assert "default/e is injecting a fault into this node" in node.disturbed.alarms()[0].message
         node.machine.pass_(FAULT_TTL_US - 1)
         assert node.state() == HEALTHY | FAULT_EFFECTS[fault]
     node.machine.pass_(1)

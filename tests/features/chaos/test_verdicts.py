@@ -20,7 +20,6 @@ from app.features.chaos.faults import FaultHooks
 from app.features.chaos.resource_load import StressProcesses
 from engine.core.clock import SECOND_US, SystemClock, rfc3339
 from engine.core.expiring import ExpiringValue
-from engine.guard.namespace_set import EVERYWHERE, NamespaceSet
 from engine.model.runs.execution import AttemptOutcome
 from engine.scheduler.planner import plan, skip_through
 from engine.state.messages.cluster import ClaimLeadership, RegisterNode
@@ -344,7 +343,7 @@ async def test_the_exit_code_and_the_alarm_follow_the_result(
     assert ended.exit_code == code
     assert f'"state": "{state}"' in ended.stdout
     expected = [f"the experiment default/e {alarm}"] if alarm else []
-    assert [*experiment_alarms(leader.view, EVERYWHERE)] == expected
-    assert not [*experiment_alarms(leader.view, NamespaceSet(frozenset({"other"})))]
+    assert [alarm.message for alarm in experiment_alarms(leader.view)] == expected
+    assert all(alarm.namespace == "default" for alarm in experiment_alarms(leader.view))
     await leader.call("POST", f"{PATH}/-/stop", {})
-    assert not [*experiment_alarms(leader.view, EVERYWHERE)]
+    assert not [*experiment_alarms(leader.view)]

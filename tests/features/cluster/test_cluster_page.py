@@ -8,6 +8,8 @@ import pytest
 from msgspec.structs import replace
 
 from app.console.widgets.format import plain
+from app.node.health import alarm_fields
+from engine.core.alarms import Alarm, AlarmCode
 from engine.raft.pysync.node import PeerStatus
 from tests.kit.page_node import (
     PageNode,
@@ -43,7 +45,9 @@ def test_single_node_offers_no_leadership_transfer_and_no_release(node: PageNode
 def test_alarms_clock_offsets_and_clock_steps_are_shown(node: PageNode) -> None:
     alarm = "chronos-1 cannot write to its disk: DiskFault: raft.journal: No space left on device"
     step = {"at": "2026-11-25T14:30:00Z", "seconds": -90.0}
-    node.set_status(PEERS, alarms=[alarm], clock_steps=[step])
+    node.set_status(
+        PEERS, clock_steps=[step], **alarm_fields([Alarm(AlarmCode.DISK_FAILED, alarm)])
+    )
     app = node.pages.open("cluster.cluster")
     assert plain(alarm) in app.error[0].value
     assert "(manual?topic=operations/recovery&section=disk-failures)" in app.error[0].value

@@ -216,7 +216,7 @@ async def test_a_restored_copy_writes_only_after_its_release_and_a_take_over(tmp
         assert not history.cold_storage.alarms()
         history.is_standby, raft.membership = lambda: False, Membership().successor()
         await node.depots.move_due_history()
-        assert history.cold_storage.alarms()[0].endswith("cold-storage take-over old")
+        assert history.cold_storage.alarms()[0].message.endswith("cold-storage take-over old")
         assert not (tmp_path / "depot").exists()
 
         assert (await node.client.post("/api/v1/depots/old/-/take-over", json={})).is_success

@@ -135,7 +135,7 @@ async def test_an_unreachable_member_is_shown_with_time_and_reason(
         states = control.door.context.get(fleet_states)
         assert not list(states.alarms()), "it may be back in a moment"
         states.by_name["us"].since_us -= GRACE_US
-        assert "us cannot be reached" in next(states.alarms())
+        assert "us cannot be reached" in next(states.alarms()).message
         peer = {"X-Chronos-Peer": "peer-token"}
         response = await control.client.get("/internal/fleet", headers=peer)
         assert response.json()["data"]["us"]["state"] == "unreachable", "other nodes ask the leader"

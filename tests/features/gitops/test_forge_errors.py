@@ -65,7 +65,7 @@ async def poller(
         async def poll() -> tuple[int, str]:
             api.requests.clear()
             await plans.update_pull_requests(node.resource)
-            return len(api.requests), "".join(plans.alarms())
+            return len(api.requests), "".join(alarm.message for alarm in plans.alarms())
 
         yield poll
 

@@ -134,8 +134,8 @@ def test_a_permanent_failure_raises_an_alarm_until_the_channel_works():
         )
         story.log.ok(RecordIncidents(epoch=story.log.state.epoch, incidents=incidents))
 
-    def alarms(namespaces=EVERYWHERE, later_us=0):
-        return list(delivery_alarms(story.view, namespaces, story.log.now + later_us))
+    def alarms(later_us=0):
+        return list(delivery_alarms(story.view, story.log.now + later_us))
 
     story.run("a", 500)
     story.round()
@@ -143,8 +143,8 @@ def test_a_permanent_failure_raises_an_alarm_until_the_channel_works():
     assert alarms() == []
     finish_deliveries("HTTP 410")
     (alarm,) = story.alarms = alarms()
-    assert "could not be delivered to the channel default/ops" in alarm
-    assert alarms(NamespaceSet(frozenset({"other"}))) == []
+    assert "could not be delivered to the channel default/ops" in alarm.message
+    assert alarm.namespace == "default"
 
     story.round()
     assert story.round(60 * SECOND) == [("ops", "opened")]

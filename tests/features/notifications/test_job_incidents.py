@@ -6,6 +6,7 @@ from msgspec import structs
 from app.features.notifications.collector import AlertCollector
 from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.features.notifications.rules import rules_of
+from engine.core.alarms import Alarm, AlarmCode
 from engine.history.queries.recent_failures import PastFailure
 from engine.model.incident import NotificationReason
 from engine.model.runs.execution import Status, Trigger
@@ -247,8 +248,8 @@ def test_a_job_whose_runs_replace_each_other_raises_an_alert():
     assert open_titles(story) == ["a missed a run"]
 
 
-def test_a_job_whose_queue_stays_full_raises_an_alert(monkeypatch):
-    monkeypatch.setattr("engine.state.admission.QUEUED_RUNS_MAX", 1)
+def test_a_job_whose_queue_stays_full_raises_an_alert(set_limit):
+    set_limit("QUEUED_RUNS", 1)
     story = NotifierScenario("a", concurrency="queue")
     for expected in ([], [], OPENED):
         tick(story, "a")
@@ -504,7 +505,10 @@ def test_a_step_whose_failure_is_handled_has_not_recovered():
 def test_alarms_that_differ_in_the_digits_of_a_name_are_separate_incidents():
     story = NotifierScenario()
     for minutes in (15, 16):
-        story.alarms = [f"repository app-{number} has failed for {minutes}m" for number in (1, 2)]
+        story.alarms = [
+            Alarm(AlarmCode.OTHER, f"repository app-{number} has failed for {minutes}m")
+            for number in (1, 2)
+        ]
         settle(story)
     assert len(story.view.incidents()) == 2
 

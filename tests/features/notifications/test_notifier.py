@@ -10,6 +10,7 @@ from msgspec import structs
 from app.features.notifications import notifier as module
 from app.features.notifications import planning
 from app.features.notifications.notifier import Notifier
+from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import OutcomeUnknown
 from engine.core.supervisor import spawn
 from engine.core.version import LEVEL
@@ -43,7 +44,7 @@ async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_pa
             door.services.clock,
             epoch=lambda: store.view.epoch,
             level=level,
-            alarms=lambda: ["the disk is slow"],
+            alarms=lambda: [Alarm(AlarmCode.DISK_SLOW, "the disk is slow")],
             send=lambda _incident, message: sent.append(message.id),
         )
 

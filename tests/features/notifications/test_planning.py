@@ -12,6 +12,7 @@ from app.features.notifications.collector import AlertCollector
 from app.features.notifications.conditions import ongoing_alerts
 from app.features.notifications.planning import GROUP_WAIT_US, RECURRENCE_WINDOW_US, plan
 from app.features.notifications.rules import rules_of
+from engine.core.alarms import Alarm, AlarmCode
 from engine.federation.members import Member, Membership
 from engine.federation.register import Register
 from engine.model.circuit import Circuit
@@ -56,7 +57,7 @@ class NotifierScenario:
         self.view = View(self.log.state, threading.Lock())
         self.heard, self.number = AlertCollector(self.view), 0
         self.history: Any = object()  # no deadline of these scenarios needs to read it
-        self.alarms: list[str] = []
+        self.alarms: list[Alarm] = []
         self.tallies: dict[str, tuple[int, int]] = {}
         self.foreseen: list[Alert] | None = []
         self.spent: list[Alert] | None = []
@@ -291,12 +292,12 @@ def test_an_incident_ends_when_another_region_has_handled_a_later_run() -> None:
 def test_long_run_and_alarm_incidents_last_as_long_as_their_cause() -> None:
     story = NotifierScenario("a")
     story.define("rule", "slow", longer_than="30m")
-    story.alarms = ["the disk of n1 has not answered a flush for 7 s"]
+    story.alarms = [Alarm(AlarmCode.OTHER, "the disk of n1 has not answered a flush for 7 s")]
     story.log.ok(TriggerJob(job_id="job_a", execution_id="exe_x"))
     story.log.ok(StartExecutions(epoch=story.log.state.epoch, begins=(Begin("exe_x", 1),)))
     story.round()
     assert story.round(GROUP_WAIT_US) == OPENED
-    story.alarms = ["the disk of n1 has not answered a flush for 9 s"]
+    story.alarms = [Alarm(AlarmCode.OTHER, "the disk of n1 has not answered a flush for 9 s")]
     assert story.round() == []
     assert story.incident.title == "the disk of n1 has not answered a flush for 7 s"
     story.alarms = []

@@ -27,7 +27,7 @@ async def test_a_lost_region_raises_an_alarm_and_its_jobs_count_elsewhere(
     await client.post("/api/v1/jobs", json=document(enabled=True))
     lose_region(door)
     (alarm,) = region_alarms(door.store.view, None)
-    assert "the region us is away" in alarm
+    assert "the region us is away" in alarm.message
     metrics = (await client.get("/metrics")).text
     assert 'chronos_region_up{region="us"} 0.0' in metrics
     assert 'chronos_region_jobs{region="eu"} 1.0' in metrics
@@ -50,7 +50,7 @@ def test_alarms_without_a_majority_state_which_jobs_do_not_run(door: Door) -> No
 
     def alarms(silence_us: int, *, holds: bool) -> list[str]:
         peer: Any = SimpleNamespace(name="eu", holds=holds, silence_us=lambda _: silence_us)
-        return [*region_alarms(door.store.view, peer)]
+        return [alarm.message for alarm in region_alarms(door.store.view, peer)]
 
     assert alarms(10_000_000, holds=False) == [], "it has only begun"
     assert "cannot fail over" in alarms(20_000_000, holds=True)[0]

@@ -39,7 +39,7 @@ def test_namesakes_keep_running_until_a_user_chooses(how, yielding):
             view = regions[name].view
             assert view.job("default/cleanup").spec.webhook.url == f"http://{name}/"
             assert "differs in webhook" in view.replicated.errors()["job/default/cleanup"]
-            assert "the same name" in next(region_alarms(view, None))
+            assert "the same name" in next(region_alarms(view, None)).message
 
         for name in yielding:
             await give_up_name(regions[name], how)
@@ -65,7 +65,7 @@ def test_resources_with_one_name_are_not_merged_either():
         for name, count in permits.items():
             view = regions[name].view
             assert view.resource("semaphore/default/db").body.get("permits", 1) == count
-            assert "the same name" in next(region_alarms(view, None))
+            assert "the same name" in next(region_alarms(view, None)).message
         await regions["us"].delete("semaphore/default/db")
         await sleep(15)
         for region in regions.values():

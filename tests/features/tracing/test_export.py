@@ -150,7 +150,9 @@ def test_queued_spans_are_sent_after_a_collector_outage(
     (port,) = free_ports(1)
     with RunningExporter(endpoint=f"http://127.0.0.1:{port}") as running:
         (alarm,) = wait_for(lambda: list(running.exporter.alarms()))
-        assert alarm.startswith(f"some traces did not reach http://127.0.0.1:{port}/v1/traces: ")
+        assert alarm.message.startswith(
+            f"some traces did not reach http://127.0.0.1:{port}/v1/traces: "
+        )
         collector.http(port)
         wait_for(lambda: running.exporter.sent == 1)
         assert list(running.exporter.alarms()) == []
@@ -163,7 +165,7 @@ def test_permanently_rejected_spans_are_dropped_with_one_alarm(collector: Collec
     with RunningExporter(endpoint=collector.http()) as running:
         wait_for(lambda: running.exporter.dropped == 1)
         (alarm,) = running.exporter.alarms()
-    assert alarm.endswith(": HTTP 401; dropped traces: 1")
+    assert alarm.message.endswith(": HTTP 401; dropped traces: 1")
     assert len(collector.headers) == 1
 
 
@@ -184,4 +186,4 @@ def test_a_missing_library_raises_an_alarm_with_the_install_command(
     with RunningExporter(endpoint=collector.http()) as running:
         wait_for(lambda: running.exporter.dropped == 1)
         (alarm,) = running.exporter.alarms()
-    assert install_advice("traces") in alarm
+    assert install_advice("traces") in alarm.message

@@ -22,7 +22,6 @@ from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.source import SourceConfig, SourceMessage, sources
-from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import latest_events
 from engine.model.connection import Connection
 from tests.kit.clocks import SetClock
@@ -174,9 +173,9 @@ async def test_an_unreadable_source_raises_an_alarm_without_secrets(tmp_path: Pa
             assert "may not read it" in source["fault"]
             clock.pass_(GRACE_US)
             (alarm,) = states.alarms()
-            assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
-        assert "default/t cannot read its source" in alarm
-        assert SERVER.password not in alarm
+            assert [alarm.namespace for alarm in states.alarms()] == ["default"]
+        assert "default/t cannot read its source" in alarm.message
+        assert SERVER.password not in alarm.message
         assert not [*states.alarms()]
 
 
@@ -189,8 +188,10 @@ async def test_a_silent_source_raises_an_alarm_until_a_message_arrives(tmp_path,
         an_hour_later.wall = trigger.updated_us + 3_600_000_001
         monkeypatch.setattr(read, "_reading", replace(read._reading, clock=an_hour_later))
         await read.check_silence()
-        assert [*states.alarms()] == ["no event has reached the trigger default/t for 1h"]
-        assert not [*states.alarms(NamespaceSet(frozenset({"other"})))]
+        assert [alarm.message for alarm in states.alarms()] == [
+            "no event has reached the trigger default/t for 1h"
+        ]
+        assert [alarm.namespace for alarm in states.alarms()] == ["default"]
         server.messages.append(SourceMessage("orders/0/1", b"{}"))
         async with running(read):
             await until(lambda: queued_events(door))

@@ -248,7 +248,7 @@ async def test_a_silent_worker_that_still_has_runs_raises_an_alarm(door, client)
     later_us = store.now_us() + SILENCE_US + 10_000_000
     store.log_time.now_us = lambda: later_us
     store.apply(EndLeases(workers=("w1", "idle")))
-    assert list(silent_worker_alarms(store.view)) == [
+    assert [alarm.message for alarm in silent_worker_alarms(store.view)] == [
         "the worker w1 is not responding and still has 1 run: restart the worker, or cancel its "
         "runs; see chronosctl cluster worker list"
     ]

@@ -120,7 +120,7 @@ class Waits(Check):
             ):
                 self._since[run.id] = at
         elif isinstance(event, IncidentChanged) and event.incident.messages:
-            self._has_alarm |= "wait unusually long for" in event.incident.title
+            self._has_alarm |= event.incident.key.startswith("alarm:long_wait:")
 
     def check_alarms(self) -> None:
         is_reported = self._has_alarm or not self._long_waits

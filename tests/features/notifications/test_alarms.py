@@ -1,0 +1,61 @@
+"""Tests of the incidents about alarms: their identity, and who is notified."""
+
+from __future__ import annotations
+
+from engine.core.alarms import Alarm, AlarmCode
+from engine.core.clock import SECOND_US
+from engine.guard.need import Need
+from engine.state.messages.incidents import AnswerIncident
+from tests.features.notifications.test_planning import NotifierScenario
+
+OPENED = [("ops", "opened")]
+
+
+def notify(story: NotifierScenario, *alarms: Alarm) -> list[tuple[str, str]]:
+    story.alarms = list(alarms)
+    return sorted(story.round(SECOND_US) + story.round(5 * SECOND_US))
+
+
+def test_a_reworded_alarm_continues_its_incident_and_another_subject_opens_one():
+    story = NotifierScenario()
+    assert notify(story, Alarm(AlarmCode.DISK_SLOW, "the disk is slow", "n1")) == OPENED
+    reworded = Alarm(AlarmCode.DISK_SLOW, "flushes take long", "n1")
+    assert notify(story, reworded) == []
+    assert notify(story, reworded, Alarm(AlarmCode.DISK_SLOW, "flushes take long", "n2")) == OPENED
+
+
+def test_an_incident_from_before_the_upgrade_continues_until_its_alarm_ends(monkeypatch):
+    story = NotifierScenario()
+    with monkeypatch.context() as older:
+        older.setattr(type(story.view), "level", lambda _: 4)
+        assert notify(story, Alarm(AlarmCode.DISK_SLOW, "n1 is slow: 7 s", "n1")) == OPENED
+    assert notify(story, Alarm(AlarmCode.DISK_SLOW, "n1 is slow: 9 s", "n1")) == []
+    assert [incident.key for incident in story.view.incidents()] == ["alarm:n1 is slow:  s"]
+    assert notify(story) == [("ops", "resolved")]
+
+
+def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team():
+    story = NotifierScenario()
+    for team in ("a", "b"):
+        story.define("channel", f"chat-{team}", team)
+        story.define("channel", f"pager-{team}", team)
+        story.define("rule", "all", team, on=["alarm"], channels=[f"chat-{team}"])
+        story.define(
+            "rule", "own", team, on=["alarm"], jobs=[f"{team}/*"], channels=["pager-" + team]
+        )
+    alarm = Alarm(AlarmCode.TRIGGER_SILENT, "no event", "orders", "a")
+    assert notify(story, alarm) == [("chat-a", "opened"), *OPENED, ("pager-a", "opened")]
+    (incident,) = story.view.incidents()
+    needs = AnswerIncident(id=incident.id).required_permissions(story.view)
+    assert (incident.namespace, [*needs]) == ("a", [Need("incident:update", "a")])
+
+
+def test_a_rule_that_selects_a_teams_jobs_reports_its_alarms_but_not_the_clusters():
+    story = NotifierScenario()
+    story.define("rule", "default", enabled=False)
+    story.define("channel", "pager", "a")
+    story.define("rule", "own", "a", on=["alarm"], jobs=["a/*"], channels=["pager"])
+    assert notify(story, Alarm(AlarmCode.DISK_SLOW, "slow")) == []
+    assert notify(story, Alarm(AlarmCode.TRIGGER_SILENT, "no event", "t", "a")) == [
+        ("pager", "opened")
+    ]
