@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from email.message import Message
 from typing import Any, Final, TypeVar
@@ -12,18 +12,21 @@ import orjson
 from pydantic import BaseModel, ValidationError
 from starlette.requests import Request
 
+from app.api.middleware.authenticate import is_open
 from app.api.problems import Refusal, invalid
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import NotUnicode, decode
 from app.writes.policies import add_warning
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
+from engine.core.limits.limit import MIB, Limit
 from engine.model.jobs.job import Document
 from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
 
 M = TypeVar("M", bound=BaseModel)
+F = TypeVar("F", bound=Callable[..., Any])
 
-BODY_BYTES_MAX: Final = 64 * 1024 * 1024
 YAML_TYPES: Final = frozenset(
     {"application/yaml", "application/x-yaml", "text/yaml", "text/x-yaml"}
 )
@@ -36,25 +39,71 @@ DEFAULT_CLIENT_TYPES: Final = frozenset(
 _DUPLICATE_KEY_CHECK_MAX: Final = 1 << 20
 """Longer JSON is not checked for duplicate keys: it comes from programs, which do not write any."""
 _HINT: Final = "application/json or application/yaml"
+_BODY_LIMITS: Final[dict[Callable[..., Any], Limit]] = {}
+"""The limits that routes declare, by handler function."""
 
 
-async def body_of(request: Request, most: int = BODY_BYTES_MAX) -> bytes:
+def accepts(limit: Limit) -> Callable[[F], F]:
+    """Declare the size of the bodies that a route accepts, if it is not the default."""
+
+    def declare(handler: F) -> F:
+        _BODY_LIMITS[handler] = limit
+        return handler
+
+    return declare
+
+
+def body_limit(request: Request) -> Limit:
+    """Return the limit on the size of a request's body."""
+    if (handler := request.scope.get("endpoint")) in _BODY_LIMITS:
+        return _BODY_LIMITS[handler]
+    return limits.ANONYMOUS_BODY if is_open(request.scope["path"]) else limits.REQUEST_BODY
+
+
+def may_be_large(request: Request) -> bool:
+    """Return whether a request may have a body that only bulk routes accept."""
+    usual = limits.REQUEST_BODY.maximum
+    if _declared_length(request) <= usual and "transfer-encoding" not in request.headers:
+        return False
+    return body_limit(request).maximum > usual
+
+
+def _declared_length(request: Request) -> int:
+    length = request.headers.get("content-length", "")
+    return int(length) if length.isdecimal() else 0
+
+
+async def body_of(request: Request) -> bytes:
     """Return the request body, caching it so that it can be read more than once.
 
     Raises:
-        InvalidDocument: the body is larger than `most` bytes.
+        LimitExceeded: the body is larger than its route accepts, or has too many values.
     """
     cached: bytes | None = getattr(request.state, "body", None)
     if cached is None:
-        body = bytearray()
+        limit, body = body_limit(request), bytearray()
+        limit.check(_declared_length(request), "body")
         async for chunk in request.stream():
             body += chunk
-            if len(body) > most:
-                raise invalid(
-                    "body", f"is larger than {most} bytes", "split it into smaller requests"
-                )
+            limit.check(len(body), "body")
+        _check_json_values(body)
         cached = request.state.body = bytes(body)
     return cached
+
+
+def _check_json_values(body: bytearray) -> None:
+    """Raise `LimitExceeded` for JSON with too many values, without building any of them."""
+    limit = limits.JSON_VALUES
+    if len(body) <= limit.maximum:
+        return
+    text = body.replace(b"\\\\", b"").replace(b'\\"', b"")
+    limit.check(text.count(b'"') // 4, "body")  # a value and its key have at most four quotes
+    count = is_quoted = 0
+    for start in range(0, len(text), MIB):
+        parts = text[start : start + MIB].split(b'"')
+        count += sum(map(b"".join(parts[is_quoted::2]).count, b",[{"))
+        limit.check(count, "body")
+        is_quoted = (is_quoted + len(parts) - 1) % 2
 
 
 def content_type(request: Request) -> str:
@@ -71,6 +120,7 @@ async def read_json(request: Request) -> Any:
     """
     kind, body = content_type(request), await body_of(request)
     if kind in YAML_TYPES:
+        limits.YAML_BODY.check(len(body), "body")
         return _yaml(text_of(request, body))
     if kind not in DEFAULT_CLIENT_TYPES | JSON_TYPES and not _is_json(kind, request.method):
         raise unsupported(kind)
@@ -133,9 +183,9 @@ def warn_about_body(problem: Problem) -> None:
 
 
 def _yaml(text: str) -> Any:
-    from app.formats.definitions import read_yaml  # most clients send only JSON
+    from app.formats.document import parse  # most clients send only JSON
 
-    loaded = read_yaml(text, "body", warn=warn_about_body)
+    loaded = parse(text, "body", aliases=False, warn=warn_about_body)
     if not loaded:
         raise invalid("body", "is empty", "send one document")
     if len(loaded) != 1:

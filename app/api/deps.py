@@ -17,6 +17,7 @@ from app.api.middleware.paths import original_path
 from app.api.problems import Refusal, invalid, not_found
 from app.auth.scoped.capabilities import may_ping
 from app.writes.refused import refused
+from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -36,11 +37,12 @@ if TYPE_CHECKING:
     from app.node.context import NodeContext
     from app.node.services import Services
 
-LIMIT_MAX: Final = 1000
 _IDEMPOTENCY_KEY: Final = re.compile(r"[\x21-\x7e]{1,200}")
 _ETAG: Final = re.compile(r'(?:W/)?"?(\d{1,18})(?:-[0-9a-f]+)?"?')
 
-Limit = Annotated[int, Query(ge=1, le=LIMIT_MAX, description="Maximum number of rows to return.")]
+Limit = Annotated[
+    int, Query(ge=1, le=limits.LIST_ROWS.maximum, description="Maximum number of rows to return.")
+]
 Cursor = Annotated[str | None, Query(description="The `next_cursor` value from the previous page.")]
 
 

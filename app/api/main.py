@@ -38,6 +38,8 @@ from app.request_guard.middleware import RequestGuard
 if TYPE_CHECKING:
     from app.node.services import Services
 
+LARGE_REQUESTS_AT_ONCE: Final = 2
+"""How many bodies above the usual limit a node holds in memory. Others are not read meanwhile."""
 VERSION: Final = "1.0.0"
 DESCRIPTION: Final = """A distributed cron. Every response under `/api/v1` is an envelope:
 `{"success": true, "data": ..., "error": null}`, and a failed request has `success: false` and an
@@ -50,6 +52,7 @@ def create_app(services: Services) -> FastAPI:
     app = _empty_app()
     app.state.visible = ServiceScopes(services)
     app.state.judging = asyncio.Lock()
+    app.state.large_requests = asyncio.Semaphore(LARGE_REQUESTS_AT_ONCE)
 
     @app.get("/openapi.json", include_in_schema=False)
     def openapi() -> Response:

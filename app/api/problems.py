@@ -27,6 +27,7 @@ from app.writes.policies import PolicyViolationError
 from app.writes.refused import Refused
 from engine.core.errors import ChronosError, InvalidDocument, NotReady, OutcomeUnknown, Problem
 from engine.core.extras import explain
+from engine.core.limits.limit import LimitExceeded
 from engine.guard.policy.rules import Violation
 
 D = TypeVar("D")
@@ -163,7 +164,8 @@ def from_chronos_error(error: ChronosError) -> Response:
         first = str(error.problems[0]) if error.problems else "the request is not valid"
         others = len(error.problems) - 1
         suffix = f" (and {others} more)" if others > 0 else ""
-        return failure("VALIDATION_ERROR", first + suffix, error.problems)
+        code = error.limit.code if isinstance(error, LimitExceeded) else ""
+        return failure(code or "VALIDATION_ERROR", first + suffix, error.problems)
     if isinstance(error, PolicyViolationError):
         broken = error.violations
         return failure(error.code, error.message, error.problems, violations=broken)

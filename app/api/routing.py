@@ -19,7 +19,7 @@ from starlette.convertors import Convertor, register_url_convertor
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import refuse_body
+from app.api.body import may_be_large, refuse_body
 from app.api.deps import actor_of, node_services, services_of
 from app.api.envelope import RENAMED_FIELDS, Envelope, add_field_names, documents
 from app.api.middleware.paths import JOB_NAME_SEPARATOR, redacted_path
@@ -138,13 +138,16 @@ class GuardedRoute(TypedRoute):
         return _GUARDS[self.endpoint].everywhere
 
     def get_route_handler(self) -> Handler:
-        """Wrap FastAPI's route handler with the permission check."""
+        """Wrap FastAPI's route handler with the permission check. Large requests take turns."""
         handle = super().get_route_handler()
         permission, everywhere = _GUARDS[self.endpoint]
 
         async def answer(request: Request) -> Response:
             check(request, permission, everywhere=everywhere)
-            return await handle(request)
+            if not may_be_large(request):
+                return await handle(request)
+            async with request.app.state.large_requests:
+                return await handle(request)
 
         return answer
 

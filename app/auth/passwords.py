@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Final
 
 from app.auth.throttle import LoginThrottled
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 _DUMMY_HASH: Final = (
@@ -22,7 +23,6 @@ Each hash takes 19 MiB and 30 ms of CPU time, which the node needs for its jobs.
 """
 WAITING_MAX: Final = 50
 LENGTH_MIN: Final = 12
-LENGTH_MAX: Final = 1_000
 
 
 class Passwords:
@@ -88,8 +88,11 @@ def validate_new_password(password: object, user: str) -> str:
         InvalidDocument: the password is too short, too long or easy to guess, such as the user
             name.
     """
-    if not isinstance(password, str) or not LENGTH_MIN <= len(password) <= LENGTH_MAX:
-        reason, hint = "is too short or too long", f"{LENGTH_MIN} to {LENGTH_MAX:,} characters"
+    if not isinstance(password, str) or not LENGTH_MIN <= len(password) <= limits.PASSWORD.maximum:
+        reason, hint = (
+            "is too short or too long",
+            f"{LENGTH_MIN} to {limits.PASSWORD.amount}",
+        )
     elif len(set(password)) < 4 or password.lower().replace(user.lower(), "") == "":
         reason, hint = "is easily guessed", "use a few unrelated words"
     else:

@@ -14,6 +14,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from app.config.environment import client_environment
+from engine.core import limits
 
 PATH: Final = "/session"
 HEADER: Final = "X-Chronos-Console"
@@ -55,7 +56,11 @@ async def session(request: Request) -> Response:
     if request.method == "DELETE":
         response.delete_cookie(session_cookie_name(client_environment()[0]))
         return response
-    token = (await request.body()).decode("latin-1")
+    token = ""
+    async for chunk in request.stream():
+        token += chunk.decode("latin-1")
+        if len(token) > limits.ANONYMOUS_BODY.maximum:
+            return Response(status_code=413)
     if not _TOKEN.fullmatch(token):
         return Response(status_code=400)
     set_session_cookie(request, response, token)

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, Final
+from typing import Any
 
 from app.formats.document import parse
+from engine.core import limits
 from engine.core.errors import Problem
-
-TEXT_BYTES_MAX: Final = 32 * 1024
 
 
 def read_yaml(
@@ -23,4 +22,11 @@ def read_yaml(
     Raises:
         InvalidDocument: the text is too long, uses an alias, or is not valid YAML.
     """
-    return parse(text, name, aliases=False, bytes_max=TEXT_BYTES_MAX, is_kept=is_kept, warn=warn)
+    return parse(
+        text,
+        name,
+        aliases=False,
+        bytes_max=limits.TEMPLATE_TEXT.maximum,
+        is_kept=is_kept,
+        warn=warn,
+    )

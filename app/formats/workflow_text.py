@@ -9,10 +9,10 @@ from typing import Any, Final
 from app.formats.document import with_explicit_values, write_yaml
 from app.formats.yaml_editing import with_changes
 from app.formats.yaml_fields import read_object
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.explicit_fields import as_written
-from engine.model.targets.workflow import SOURCE_MAX
 from engine.model.workflows.workflow_document import KIND, as_job, as_workflow
 
 Json = dict[str, Any]
@@ -60,7 +60,7 @@ def attach_source_texts(text: str, documents: Iterable[Json]) -> None:
         if document.get("kind") == KIND and SOURCE not in document
     ]
     for part in _DOCUMENT_SEPARATOR.split(text) if workflows else ():
-        if part.lstrip().startswith("{") or len(part) > SOURCE_MAX:
+        if part.lstrip().startswith("{") or len(part) > limits.WORKFLOW_SOURCE.maximum:
             continue  # JSON has no comments or formatting worth preserving
         try:
             written = read_object(part)

@@ -8,12 +8,10 @@ from __future__ import annotations
 import os
 from collections.abc import Collection, Sequence
 from pathlib import Path
-from typing import Final
 
 from app.formats.text import decode
+from engine.core import limits
 from engine.core.errors import ChronosError, InvalidDocument
-
-LENGTH_MAX: Final = 16 * 1024
 
 
 class LocalSecrets:
@@ -61,12 +59,12 @@ class LocalSecrets:
             )
         try:
             with resolved.open("rb") as file:
-                data = file.read(LENGTH_MAX + 1)
+                data = file.read(limits.SECRET.maximum + 1)
             text = decode(data, str(path)).rstrip("\r\n")
         except (OSError, InvalidDocument) as error:
             raise ChronosError(f"the secret file {path} cannot be read: {error}") from error
-        if not text or len(data) > LENGTH_MAX:
+        if not text or len(data) > limits.SECRET.maximum:
             raise ChronosError(
-                f"the secret file {path} is empty, or longer than {LENGTH_MAX} bytes"
+                f"the secret file {path} is empty, or longer than {limits.SECRET.maximum} bytes"
             )
         return text

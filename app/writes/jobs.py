@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from msgspec import structs
 
@@ -14,6 +14,7 @@ from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, warn
 from app.writes.proposer import Proposer
 from app.writes.refused import Refused, known_job
+from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import JobId, job_id, new_ping_key
@@ -38,9 +39,6 @@ from engine.state.messages.jobs import (
     UpdateJob,
 )
 from engine.state.view import View
-
-JOBS_MAX: Final = 10_000
-
 
 CheckJobs = Callable[[Sequence[tuple[JobSpec, bool]]], None]
 """Function that validates jobs with plugins. Each job is a pair of (spec, enabled)."""
@@ -106,8 +104,8 @@ class Jobs:
                 `jobs[3].schedule`.
             Refused: a name is already in use, or a policy denies a job.
         """
-        if not 1 <= len(documents) <= JOBS_MAX:
-            hint = f"send 1 to {JOBS_MAX} jobs"
+        if not 1 <= len(documents) <= limits.BATCH_JOBS.maximum:
+            hint = f"send 1 to {limits.BATCH_JOBS.maximum} jobs"
             raise InvalidDocument(
                 [Problem("jobs", f"the request contains {len(documents)} jobs", hint)]
             )

@@ -9,8 +9,9 @@ from typing import Final, TypeVar
 import httpx
 
 from engine.core.clock import Clock
+from engine.core.limits import RESPONSE
 from engine.dispatch.carrier import Carrier, Client, K, PooledDispatcher
-from engine.dispatch.dispatcher import RESPONSE_BYTES_MAX, MaySend, WorkerLimits
+from engine.dispatch.dispatcher import MaySend, WorkerLimits
 from engine.dispatch.egress import Route
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.headers import USER_AGENT
@@ -54,7 +55,7 @@ class Api:
         stream = self._client.stream(method, url, headers=dict(headers), content=body)
         async with stream as response:
             async for part in response.aiter_bytes():
-                if len(content) <= RESPONSE_BYTES_MAX:
+                if len(content) <= RESPONSE.maximum:
                     content += part
         return StoreResponse(response.status_code, bytes(content), response.headers)
 

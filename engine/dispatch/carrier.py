@@ -18,6 +18,7 @@ import structlog
 from msgspec import structs
 
 from engine.core.clock import Clock
+from engine.core.limits import MESSAGE_HEADERS_SIZE
 from engine.core.supervisor import Work, spawn
 from engine.dispatch import pooling
 from engine.dispatch.dispatcher import MaySend, Request, TargetRejection, WorkerLimits
@@ -39,7 +40,7 @@ from engine.dispatch.target_names import job_target_name
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from engine.model.targets.server import HEADERS_BYTES_MAX, Server, headers_size
+from engine.model.targets.server import Server, headers_size
 
 log = structlog.get_logger(__name__)
 
@@ -333,9 +334,9 @@ def begin_sending(request: Request, attempt: AttemptProgress) -> dict[str, str]:
     attempt.mark_connected()
     headers = identity_headers(request)
     if option_headers := getattr(request.options, "headers", None):
-        if headers_size(option_headers) > HEADERS_BYTES_MAX:
+        if headers_size(option_headers) > MESSAGE_HEADERS_SIZE.maximum:
             raise NotSent(
-                f"the headers exceed {HEADERS_BYTES_MAX} bytes once their secrets are filled in"
+                f"the headers exceed {MESSAGE_HEADERS_SIZE.amount} once their secrets are filled in"
             )
         headers = option_headers | headers
     attempt.reached = True

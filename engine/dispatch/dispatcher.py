@@ -18,6 +18,7 @@ import msgspec
 from engine.core.clock import Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
+from engine.core.limits import RESPONSE
 from engine.core.registry import Registry
 from engine.core.value import Record
 from engine.dispatch.reactor import Reactor
@@ -28,8 +29,6 @@ from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.model.targets import Options
 
-RESPONSE_BYTES_MAX: Final = 4 << 20
-"""The largest response that is captured whole."""
 STEP_RESPONSE_MAX: Final = 64 * 1024
 """How much of a workflow step's response is stored for users to read."""
 
@@ -105,7 +104,7 @@ class WorkerLimits:
         """Return how many bytes of a response to read into memory for a run."""
         if execution.part is None and not execution.captures_output:
             return self.response_bytes_max
-        needed = RESPONSE_BYTES_MAX if execution.captures_output else STEP_RESPONSE_MAX
+        needed = RESPONSE.maximum if execution.captures_output else STEP_RESPONSE_MAX
         return max(self.response_bytes_max, needed)
 
 

@@ -11,14 +11,15 @@ from typing import Final
 
 from msgspec import structs
 
-from engine.dispatch.dispatcher import RESPONSE_BYTES_MAX, STEP_RESPONSE_MAX, Request
+from engine.core import limits
+from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request
 from engine.dispatch.http.response_headers import ResponseMetadata, decode_body, decompress_body
 from engine.model.runs.execution import AttemptResult, WholeResponse
-from engine.model.workflows.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output, unavailable
+from engine.model.workflows.step_output import TOO_LARGE, text_output, unavailable
 
 LOG_PROTOCOLS: Final = ("command", "ssh", "container", "kubernetes")
 """The protocols that show a log, whose length the job sets, in place of a response."""
-OVER_LIMIT: Final = unavailable(f"exceeds the limit of {RESPONSE_BYTES_MAX >> 20} MiB")
+OVER_LIMIT: Final = unavailable(f"exceeds the limit of {limits.RESPONSE.amount}")
 
 
 def with_capture(request: Request, *, has_plugin: bool = False) -> Request:
@@ -49,21 +50,25 @@ def step_output(whole: WholeResponse) -> str:
     """Return the encoded value that later workflow steps receive."""
     if whole.output:
         return TOO_LARGE if whole.output == OVER_LIMIT else whole.output
-    return TOO_LARGE if len(whole.body.encode()) > OUTPUT_BYTES_MAX else text_output(whole.body)
+    return (
+        TOO_LARGE
+        if len(whole.body.encode()) > limits.STEP_OUTPUT.maximum
+        else text_output(whole.body)
+    )
 
 
 def http_response(body: bytes, notes: ResponseMetadata, total_bytes: int) -> WholeResponse:
     """Return a whole HTTP response. `body` is the stored part of `total_bytes` received."""
     if total_bytes > len(body):
-        is_poll = len(body) < RESPONSE_BYTES_MAX  # less of a status response is kept
+        is_poll = len(body) < limits.RESPONSE.maximum  # less of a status response is kept
         return WholeResponse(headers=notes.headers, output=TOO_LARGE if is_poll else OVER_LIMIT)
     if notes.coding and body:
-        plain = decompress_body(body, notes.coding, RESPONSE_BYTES_MAX + 1)
+        plain = decompress_body(body, notes.coding, limits.RESPONSE.maximum + 1)
         if plain is None:
             reason = f"cannot be decompressed (Content-Encoding: {notes.coding[:40]!r})"
             return WholeResponse(headers=notes.headers, output=unavailable(reason))
         body = plain
-    if len(body) > RESPONSE_BYTES_MAX:
+    if len(body) > limits.RESPONSE.maximum:
         return WholeResponse(headers=notes.headers, output=OVER_LIMIT)
     return text_response(decode_body(body, notes.charset), headers=notes.headers)
 
@@ -73,7 +78,7 @@ def text_response(
 ) -> WholeResponse:
     """Return the whole response of a target that replied with text."""
     by_name = {name.lower(): value for name, value in (headers or {}).items()}
-    if len(text) > RESPONSE_BYTES_MAX:
+    if len(text) > limits.RESPONSE.maximum:
         return WholeResponse(headers=by_name, output=output or OVER_LIMIT)
     data = text.encode(errors="replace") if isinstance(text, str) else text
     body = data.decode(errors="replace").replace("\x00", "\ufffd")

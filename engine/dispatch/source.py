@@ -14,16 +14,11 @@ from typing import Final, NamedTuple, Protocol, TypeVar
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant, new_request_id
+from engine.core.limits import EVENT_SIZE
 from engine.core.registry import Registry
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.model.connection import Connection
-from engine.model.events.event import (
-    CLUSTER_EVENT_PREFIX,
-    EVENT_BYTES_MAX,
-    TOO_LARGE_INTEGER,
-    Event,
-    event_of,
-)
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, TOO_LARGE_INTEGER, Event, event_of
 from engine.model.events.incoming import cloud_events, data_of, only_event
 from engine.model.jobs.cloudevent import BINDINGS, KAFKA
 
@@ -61,7 +56,7 @@ def truncate_body(body: bytes) -> bytes:
 
     That is enough to show that it is too large, and saves memory while many messages are queued.
     """
-    return body[: EVENT_BYTES_MAX + 1]
+    return body[: EVENT_SIZE.maximum + 1]
 
 
 class BatchSizer:

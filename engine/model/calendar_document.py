@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from datetime import date
 from typing import Any, Final
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.english import CRON_WEEKDAYS
 from engine.core.errors import InvalidDocument, Problem
@@ -14,8 +15,6 @@ from engine.model.calendar import NAME, WEEKDAYS, Calendar, iso_date
 from engine.model.jobs.job import Document
 from engine.model.validation.reader import Reader, match_spelling, one_of, shown
 
-ICS_BYTES_MAX: Final = 256 * 1024
-DATES_MAX: Final = 2_000
 _READ_ONLY: Final = (
     *("closed", "spans", "through", "events", "warnings"),
     *("version", "updated_at", "updated_by", "jobs"),
@@ -63,7 +62,7 @@ def parse_calendar(document: Mapping[str, Any]) -> Calendar:
         subdivision=_subdivision(reader),
         dates=dates,
         open_dates=open_dates,
-        ics=reader.text("ics", most=ICS_BYTES_MAX),
+        ics=reader.text("ics", most=limits.CALENDAR_FILE.maximum),
     )
     reader.close(ignored=_READ_ONLY)
     if problems:
@@ -170,9 +169,11 @@ def _list(reader: Reader, key: str, example: str) -> list[object]:
     if not isinstance(value, list | tuple):
         reader.add_problem(key, f"{shown(value)} is not a list", example)
         return []
-    if len(value) > DATES_MAX:
+    if len(value) > limits.CALENDAR_DATES.maximum:
         reader.add_problem(
-            key, f"has more than {DATES_MAX} entries", "a recurring event in ics instead"
+            key,
+            f"has more than {limits.CALENDAR_DATES.maximum} entries",
+            "a recurring event in ics instead",
         )
         return []
     return list(value)

@@ -8,11 +8,9 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from engine.model.credentials.hosts import HostPort, host_port_of, read_host
-
-RULES_MAX: Final = 200
 
 
 class _Rule(NamedTuple):

@@ -6,15 +6,13 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.validation.reader import Reader, shown
-
-NOTE_BYTES_MAX = 500
-PAUSE_US_MAX = 5 * 366 * 24 * 3600 * 1_000_000
 
 _TAG = re.compile(r"[^=\s]+=\S*")
 _TAG_WITH_COLON = re.compile(r"([^:\s]+):(\S*)")
@@ -67,7 +65,7 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
             problems += error.problems
     start, until = reader.moment("from"), reader.moment("until")
     from_us = now_us if start is None else start
-    length = reader.duration("for", 0, low=1_000_000, high=PAUSE_US_MAX)
+    length = reader.duration("for", 0, low=1_000_000, high=limits.PAUSE_DURATION.maximum)
     if length and until is not None:
         reader.add_problem("for", "cannot be combined with until", "remove one of the two")
     if length:
@@ -79,7 +77,7 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
         )
     if until is not None and until <= from_us:
         reader.add_problem("until", "is not after the start of the pause", "use a later time")
-    note = reader.text("note", most=NOTE_BYTES_MAX)
+    note = reader.text("note", most=limits.NOTE.maximum)
     reader.close()
     if problems:
         raise InvalidDocument(problems)

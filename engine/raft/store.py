@@ -6,11 +6,12 @@ import asyncio
 from concurrent.futures import Future
 from typing import Protocol
 
+from engine.core import limits
 from engine.core.errors import NotReady, OutcomeUnknown
 from engine.core.ids import Instant, sent_under
 from engine.raft.cluster_time import ClusterTime
 from engine.raft.log_time import LogTime
-from engine.raft.pysync.node import COMMAND_BYTES_MAX, Failure, RaftNode
+from engine.raft.pysync.node import Failure, RaftNode
 from engine.raft.replica import Replica, Sink
 from engine.state.entry import Entry, encode
 from engine.state.messages import Command, Rejected, Result
@@ -121,11 +122,11 @@ class RaftStore:
             origin=origin_of(actor, command, self.view),
         )
         raw = encode(entry)
-        if len(raw) > COMMAND_BYTES_MAX:
+        if len(raw) > limits.LOG_ENTRY.maximum:
             message = f"{len(raw)} bytes is too large for one write"
             hint = (
-                f"the limit is {COMMAND_BYTES_MAX} bytes; send less, or split it into several "
-                "requests"
+                f"the limit is {limits.LOG_ENTRY.amount}; "
+                "send less, or split it into several requests"
             )
             return Rejected(code="VALIDATION_ERROR", message=message, field="body", hint=hint)
         while True:

@@ -14,13 +14,14 @@ from typing import Final
 import orjson
 import structlog
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.events.event_batch import EventBatch
 from engine.model.expressions.expression import ExpressionError
-from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job
+from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.inputs import takes_values
 from engine.model.workflows.workflow import graph_of
 from engine.raft.batches import RejectedItem, propose_batch
@@ -121,7 +122,7 @@ class DueBatches:
         if job.spec.concurrency is Concurrency.ALLOW:
             return BATCHES_PER_ENTRY_MAX
         if job.spec.concurrency is Concurrency.QUEUE:
-            return int(len(self._view.open_executions(job_id)) <= QUEUED_RUNS_MAX)
+            return int(len(self._view.open_executions(job_id)) <= limits.QUEUED_RUNS.maximum)
         is_full = job.spec.concurrency is Concurrency.FORBID and self._view.is_busy(job_id)
         return 0 if is_full else 1
 

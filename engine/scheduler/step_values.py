@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cached_property, lru_cache
 from typing import Any, Final
 
+from engine.core import limits
 from engine.model.expressions.expression import ExpressionError
 from engine.model.workflows.step_output import (
-    DEPTH_MAX,
     NestedTooDeeply,
     parse_output,
     read_sealed,
@@ -85,7 +85,7 @@ class _StepValue(Mapping[str, Any]):
             output = read_sealed(output, self._read)
             reason = unavailable_reason(output)
         except NestedTooDeeply:
-            reason = f"is nested more than {DEPTH_MAX} levels deep"
+            reason = f"is nested more than {limits.VALUE_DEPTH.amount} deep"
         if reason:
             raise ExpressionError(f"the output of step {self._name} {reason}")
         return output

@@ -13,6 +13,7 @@ from typing import Any, Final, NamedTuple
 
 import msgspec
 
+from engine.core import limits
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
@@ -46,7 +47,7 @@ from engine.scheduler.run_values import entry_variables, masked_input, workflow_
 from engine.scheduler.variables import Variables, combined
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
-from engine.state.flows import ITEMS_MAX, Items
+from engine.state.flows import Items
 from engine.state.messages.workflows import AdvanceWorkflows, InternalStepResult, Spread, StepStart
 from engine.state.view import View
 from engine.timing.moments import parse_moment
@@ -244,10 +245,10 @@ class _RunPlan:
                 f"the step's 'each' expression evaluated to {as_text(shown)[:60]!r}, "
                 "which is not a list"
             )
-        if len(values) > ITEMS_MAX:
+        if len(values) > limits.FAN_OUT_ITEMS.maximum:
             raise ExpressionError(
                 f"the step's 'each' list has {len(values):,} entries, but the limit "
-                f"is {ITEMS_MAX:,}"
+                f"is {limits.FAN_OUT_ITEMS.maximum:,}"
             )
         if values:
             entries = map(Masked, values, shown if isinstance(shown, list) else repeat(HIDDEN))

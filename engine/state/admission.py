@@ -14,9 +14,10 @@ from typing import Final, TypeAlias
 
 from msgspec import UNSET, structs
 
+from engine.core import limits
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, JobId
-from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job, WhenFull
+from engine.model.jobs.job import Concurrency, Job, WhenFull
 from engine.model.pause import pause_of
 from engine.model.pause_document import describe_pause
 from engine.model.runs.execution import (
@@ -125,9 +126,12 @@ def _overlap(state: State, job: Job, run: Execution, *, is_rare: bool) -> Obstac
         text += f", and waits for {other.waits_for}" if other.waits_for else ""
         if is_rare:
             reason, text = Reason.OVERRUN, text + OVERRUN_SUFFIX
-    elif policy is _QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
+    elif policy is _QUEUE and len(open_ids) > limits.QUEUED_RUNS.maximum:
         other = state.executions[open_ids[0]]
-        reason, text = Reason.QUEUE_FULL, f"the queue is full ({QUEUED_RUNS_MAX} runs are waiting)"
+        reason, text = (
+            Reason.QUEUE_FULL,
+            f"the queue is full ({limits.QUEUED_RUNS.amount} are waiting)",
+        )
     else:
         return None
     return Obstacle(reason, f"concurrency: {text}", _blocking_experiment(state, other))

@@ -11,8 +11,9 @@ from __future__ import annotations
 from operator import attrgetter
 from typing import Final
 
+from engine.core import limits
 from engine.model.credentials.references import uses_level_4_syntax
-from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, Concurrency, JobSpec, Target
+from engine.model.jobs.job import Concurrency, JobSpec, Target
 from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, has_fixed_start, is_reboot
 from engine.timing.union import SEPARATOR
@@ -85,7 +86,7 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field success_condition of a workflow step"))
     if any(step.semaphores for step in spec.steps.values()):
         requirements.append((4, "semaphores of a workflow step"))
-    if any(part.timeout_us > CALL_TIMEOUT_US_MAX for part in spec.parts):
+    if any(part.timeout_us > limits.CALL_TIMEOUT.maximum for part in spec.parts):
         requirements.append((4, "a timeout of more than 24 hours"))
     if spec.target is not None and _has_typed_parameters(spec):
         requirements.append((4, "a SQL parameter that is null or a boolean"))

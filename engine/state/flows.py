@@ -3,17 +3,12 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field
-from typing import Any, Final, NamedTuple
+from typing import Any, NamedTuple
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.runs.execution import AttemptOutcome
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import Graph, Step, StepStatus
-
-ITEMS_MAX: Final = 50_000
-"""Maximum number of entries in the list of a fan-out step."""
-STEP_OUTPUT_BYTES_MAX: Final = 16 << 20
-"""Maximum total size, in bytes, of the outputs that one run's steps pass to other steps."""
 
 
 @dataclass(slots=True)

@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Final, NamedTuple
 from zoneinfo import ZoneInfo
 
+from engine.core import limits
 from engine.core.clock import SECOND_US, from_datetime
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -18,14 +19,13 @@ from engine.timing.cron import Cron, DstPolicy, ShiftedCron
 from engine.timing.dialects import GRAMMARS, Dialect
 from engine.timing.fields import DESCRIPTORS, FieldError, parse_fields
 from engine.timing.schedule import BoundedSchedule, Every, Never, Once, Schedule, Span
-from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR, CronUnion, expressions_of
+from engine.timing.union import SEPARATOR, CronUnion, expressions_of
 from engine.timing.zones import Zone, find_zone
 
 if TYPE_CHECKING:
     from engine.timing.fixed_start import FixedStartInterval
 
 
-TEXT_LENGTH_MAX: Final = 1_000
 MANUALLY: Final = "@manually"
 """The schedule of a job that only runs on request."""
 REBOOT: Final = "@reboot"
@@ -164,9 +164,9 @@ def _bounded(schedule: Schedule, timing: Timing) -> Schedule:
 
 def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
     text = timing.text.strip()
-    if len(text) > TEXT_LENGTH_MAX:
+    if len(text) > limits.SCHEDULE_LENGTH.maximum:
         raise _schedule_error(
-            f"is longer than {TEXT_LENGTH_MAX} characters", "a shorter expression"
+            f"is longer than {limits.SCHEDULE_LENGTH.maximum} characters", "a shorter expression"
         )
     if not text:
         raise _schedule_error("is empty", 'such as "25 2 * * *" or "@every 90s"')
@@ -201,8 +201,10 @@ def _read(timing: Timing, zone: Zone, key: str) -> Schedule:
 
 def _union(timing: Timing, zone: Zone, key: str) -> CronUnion:
     texts = expressions_of(timing.text)
-    if len(texts) > EXPRESSIONS_MAX:
-        raise _schedule_error(f"has {len(texts)} expressions", f"at most {EXPRESSIONS_MAX}")
+    if len(texts) > limits.SCHEDULES.maximum:
+        raise _schedule_error(
+            f"has {len(texts)} expressions", f"at most {limits.SCHEDULES.maximum}"
+        )
     parts, starts = [], []
     for number, text in enumerate(texts, 1):
         try:

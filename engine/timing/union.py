@@ -12,7 +12,6 @@ from engine.core.ids import Instant
 from engine.timing.cron import BETWEEN_MAX, Cron
 
 SEPARATOR: Final = ";"
-EXPRESSIONS_MAX: Final = 10
 _DAY_S: Final = 86_400
 
 

@@ -8,7 +8,8 @@ import streamlit as st
 
 from app.console.drafts import Draft
 from app.console.widgets.target import show_field_error
-from engine.model.jobs.document import ATTEMPTS_MAX, FAILURES_MAX
+from engine.core import limits
+from engine.model.jobs.document import FAILURES_MAX
 from engine.model.jobs.job import (
     COMMAND_ATTEMPTS,
     COMMAND_TIMEOUT,
@@ -111,7 +112,7 @@ def behaviour_fields(draft: Draft, *, is_new_command: bool) -> dict[str, Any]:
         attempts = waits[0].number_input(
             "Attempts",
             1,
-            ATTEMPTS_MAX,
+            limits.ATTEMPTS.maximum,
             **_field_for_target(draft, "attempts", int(policy["max_attempts"]), command_attempts),
             help=(
                 "With the default attempts and waits, a job is not retried after a permanent "

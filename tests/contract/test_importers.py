@@ -12,10 +12,11 @@ from typing import Any
 import httpx
 import pytest
 
-from app.features.imports.importers.files import BYTES_MAX, ImportFile
+from app.features.imports.importers.files import ImportFile
 from app.features.imports.importers.importer import ImportOptions, importers
 from app.features.imports.importers.placement import JobPlacement
 from app.features.imports.importers.report import ExistingJobs, plan_import, read_source_jobs
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 from tests.kit.door import Door, open_door
 
@@ -134,7 +135,9 @@ async def test_malformed_input_never_causes_a_server_error(
         )
         assert response.status_code in (200, 400), (content[:40], response.text)
     response = await client.post(
-        f"/api/v1/imports/{name}", content=b" " * (BYTES_MAX + 1), params={"dry_run": "true"}
+        f"/api/v1/imports/{name}",
+        content=b" " * (limits.IMPORT_SIZE.maximum + 1),
+        params={"dry_run": "true"},
     )
     assert "is longer than 8 MB" in response.json()["error"]["message"]
 

@@ -22,7 +22,7 @@ from engine.core.errors import Problem
 from engine.guard.caller import ANONYMOUS
 
 UNLIMITED: Final = frozenset({"/health", "/live", "/ready", "/api/v1/events"})
-"""Paths without rate limits: health probes must always work, and an event stream is one request."""
+"""Paths whose reads have no rate limit: probes must always work, and a stream is one request."""
 PEER_PATH_PREFIX: Final = "/internal/"
 APPLIED_LIMITS: Final = "chronos.limits"
 """ASGI scope key for the rate limits applied to a request and the buckets that it drew from."""
@@ -44,7 +44,8 @@ class AddressRateLimitMiddleware:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or respond with 429."""
         path = scope.get("path", "")
-        if scope["type"] != "http" or path in UNLIMITED or path.startswith(PEER_PATH_PREFIX):
+        is_exempt = path in UNLIMITED and scope.get("method") in ("GET", "HEAD")
+        if scope["type"] != "http" or is_exempt or path.startswith(PEER_PATH_PREFIX):
             await self.app(scope, receive, send)
             return
         standings: AppliedLimits = []

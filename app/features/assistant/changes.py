@@ -11,7 +11,6 @@ from msgspec import structs
 from app.features.assistant.closed_days import business_day_rule
 from app.features.assistant.job_options import JobOptions, extract_job_options
 from app.features.assistant.parsing import ParsedSchedule, UnclearPhrase, UnknownWords
-from app.features.assistant.phrases import PHRASE_MAX
 from app.features.assistant.schedule_changes import change_schedule
 from app.features.assistant.schedule_grammar.scanner import scan
 from app.features.assistant.schedule_grammar.tasks import TARGET
@@ -22,6 +21,7 @@ from app.features.assistant.sentences import (
     with_calendar_rules,
     with_checked_choices,
 )
+from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.model.jobs.job import Job
@@ -185,8 +185,8 @@ def _schedule_phrase(request: ChangeRequest) -> str:
     if _FROM_TO.match(options.rest):
         raise UnclearPhrase(f'give only the new schedule, as in "move {request.name} to Fridays"')
     phrase = _INTRODUCTION.sub(r"\g<only>", options.rest.replace(TARGET, ",")).strip(" ,.;:")
-    if len(phrase) > PHRASE_MAX:
-        raise UnclearPhrase(f"describe the schedule in at most {PHRASE_MAX} characters")
+    if len(phrase) > limits.ASSISTANT_QUESTION.maximum:
+        raise UnclearPhrase(f"describe the schedule in at most {limits.ASSISTANT_QUESTION.amount}")
     if phrase.lower() not in ("", "to"):
         return _START.sub("starting", phrase)
     if not (options.alert or options.job.keys() - names.keys()):

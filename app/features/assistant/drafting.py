@@ -29,16 +29,12 @@ from app.features.assistant.questions.routing import topic_of
 from app.features.assistant.quiet_minutes import quiet_slots
 from app.features.assistant.schedule_changes import check_replacement
 from app.features.assistant.schemas import JobPlan, Parsed
-from app.features.assistant.sentences import (
-    SENTENCE_MAX,
-    Draft,
-    draft_from_sentence,
-    missing_job_fields,
-)
+from app.features.assistant.sentences import Draft, draft_from_sentence, missing_job_fields
 from app.features.assistant.settings import AssistantSettings
 from app.features.jobs.job_plans import FIRES, plan_of
 from app.features.jobs.schemas import Preview
 from app.node.services import Services
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.model.jobs.document import job_document, parse_timing
@@ -151,7 +147,9 @@ def _parse_with_grammar(services: Services, query: DraftRequest) -> tuple[Draft,
     If the sentence changes an existing job, that job's time zone is used.
     """
     now, sentence = services.clock.now_us(), query.sentence
-    if len(sentence) <= SENTENCE_MAX and (change := change_request(sentence, query.namespace)):
+    if len(sentence) <= limits.ASSISTANT_SENTENCE.maximum and (
+        change := change_request(sentence, query.namespace)
+    ):
         existing = services.view.job(f"{change.namespace}/{change.name}")
         timezone = existing.spec.timezone if existing else query.timezone
         return draft_change(services.view, change, now), timezone

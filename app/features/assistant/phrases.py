@@ -39,13 +39,13 @@ from app.features.assistant.schedule_grammar.terms import (
     Word,
 )
 from app.features.assistant.schedule_grammar.vocabulary import ARTICLES
+from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
 from engine.timing.parse import Timing, schedule_of
 from engine.timing.zones import find_zone
 
-PHRASE_MAX: Final = 500
 _ADJECTIVE: Final = re.compile(
     r"(?:an? |the )?(hourly|daily|nightly|weekly|monthly|quarterly|yearly|annual"
     r"|morning|evening)"
@@ -63,8 +63,8 @@ def parse_schedule_phrase(phrase: str, timezone: str, now: Instant) -> ParsedSch
         UnclearPhrase: the phrase is ambiguous or does not describe a schedule.
         InvalidDocument: the time zone is unknown.
     """
-    if len(phrase) > PHRASE_MAX:
-        raise UnclearPhrase(f"describe the schedule in at most {PHRASE_MAX} characters")
+    if len(phrase) > limits.ASSISTANT_QUESTION.maximum:
+        raise UnclearPhrase(f"describe the schedule in at most {limits.ASSISTANT_QUESTION.amount}")
     text = phrase.replace(TARGET, "").strip(" ,")
     written = ParsedSchedule(re.sub(r"^cron:?\s+", "", text, flags=re.IGNORECASE))
     if re.match(r"[@*\d]", written.schedule) and _is_valid(written, timezone):

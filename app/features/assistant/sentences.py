@@ -14,12 +14,12 @@ from app.features.assistant.partial_schedules import partial_schedule
 from app.features.assistant.phrases import parse_schedule_phrase
 from app.features.assistant.schedule_grammar.tasks import TARGET, unknown_words
 from app.features.assistant.schemas import PartialSchedule
+from engine.core import limits
 from engine.core.ids import Instant
 from engine.model.jobs.job import Document
 from engine.timing.dialects import Dialect
 from engine.timing.parse import Timing
 
-SENTENCE_MAX: Final = 2_000
 _NAME: Final = re.compile(r"[^A-Za-z0-9._-]+")
 _TASK_NAME_MAX: Final = 64
 _FOLLOW_UPS_MAX: Final = 3
@@ -62,8 +62,8 @@ def draft_from_sentence(sentence: str, timezone: str, now: Instant) -> Draft:
         UnclearPhrase: the sentence is too long.
         InvalidDocument: the time zone is unknown.
     """
-    if len(sentence) > SENTENCE_MAX:
-        raise UnclearPhrase(f"describe the job in at most {SENTENCE_MAX:,} characters")
+    if len(sentence) > limits.ASSISTANT_SENTENCE.maximum:
+        raise UnclearPhrase(f"describe the job in at most {limits.ASSISTANT_SENTENCE.amount}")
     return with_checked_choices(lambda reply: _draft_job(sentence + reply, timezone, now))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import Final
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
@@ -28,7 +29,6 @@ from engine.timing.parse import schedule_of
 from engine.timing.schedule import Schedule, Span
 
 TIME_RANGES_MAX: Final = 1_000
-FIRES_MAX: Final = 1_000_000
 _PREVIEW_FIRES: Final = 20
 
 
@@ -63,8 +63,11 @@ def plan_backfill(
     Raises:
         InvalidDocument: the request covers no fire times, or too many.
     """
-    if schedule_of(job.spec.timing, job.id).count(request.since_us, request.until_us) > FIRES_MAX:
-        reason = f"the time range contains more than {FIRES_MAX:,} fire times"
+    if (
+        schedule_of(job.spec.timing, job.id).count(request.since_us, request.until_us)
+        > limits.BACKFILL_FIRES.maximum
+    ):
+        reason = f"the time range contains more than {limits.BACKFILL_FIRES.maximum:,} fire times"
         raise InvalidDocument(
             [
                 Problem(

@@ -20,10 +20,11 @@ from app.features.canaries.writes import CanaryWrites
 from app.features.jobs.documents import job_model
 from app.features.jobs.schemas import Job
 from app.features.jobs.versions_api import catch_up
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.jobs.canary_document import COMMENT_BYTES_MAX, parse_canary
+from engine.model.jobs.canary_document import parse_canary
 from engine.model.jobs.document import job_document
 from engine.model.validation.reader import Reader
 
@@ -156,7 +157,7 @@ async def _read_reason(request: Request) -> str:
     problems: list[Problem] = []
     body = await read_object(request) if await body_of(request) else {}
     reader = Reader(body, "", problems)
-    reason = reader.text("reason", most=COMMENT_BYTES_MAX)
+    reason = reader.text("reason", most=limits.NOTE.maximum)
     reader.close()
     if problems:
         raise InvalidDocument(problems)

@@ -7,7 +7,7 @@ from typing import Any
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel, renamed
-from engine.model.jobs.canary_document import RUNS_MAX
+from engine.core import limits
 
 
 class CanaryRequest(ApiModel):
@@ -26,7 +26,7 @@ class CanaryRequest(ApiModel):
     after_runs: int = Field(
         0,
         ge=0,
-        le=RUNS_MAX,
+        le=limits.CANARY_RUNS.maximum,
         description=(
             "Number of successful runs after which the canary advances a step. 0 disables "
             "this condition."

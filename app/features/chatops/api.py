@@ -16,7 +16,7 @@ from fastapi import APIRouter
 from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import node_services, services_of
 from app.api.envelope import documents
 from app.api.middleware.limit import rate_limited_response
@@ -30,12 +30,12 @@ from app.features.chatops.registry import ChatContext, run_chat_command
 from app.features.chatops.replies import ChatReply, chat_reply
 from app.features.notifications.http_delivery import post
 from app.features.notifications.sending import Undelivered, using_route
+from engine.core import limits
 from engine.core.errors import ChronosError, Problem
 from engine.core.ids import RequestId
 
 router = APIRouter(tags=["chats"])
 
-READ_MAX: Final = 1 << 20
 _HINTS_MAX: Final = 3
 _RETRY_DELAY_S: Final = 1.0
 _RETRY_DELAY_MAX_S: Final = 300.0
@@ -59,9 +59,10 @@ def _request_body_schema(media_type: str) -> dict[str, Any]:
     responses=_RESPONSES,
     openapi_extra=_request_body_schema("application/x-www-form-urlencoded"),
 )
+@accepts(limits.WEBHOOK_BODY)
 async def take_from_slack(request: Request) -> Response:
     """Handle a Slack slash command or button press."""
-    body = await body_of(request, READ_MAX)
+    body = await body_of(request)
     if b"ssl_check=1" in body:  # Slack's certificate check, which is not signed
         return Response()
     key = _verify_signature(request, lambda: slack.read_signature(request.headers, body))
@@ -85,9 +86,10 @@ async def take_from_slack(request: Request) -> Response:
 @router.post(
     "/chat/teams", responses=_RESPONSES, openapi_extra=_request_body_schema("application/json")
 )
+@accepts(limits.WEBHOOK_BODY)
 async def take_from_teams(request: Request) -> Response:
     """Handle a command sent to a Microsoft Teams outgoing webhook."""
-    body = await body_of(request, READ_MAX)
+    body = await body_of(request)
     key = _verify_signature(request, lambda: teams.read_signature(request.headers, body))
     message = _parse_message(teams.parse_message, body)
     answering = _start_background_task(_run_command(request, message, key))

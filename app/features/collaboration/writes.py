@@ -12,6 +12,7 @@ from typing import Any, Final, NamedTuple
 
 from app.writes.gate import Gate
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.clock import MINUTE_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
@@ -23,9 +24,6 @@ DISCUSSION: Final = "discussion"
 COMMENTS: Final = "comments"
 WAITING: Final = "waiting"
 """Comment field with the keys of the channels and on-call schedules still to notify."""
-TEXT_MAX: Final = 4_000
-COMMENTS_MAX: Final = 200
-"""Maximum comments on one subject. Each new comment writes all of them to the Raft log."""
 CHARACTERS_MAX: Final = 100_000
 COMMENTS_PER_MINUTE_MAX: Final = 10
 """Maximum number of comments per minute by one user on one subject."""
@@ -64,9 +62,9 @@ class DiscussionWrites:
             InvalidDocument: the text is empty or too long.
             Refused: the caller lacks permission, or has exceeded a limit on comments.
         """
-        if not text.strip() or len(text) > TEXT_MAX:
+        if not text.strip() or len(text) > limits.COMMENT.maximum:
             reason = f"has {len(text):,} characters" if text.strip() else "is empty"
-            raise InvalidDocument([Problem("text", reason, f"write 1 to {TEXT_MAX:,} characters")])
+            raise InvalidDocument([Problem("text", reason, f"write 1 to {limits.COMMENT.amount}")])
         stored = self._view.resource(about.key)
         comments = comments_of(stored)
         if any(existing["id"] == id for existing in comments):
@@ -154,8 +152,8 @@ def _check_limits(comments: list[Document], actor: str, text: str, now: int) -> 
             f"{actor} has reached the limit of {COMMENTS_PER_MINUTE_MAX} comments within a minute",
         )
     size = sum(len(comment["text"]) for comment in comments) + len(text)
-    if len(comments) >= COMMENTS_MAX or size > CHARACTERS_MAX:
-        most = f"{COMMENTS_MAX} comments or {CHARACTERS_MAX:,} characters"
+    if len(comments) >= limits.COMMENTS.maximum or size > CHARACTERS_MAX:
+        most = f"{limits.COMMENTS.amount} or {CHARACTERS_MAX:,} characters"
         problem = Problem(
             "about",
             f"the discussion is limited to {most}",

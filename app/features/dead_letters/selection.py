@@ -11,6 +11,7 @@ from msgspec import json
 
 from app.features.dead_letters.queries import DeadLetter, dead_letters, without_superseded_steps
 from app.writes.refused import values_not_stored
+from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
 from engine.dispatch.target_names import job_target_name, normalize_target_name
@@ -20,7 +21,7 @@ from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import Status
 from engine.model.runs.inputs import takes_values
-from engine.model.runs.redrive import RUNS_MAX, Redrive
+from engine.model.runs.redrive import Redrive
 from engine.model.runs.redrive_document import DeadLetterSelection
 from engine.model.workflows.workflow import is_step
 from engine.state.view import View
@@ -66,14 +67,14 @@ def find_dead_letters(
         history,
         chosen.since_us or 0,
         FOREVER_US if chosen.until_us is None else chosen.until_us,
-        RUNS_MAX + 1,
+        limits.REDRIVE_RUNS.maximum + 1,
         job_id=job.id if job else chosen.job or None,
         namespace=chosen.namespace or None,
         ids=chosen.executions,
     )
     busy, target = _being_resent(view), normalize_target_name(chosen.target)
     letters = []
-    for run in without_superseded_steps(history, runs[:RUNS_MAX]):
+    for run in without_superseded_steps(history, runs[: limits.REDRIVE_RUNS.maximum]):
         job = view.job(run.job_id)
         # a workflow is restarted instead
         if job is None or not job.spec.has_target or is_step(job.id):
@@ -91,7 +92,7 @@ def find_dead_letters(
             continue
         if chosen.recovered in (None, letter.is_recovered):
             letters.append(letter)
-    return letters, len(runs) > RUNS_MAX
+    return letters, len(runs) > limits.REDRIVE_RUNS.maximum
 
 
 def _being_resent(view: View) -> set[str]:

@@ -9,7 +9,7 @@ from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import body_of, read_object
+from app.api.body import accepts, body_of, read_object
 from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
@@ -34,10 +34,10 @@ from app.features.gitops.sync_warnings import ignored_paths, stored_warnings
 from app.features.gitops.wiring import planner, promoter
 from app.features.gitops.writes import RepositoryWrites
 from app.node.services import Services
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_request_id
-from engine.model.events.event import EVENT_BYTES_MAX
 from engine.model.events.hooks import SENDERS
 from engine.model.events.signatures import Hook
 from engine.model.jobs.job import Document
@@ -222,6 +222,7 @@ async def sync_repository(request: Request, ref: str, key: Key) -> Reply[Reposit
 
 
 @hooks.post("/{name}", status_code=202, responses=documents(202, None, 401, 404, 413, 503))
+@accepts(limits.WEBHOOK_BODY)
 async def take_push(request: Request, name: str) -> Reply[Document]:
     """Receive a push webhook from GitHub, GitLab or another host, and sync the repository."""
     services = node_services(request)
@@ -230,7 +231,7 @@ async def take_push(request: Request, name: str) -> Reply[Document]:
     sender = repository.body.get("webhook") if repository else None
     if repository is None or not sender:
         raise not_found("repository", name, "use a repository that has a webhook configured")
-    hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
+    hook = Hook(request.headers, await body_of(request))
     secret = services.keyring.open(repository.sealed["secret"], f"{key}.secret")
     if not SENDERS[sender].is_signed(secret, hook, services.clock.now_us()):
         reason = (

@@ -17,10 +17,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from app.features.gitops.messages import Checkout
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
-FILES_MAX: Final = 20_000
-BYTES_MAX: Final = 64 << 20
 TIMEOUT_S: Final = 120
 DOCUMENT_SUFFIXES: Final = (".yaml", ".yml", ".json")
 MERGE_BASE_DEPTHS: Final = (50, 2_000)
@@ -293,9 +292,9 @@ class Git:
                 ignored[printable] = "its extension is not in lower case"
         if path and not (hashes or links):
             raise _repository_error(f"has no documents below {path}", "specify another path")
-        if len(hashes) > FILES_MAX or size > BYTES_MAX:
+        if len(hashes) > limits.REPOSITORY_FILES.maximum or size > limits.REPOSITORY_SIZE.maximum:
             actual = f"{len(hashes):,} files with {size >> 20} MiB"
-            most = f"{FILES_MAX:,} files with {BYTES_MAX >> 20} MiB"
+            most = f"{limits.REPOSITORY_FILES.amount} with {limits.REPOSITORY_SIZE.amount}"
             raise _repository_error(
                 f"has {actual}, but the limit is {most}",
                 "set path to a subdirectory of the repository",

@@ -12,7 +12,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched, invalid, not_found
@@ -48,6 +48,7 @@ from app.features.imports.schemas import (
 )
 from app.node.services import Services
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.core.registry import UnknownName
@@ -178,6 +179,7 @@ def import_systems() -> list[ImportSystem]:
     openapi_extra=_FILE_BODY_SCHEMA,
 )
 @needs("job:create")
+@accepts(limits.BULK_BODY)
 async def import_jobs(
     request: Request,
     system: str,

@@ -13,8 +13,8 @@ from typing import Final
 
 from app.features.imports.importers.crontab.file_kinds import PERIODIC, SPOOLS
 from app.features.imports.importers.crontab.ignored_files import PASSWD
-from app.features.imports.importers.files import BYTES_MAX
 from app.formats.text import STDIN, read_bytes
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 _FILES: Final = ("etc/crontab", "etc/anacrontab", PASSWD)
@@ -49,7 +49,7 @@ def read_crontabs(path: Path, name: str, *, is_machine: bool) -> Upload:
         # A pipe such as <(crontab -l) has a different name each time.
         is_named = path.is_file() and not path.is_relative_to("/dev")
         name = name or (os.path.abspath(path) if is_named else str(STDIN))
-        return Upload(name, read_bytes(path, BYTES_MAX), {name: str(path)})
+        return Upload(name, read_bytes(path, limits.IMPORT_SIZE.maximum), {name: str(path)})
     if name:
         raise InvalidDocument([Problem("--name", "applies only to a single file", "leave it out")])
     if is_machine and not (path / "etc").is_dir():
@@ -93,7 +93,7 @@ def _add(archive: tarfile.TarFile, file: Path, root: Path) -> None:
     status = target.stat()
     member.mode, member.uid = status.st_mode & 0o777, status.st_uid
     is_read = target.is_file() and file.parent.name not in PERIODIC
-    data = read_bytes(target, BYTES_MAX) if is_read else b""
+    data = read_bytes(target, limits.IMPORT_SIZE.maximum) if is_read else b""
     if file == root / PASSWD:  # only names and IDs leave the machine
         data = re.sub(rb"(?m)^([^:\n]*):[^:\n]*:([0-9]*).*", rb"\1::\2", data)
     member.size = len(data)

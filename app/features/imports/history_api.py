@@ -7,7 +7,7 @@ from typing import Any
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import Key, actor_of, node_of, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer
@@ -16,11 +16,11 @@ from app.features.imports.history_batch import HistoryBatch
 from app.features.imports.history_jobs import JobResolver
 from app.features.imports.history_schemas import HistoryImport, HistoryImported
 from app.features.imports.writes import Imported, ImportWrites
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import Document, Job
 from engine.model.validation.reader import NAME
-from engine.state.rules.imports import IMPORT_ROWS_MAX
 
 router = ApiRouter(prefix="/api/v1/history", needs="execution:create", tags=["history"])
 
@@ -32,6 +32,7 @@ _FIELDS = ("label", "executions", "dry_run", "namespace", "job_mapping")
     responses=errors(400, 403, 409, 503),
     openapi_extra=json_body(HistoryImport),
 )
+@accepts(limits.BULK_BODY)
 async def import_history(request: Request, key: Key) -> Reply[HistoryImported]:
     """Import a batch of past runs into the history, skipping invalid rows and duplicates.
 
@@ -88,14 +89,16 @@ def _read_batch(body: Document) -> tuple[str, list[Any], bool]:
     label, rows, dry_run = body.get("label"), body.get("executions"), body.get("dry_run", False)
     if not isinstance(label, str):
         problems.append(Problem("label", "is missing or not a string", "such as airflow-2026"))
-    if not isinstance(rows, list) or not 1 <= len(rows) <= IMPORT_ROWS_MAX:
+    if not isinstance(rows, list) or not 1 <= len(rows) <= limits.IMPORT_RUNS.maximum:
         reason = (
             f"the batch has {len(rows)} runs, which is outside the limit"
             if isinstance(rows, list)
             else "is not a list"
         )
         problems.append(
-            Problem("executions", reason, f"send a list of 1 to {IMPORT_ROWS_MAX} executions")
+            Problem(
+                "executions", reason, f"send a list of 1 to {limits.IMPORT_RUNS.maximum} executions"
+            )
         )
     if not isinstance(dry_run, bool):
         problems.append(Problem("dry_run", "is not a boolean", "true or false"))

@@ -10,8 +10,8 @@ from pathlib import Path
 from textwrap import shorten
 from typing import TYPE_CHECKING, Any, Final
 
-from app.features.imports.importers.files import BYTES_MAX, FILES_MAX
 from app.formats.text import read_bytes
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 if TYPE_CHECKING:
@@ -30,14 +30,14 @@ def pack_import_input(path: Path) -> bytes:
         InvalidDocument: the input cannot be read, or exceeds the size limit.
     """
     if not path.is_dir():
-        return read_bytes(path, BYTES_MAX)
+        return read_bytes(path, limits.IMPORT_SIZE.maximum)
     files = [file for file in sorted(path.rglob("*")) if file.is_file()]
     total = sum(file.stat().st_size for file in files)
-    if len(files) > FILES_MAX or total > BYTES_MAX:
+    if len(files) > limits.IMPORT_FILES.maximum or total > limits.IMPORT_SIZE.maximum:
         reason = f"has {len(files)} files with {total >> 10} kB"
         hint = (
-            f"the limit is {FILES_MAX} files with {BYTES_MAX >> 10} kB: pass only the files "
-            "that define jobs"
+            f"the limit is {limits.IMPORT_FILES.amount} with {limits.IMPORT_SIZE.amount}: "
+            "pass only the files that define jobs"
         )
         raise InvalidDocument([Problem(str(path), reason, hint)])
     buffer = io.BytesIO()

@@ -11,13 +11,13 @@ from typing import Final
 
 from app.writes.gate import Gate
 from app.writes.refused import Refused, refused
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, imported_execution_id, imported_job_id
 from engine.model.jobs.job import Job
 from engine.model.runs.finished_run import FinishedRun
 from engine.state.messages import Accepted
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
-from engine.state.rules.imports import IMPORT_ROWS_MAX
 
 BYTES_MAX: Final = 4 << 20
 ROW_BYTES: Final = 200
@@ -134,8 +134,10 @@ def _check(label: str, runs: Sequence[FinishedRun]) -> None:
     if not _LABEL.fullmatch(label):
         hint = "use 1 to 64 letters, digits, '.', '_' or '-', such as airflow-2026"
         raise InvalidDocument([Problem("label", f"{label[:80]!r} is not a valid label", hint)])
-    if not 1 <= len(runs) <= IMPORT_ROWS_MAX:
-        hint = f"the limit is 1 to {IMPORT_ROWS_MAX} runs per request: send several batches"
+    if not 1 <= len(runs) <= limits.IMPORT_RUNS.maximum:
+        hint = (
+            f"the limit is 1 to {limits.IMPORT_RUNS.maximum} runs per request: send several batches"
+        )
         raise InvalidDocument(
             [
                 Problem(

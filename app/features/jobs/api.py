@@ -12,9 +12,8 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import (
-    LIMIT_MAX,
     Cursor,
     IfVersion,
     Key,
@@ -48,7 +47,7 @@ from app.features.jobs.schemas import (
     NextFires,
 )
 from app.features.jobs.schemas import Why as WhyShape
-from app.writes.jobs import JOBS_MAX
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.health import Health, HealthName
@@ -105,7 +104,7 @@ async def list_jobs(
             ),
         ),
     ] = 0,
-    limit: Limit = LIMIT_MAX,
+    limit: Limit = limits.LIST_ROWS.maximum,
     cursor: Cursor = None,
     offset: Offset = 0,
     health: Annotated[HealthName | None, Query(description="Only jobs in this state.")] = None,
@@ -269,6 +268,7 @@ def _sort_keys(view: View, field: str) -> Callable[[StoredJob], SortKey]:
     openapi_extra=json_body(JobDocument),
 )
 @needs("job:create")
+@accepts(limits.BULK_BODY)
 async def create_job(request: Request, key: Key, dry_run: bool = False) -> Reply[Job | EditedJob]:
     """Create a job. With `dry_run`, only validate it and show the result (200)."""
     services = services_of(request)
@@ -290,6 +290,7 @@ async def create_job(request: Request, key: Key, dry_run: bool = False) -> Reply
     openapi_extra=json_body(Batch),
 )
 @needs("job:create")
+@accepts(limits.BULK_BODY)
 async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Reply[Created]:
     """Create up to 10,000 jobs atomically. Errors name fields like `jobs[3].schedule`."""
     services = services_of(request)
@@ -300,8 +301,8 @@ async def create_batch(request: Request, key: Key, dry_run: bool = False) -> Rep
         for name in document
         if name != "jobs"
     ]
-    if not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
-        hint = f"a list of 1 to {JOBS_MAX} job objects"
+    if not isinstance(jobs, list) or not 1 <= len(jobs) <= limits.BATCH_JOBS.maximum:
+        hint = f"a list of 1 to {limits.BATCH_JOBS.maximum} job objects"
         reason = f"has {len(jobs)} entries" if isinstance(jobs, list) else "is not a list"
         problems.append(Problem("jobs", reason if "jobs" in document else "is missing", hint))
     else:

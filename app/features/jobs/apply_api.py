@@ -11,7 +11,7 @@ from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
@@ -29,6 +29,7 @@ from app.features.jobs.documents import edit_effect, job_model
 from app.node.services import Services
 from app.writes.policies import PolicyViolationError, merge_violations
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import sub_request_id
 from engine.model.jobs.dependencies import (
@@ -43,7 +44,6 @@ router = ApiRouter(
     prefix="/api/v1/jobs", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
 )
 
-JOBS_MAX: Final = 1_000
 MAX_CONCURRENT_UPDATES: Final = 50
 """Maximum number of job updates that wait for the Raft log concurrently."""
 
@@ -53,6 +53,7 @@ MAX_CONCURRENT_UPDATES: Final = 50
     responses=errors(400, 409, 503),
     openapi_extra=json_body(ApplyRequest),
 )
+@accepts(limits.BULK_BODY)
 async def apply_jobs(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
 ) -> Reply[Applied]:
@@ -157,8 +158,16 @@ async def write_job_changes(
 
 def _read_job_documents(body: Document) -> list[Document]:
     jobs = body.get("jobs")
-    if set(body) != {"jobs"} or not isinstance(jobs, list) or not 1 <= len(jobs) <= JOBS_MAX:
-        raise invalid("jobs", f"is not a list of 1 to {JOBS_MAX} jobs", 'send {"jobs": [...]}')
+    if (
+        set(body) != {"jobs"}
+        or not isinstance(jobs, list)
+        or not 1 <= len(jobs) <= limits.APPLIED_JOBS.maximum
+    ):
+        raise invalid(
+            "jobs",
+            f"is not a list of 1 to {limits.APPLIED_JOBS.maximum} jobs",
+            'send {"jobs": [...]}',
+        )
     problems = [
         Problem(f"jobs[{index}]", "is not an object", 'send {"name": ..., ...}')
         for index, job in enumerate(jobs)

@@ -33,6 +33,7 @@ from app.features.jobs.rescheduling import batch_name, batches_of, undo_moves
 from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.core.ids import JobId, sub_request_id
@@ -47,7 +48,6 @@ router = ApiRouter(
     prefix="/api/v1/bulk", needs="job:read", tags=["jobs"], dependencies=[Depends(confirm_read)]
 )
 
-JOBS_MAX: Final = 1_000
 BATCHES_MAX: Final = 10
 NOTE: Final = "bulk "
 KIND: Final = "bulk"
@@ -305,8 +305,12 @@ def _version_differences(
 
 
 def _refs(value: object) -> list[Any]:
-    if not isinstance(value, list) or not 1 <= len(value) <= JOBS_MAX:
-        raise invalid("jobs", "is not a list of jobs", f"1 to {JOBS_MAX} ids or namespace/name")
+    if not isinstance(value, list) or not 1 <= len(value) <= limits.BULK_JOBS.maximum:
+        raise invalid(
+            "jobs",
+            "is not a list of jobs",
+            f"1 to {limits.BULK_JOBS.maximum} ids or namespace/name",
+        )
     return value
 
 
@@ -408,7 +412,7 @@ async def _resume(
 ) -> BulkDone:
     changed: list[BulkChanged] = []
     skipped: list[BulkSkipped] = []
-    for identity in pauses[:JOBS_MAX]:
+    for identity in pauses[: limits.BULK_JOBS.maximum]:
         try:
             ended = await services.gate.writer(PauseWrites).resume(
                 identity, actor=actor, request_id=sub_request_id(key, identity), dry_run=dry_run

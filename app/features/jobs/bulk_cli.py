@@ -12,6 +12,7 @@ from app.cli.listing import Listing, list_command
 from app.cli.options import DryRun
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import WRONG_USAGE, connected, refuse
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 
 if TYPE_CHECKING:
@@ -22,7 +23,6 @@ app = typer.Typer(
 )
 
 COLUMNS: Final = ("job", "field", "before", "after")
-JOBS_MAX: Final = 1_000
 
 Refs = Annotated[
     list[str] | None,
@@ -156,10 +156,11 @@ def _act(
         selects = bool(filters["tag"] or filters["q"])
     with connected(context) as client:
         if selects:
-            page = client.jobs.list(limit=JOBS_MAX, **filters).first()
+            page = client.jobs.list(limit=limits.BULK_JOBS.maximum, **filters).first()
             if page["next_cursor"]:
                 refuse(
-                    f"{page['total']:,} jobs match, but at most {JOBS_MAX:,} can be changed at once"
+                    f"{page['total']:,} jobs match, "
+                    f"but at most {limits.BULK_JOBS.maximum:,} can be changed at once"
                 )
             chosen += [job["id"] for job in page["jobs"]]
         if not chosen:

@@ -7,7 +7,7 @@ from typing import NamedTuple, cast
 from fastapi import Depends
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import (
     Comment,
     IfVersion,
@@ -23,6 +23,7 @@ from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.jobs.documents import dry_run_job, edit_effect, job_model
 from app.features.jobs.schemas import EditedJob, JobDocument
+from engine.core import limits
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Document
 from engine.model.jobs.job import Job as StoredJob
@@ -37,6 +38,7 @@ router = ApiRouter(
     responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(JobDocument),
 )
+@accepts(limits.BULK_BODY)
 async def update_job(
     request: Request,
     ref: str,
@@ -62,6 +64,7 @@ async def update_job(
     responses=errors(400, 404, 409, 503),
     openapi_extra=patch_body(JobDocument),
 )
+@accepts(limits.BULK_BODY)
 async def patch_job(
     request: Request,
     ref: str,

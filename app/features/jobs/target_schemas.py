@@ -7,8 +7,9 @@ from typing import Annotated, Any, Final, Literal, NotRequired, cast
 from pydantic import Field, create_model
 
 from app.api.envelope import ApiModel, ResponseModel
+from engine.core import limits
 from engine.model.jobs.cloudevent import CLOUD_EVENT_DESCRIPTION as CLOUDEVENT
-from engine.model.jobs.target_document import BODY_BYTES_MAX, TYPES
+from engine.model.jobs.target_document import TYPES
 from engine.model.targets import PROTOCOLS, protocol_summary
 from engine.model.validation.checked import reference_schema
 
@@ -53,7 +54,7 @@ class Webhook(ResponseModel):
     """The HTTP method."""
     headers: NotRequired[Annotated[dict[str, str], Field(default={})]]
     """The request headers."""
-    body: NotRequired[Annotated[str, Field(default="", max_length=BODY_BYTES_MAX)]]
+    body: NotRequired[Annotated[str, Field(default="", max_length=limits.PAYLOAD.maximum)]]
     """The request body."""
     auth: NotRequired[WebhookAuth | None]
     """The credentials to send."""

@@ -18,6 +18,7 @@ from app.api.routing import ApiRouter
 from app.auth.scoped.events import is_visible
 from app.features.overview.schemas import EventDocument, Events
 from app.node.event_stream import KINDS, EventPosition, LiveEvent, LiveHub
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.guard.visibility import visibility_of
@@ -25,9 +26,6 @@ from engine.model.jobs.job import Document
 
 router = ApiRouter(prefix="/api/v1/events", needs="", tags=["events"])
 
-STREAMS_MAX: Final = 200
-STREAMS_PER_CALLER_MAX: Final = 100
-"""Maximum streams per authenticated caller, so that one caller cannot use them all."""
 HEARTBEAT_S: Final = 10.0
 RETRY_MS: Final = 2_000
 _STREAM: Final = "text/event-stream"
@@ -109,19 +107,21 @@ async def follow_events(
 ) -> Response:
     """Stream events as they happen, starting now or after a given event ID."""
     hub = services_of(request).live
-    if hub.followers >= STREAMS_MAX:
+    if hub.followers >= limits.EVENT_STREAMS.maximum:
         problem = Problem(
-            "events", f"{STREAMS_MAX} event streams are already open", "use another node"
+            "events",
+            f"{limits.EVENT_STREAMS.maximum} event streams are already open",
+            "use another node",
         )
         raise Refusal(
             "RATE_LIMITED", "this node has reached its limit of open event streams", [problem]
         )
     caller = actor_of(request)
     has_logins = services_of(request).config.auth.type != "none"
-    if has_logins and hub.followers_of(caller) >= STREAMS_PER_CALLER_MAX:
+    if has_logins and hub.followers_of(caller) >= limits.CALLER_EVENT_STREAMS.maximum:
         problem = Problem(
             "events",
-            f"{caller} already has {STREAMS_PER_CALLER_MAX} event streams open",
+            f"{caller} already has {limits.CALLER_EVENT_STREAMS.maximum} event streams open",
             "close some of them",
         )
         raise Refusal(

@@ -19,8 +19,8 @@ from app.api.envelope import errors
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Lane, Mark, Timeline
+from engine.core import limits
 from engine.core.clock import HOUR_US, rfc3339
-from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.lanes import TimelineWindow
@@ -45,7 +45,6 @@ JOBS_PLANNED_MAX: Final = 200
 The limits above cap the number of marks of each kind in a response.
 """
 PLANNED: Final = "planned"
-SPAN_MAX_US: Final = parse_duration("366d")
 
 
 @router.get("/timeline", responses=errors(400))
@@ -106,7 +105,7 @@ async def timeline(
     now = services.clock.now_us()
     until_us = instant(until, "until") if until else now
     since_us = instant(since, "since") if since else until_us - HOUR_US
-    if not 0 < until_us - since_us <= SPAN_MAX_US:
+    if not 0 < until_us - since_us <= limits.REPORT_RANGE.maximum:
         raise invalid(
             "since",
             "must be before until, and at most a year before it",

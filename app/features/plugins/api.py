@@ -7,15 +7,15 @@ from typing import Any, Final
 from fastapi import Depends
 from starlette.requests import Request
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import confirm_read, node_of, services_of
 from app.api.envelope import errors
 from app.api.problems import Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
-from app.features.plugins.protocol import MODULE_BYTES_MAX
 from app.features.plugins.schemas import PluginModule, PluginStates
 from app.features.plugins.status import merge_installed, status_collector
 from app.features.plugins.wiring import module_distributor
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.resource import PLUGIN
 
@@ -56,13 +56,14 @@ async def list_plugin_states(request: Request) -> Reply[PluginStates]:
     openapi_extra=_MODULE,
 )
 @needs("plugin:create")
+@accepts(limits.PLUGIN_MODULE)
 async def send_plugin_module(request: Request) -> Reply[PluginModule]:
     """Upload a WebAssembly module to the nodes, so that a plugin can use it by SHA-256.
 
     Uploading the same bytes again is safe. A 503 response can also mean that the module is still
     being compiled.
     """
-    data = await body_of(request, MODULE_BYTES_MAX)
+    data = await body_of(request)
     if not data:
         raise invalid("body", "is empty", "send the contents of a .wasm file")
     module = await node_of(request).get(module_distributor).take(data)

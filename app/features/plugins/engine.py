@@ -10,7 +10,8 @@ import wasmtime
 
 from app.features.plugins.host_functions import unsupported_imports
 from app.features.plugins.instance import ALLOC, INITIALIZE, MEMORY
-from app.features.plugins.protocol import ENGINE, HOOKS, MODULE_BYTES_MAX, ModuleDescription
+from app.features.plugins.protocol import ENGINE, HOOKS, ModuleDescription
+from engine.core import limits
 
 MAGIC: Final = b"\x00asm"
 
@@ -33,8 +34,8 @@ def compile_and_inspect(
     """Compile a module, and return its description and, if it is valid, the module."""
     digest = sha256(data).hexdigest()
     description = ModuleDescription(digest=digest, size=len(data))
-    if len(data) > MODULE_BYTES_MAX:
-        reason = f"has {len(data):,} bytes, but the maximum is {MODULE_BYTES_MAX:,}"
+    if len(data) > limits.PLUGIN_MODULE.maximum:
+        reason = f"has {len(data):,} bytes, but the maximum is {limits.PLUGIN_MODULE.maximum:,}"
         return ModuleDescription(digest=digest, size=len(data), problems=(reason,)), None
     if not data.startswith(MAGIC):
         reason = "is not a WebAssembly module: compile it to a .wasm file first"

@@ -25,19 +25,19 @@ from app.features.plugins.protocol import (
     AFTER,
     ANSWER,
     BEFORE,
-    INPUT_BYTES_MAX,
     REQUEST,
     VALIDATE,
     PluginCall,
     PluginCallResult,
 )
 from app.features.plugins.usage import PluginUsageTracker
+from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.containment import report_item_failure
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.extras import missing_extra
 from engine.core.ids import ExecutionId
-from engine.dispatch.dispatcher import RESPONSE_BYTES_MAX, STEP_RESPONSE_MAX, Request, Unsendable
+from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request, Unsendable
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.runs.execution import AttemptResult, Execution
 from engine.state.messages import Committed
@@ -428,14 +428,14 @@ def _check_response(
     whole, prefix = payloads.of_answer(job, result, prefix_max)
     is_longer = whole is not None and (whole["body"] != prefix["body"] or "output" in whole)
     call = HookCall(plugin, ANSWER, run | {ANSWER: whole}, has_fallback=is_longer)
-    truncated = whole is None or len(_encode_call(call).given) > INPUT_BYTES_MAX
+    truncated = whole is None or len(_encode_call(call).given) > limits.PLUGIN_MESSAGE.maximum
     size_error = ""
     if not truncated:
         reply, failure = yield call
         if is_longer and failure not in ("", NOT_READY):
             truncated, size_error = True, f"it could not process the whole response: {failure}"
     elif payloads.is_over_limit(result):
-        size_error = f"the response exceeds the limit of {RESPONSE_BYTES_MAX >> 20} MiB"
+        size_error = f"the response exceeds the limit of {limits.RESPONSE.amount}"
     if truncated:
         log.warning(
             "response truncated for a plugin",

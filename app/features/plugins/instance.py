@@ -16,13 +16,8 @@ from wasmtime import _ffi as ffi
 from wasmtime import _func as func
 
 from app.features.plugins.host_functions import HostFunctions
-from app.features.plugins.protocol import (
-    HOOKS,
-    INPUT_BYTES_MAX,
-    OUTPUT_BYTES_MAX,
-    START_MS,
-    CallLimits,
-)
+from app.features.plugins.protocol import HOOKS, START_MS, CallLimits
+from engine.core import limits
 
 FUEL_PER_MS: Final = 5_000_000
 """Fuel per millisecond of timeout, set above what a fast core executes.
@@ -166,10 +161,10 @@ class Instance:
         """
         if hook not in self._hooks:
             raise PluginCallError(f"the plugin's module does not export the hook function {hook}")
-        if len(given) > INPUT_BYTES_MAX:
+        if len(given) > limits.PLUGIN_MESSAGE.maximum:
             raise PluginCallError(
                 f"the input for the plugin has {len(given):,} bytes, "
-                f"but the maximum is {INPUT_BYTES_MAX:,}"
+                f"but the maximum is {limits.PLUGIN_MESSAGE.maximum:,}"
             )
         self.host_functions.printed.clear()
         fuel = self._set_time_limit(self.terms.timeout_ms)
@@ -185,10 +180,10 @@ class Instance:
         address, length = packed >> 32 & _U32, packed & _U32
         if not length:
             return b"", spent
-        if length > OUTPUT_BYTES_MAX:
+        if length > limits.PLUGIN_MESSAGE.maximum:
             raise PluginCallError(
                 f"the plugin's response has {length:,} bytes, "
-                f"but the maximum is {OUTPUT_BYTES_MAX:,}"
+                f"but the maximum is {limits.PLUGIN_MESSAGE.maximum:,}"
             )
         if address + length > size:
             raise PluginCallError("the plugin returned a response address outside of its memory")

@@ -6,13 +6,13 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import node_of
 from app.api.internal import internal_router
 from app.api.problems import answer, invalid, not_found
-from app.features.plugins.protocol import MODULE_BYTES_MAX
 from app.features.plugins.status import status_collector
 from app.features.plugins.wiring import module_distributor
+from engine.core import limits
 
 router = internal_router()
 
@@ -33,9 +33,10 @@ async def module(request: Request, digest: str) -> Response:
 
 
 @router.put("/plugins/modules")
+@accepts(limits.PLUGIN_MODULE)
 async def take_module(request: Request, digest: str) -> Response:
     """Store a copy of a plugin's WebAssembly module sent by another node."""
-    data = await body_of(request, MODULE_BYTES_MAX)
+    data = await body_of(request)
     stored_digest = await run_in_threadpool(node_of(request).get(module_distributor).store, data)
     if stored_digest != digest:
         raise invalid(

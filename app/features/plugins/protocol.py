@@ -23,9 +23,6 @@ ENGINE: Final = {
 }
 """The Wasmtime settings for plugins. Changing them causes all modules to be recompiled."""
 
-MODULE_BYTES_MAX: Final = 8 << 20
-INPUT_BYTES_MAX: Final = 4 << 20
-OUTPUT_BYTES_MAX: Final = 4 << 20
 PRINTED_BYTES_MAX: Final = 4 << 10
 START_MS: Final = 1_000
 """Milliseconds that a module may take to initialize. Go has to set up its heap."""

@@ -8,7 +8,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, not_found
@@ -23,6 +23,7 @@ from app.features.regions.edits_schemas import (
     SharedDocuments,
     Things,
 )
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.state.replicas import DECIDED, OPEN
 
@@ -54,6 +55,7 @@ async def region_edits(
     responses=errors(400),
     openapi_extra=json_body(Things),
 )
+@accepts(limits.BULK_BODY)
 async def shared_documents(request: Request) -> Reply[SharedDocuments]:
     """Return shared documents that another region is missing.
 

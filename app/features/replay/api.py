@@ -24,7 +24,7 @@ from analytics.replay.export import (
 from analytics.replay.recording import Recording
 from analytics.replay.session import Move, Session
 from analytics.replay.view import views
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import confirm_read, services_of
 from app.api.envelope import documents, errors, json_body
 from app.api.problems import Reply, answer, encode, fetched, not_found
@@ -39,6 +39,7 @@ from app.features.replay.schemas import (
     ReplayRecording,
     ReplayStep,
 )
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.access import FULL_ACCESS
 from engine.guard.visibility import visibility_of
@@ -153,6 +154,7 @@ async def compare_executions(
     responses=errors(400, 404),
     openapi_extra=json_body(ReplayQuestion),
 )
+@accepts(limits.BULK_BODY)
 async def evaluate_replay(request: Request) -> Reply[ReplayPlace]:
     """Move the cursor of a replay session and return the state at the new position.
 

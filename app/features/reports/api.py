@@ -40,8 +40,8 @@ from app.features.sql.freshness import wait_for_export
 from app.features.sql.streaming import NOTICE_HEADER
 from app.node.services import Services
 from app.node.worker_tasks import RenderedReport
+from engine.core import limits
 from engine.core.clock import SECOND_US, rfc3339
-from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.history.queries.written_reports import NEWEST, WrittenReport, reports_written
@@ -53,7 +53,6 @@ router = ApiRouter(
     prefix="/api/v1", needs="execution:read", tags=["reports"], dependencies=[Depends(confirm_read)]
 )
 
-SPAN_MAX_US: Final = parse_duration("366d")
 PARAMETERS: Final = {
     "from": "Start of the report period (RFC 3339). Defaults to seven days before `to`.",
     "to": (
@@ -156,7 +155,7 @@ async def write_report(
     since_us = instant(since, "from") if since else until_us - WEEK_US
     if not (since or until):
         since_us, until_us = default_period(definition, format, until_us, WEEK_US, zone)
-    if not 0 < until_us - since_us <= SPAN_MAX_US:
+    if not 0 < until_us - since_us <= limits.REPORT_RANGE.maximum:
         raise invalid(
             "from", "must be before to, and at most a year before it", "use a period of up to 366d"
         )

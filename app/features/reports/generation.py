@@ -27,12 +27,13 @@ from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
 from app.node.services import Services
+from engine.core import limits
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.english import counted
 from engine.core.errors import InvalidDocument, Problem
 from engine.history.export.exporter import export_progress
 from engine.history.retention.window import window_notice
-from engine.model.kinds.report import ROWS_MAX, ReportPart
+from engine.model.kinds.report import ReportPart
 from engine.model.parameter import names_in
 from engine.model.saved_query import distinct_columns, distinct_names
 from engine.model.workflows.workflow import is_step
@@ -117,7 +118,7 @@ class ReportGenerator:
             self._period_values(query) | {k.lower(): v for k, v in arguments.items()}
         )
         result = self._services.sandbox.query(
-            spec.sql, ROWS_MAX, parameters=values, context=context
+            spec.sql, limits.SQL_ROWS.maximum, parameters=values, context=context
         )
         for table in set(result.tables).intersection(self._unreadable):
             reason = f"reads {table}, which a scheduled report may not read"

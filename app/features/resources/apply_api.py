@@ -7,20 +7,15 @@ from typing import Final, cast
 from fastapi import Depends
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
-from app.features.jobs.apply_api import JOBS_MAX
 from app.features.resources.apply_plan import JOB_KINDS, ApplyPlan, key_of, kind_of, name_of
-from app.features.resources.apply_schemas import (
-    DOCUMENTS_MAX,
-    AppliedDocument,
-    AppliedDocuments,
-    DocumentsToApply,
-)
+from app.features.resources.apply_schemas import AppliedDocument, AppliedDocuments, DocumentsToApply
 from app.features.resources.separate_kinds import PLANNERS
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
@@ -28,7 +23,7 @@ from engine.model.validation.reader import one_of, shown
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["kinds"], dependencies=[Depends(confirm_read)])
 
-_LIMITS: Final = f"1 to {DOCUMENTS_MAX} documents with at most {JOBS_MAX} jobs"
+_LIMITS: Final = f"1 to {limits.APPLIED_DOCUMENTS.amount} with at most {limits.APPLIED_JOBS.amount}"
 
 
 @router.post(
@@ -36,6 +31,7 @@ _LIMITS: Final = f"1 to {DOCUMENTS_MAX} documents with at most {JOBS_MAX} jobs"
     responses=errors(400, 409, 503),
     openapi_extra=json_body(DocumentsToApply),
 )
+@accepts(limits.BULK_BODY)
 async def apply_documents(
     request: Request, key: Key, dry_run: bool = False, detail: bool = False
 ) -> Reply[AppliedDocuments]:
@@ -75,9 +71,9 @@ def _read_documents(body: Document) -> list[Document]:
     if (
         set(body) != {"documents"}
         or not isinstance(submitted, list)
-        or not 1 <= len(submitted) <= DOCUMENTS_MAX
+        or not 1 <= len(submitted) <= limits.APPLIED_DOCUMENTS.maximum
         or sum(isinstance(item, dict) and kind_of(item) in JOB_KINDS for item in submitted)
-        > JOBS_MAX
+        > limits.APPLIED_JOBS.maximum
     ):
         raise invalid("documents", f"is not a list of {_LIMITS}", 'send {"documents": [...]}')
     problems, first_indexes = [], dict[str, int]()

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from typing import Any, Final, Literal, NotRequired
+from typing import Any, Literal, NotRequired
 
 from pydantic import Field
 
 from app.api.envelope import ApiModel, ResponseModel
+from engine.core import limits
 
-DOCUMENTS_MAX: Final = 12_000
-"""Enough for all the resources that a cluster can hold, which are written together."""
 ApplyResult = Literal["created", "updated", "unchanged"]
 
 
@@ -18,7 +17,7 @@ class DocumentsToApply(ApiModel):
 
     documents: list[dict[str, Any]] = Field(
         min_length=1,
-        max_length=DOCUMENTS_MAX,
+        max_length=limits.APPLIED_DOCUMENTS.maximum,
         description="The documents to apply. A document without `kind` is a job.",
     )
     planned: list[str] = Field(

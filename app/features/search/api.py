@@ -19,13 +19,13 @@ from app.features.search.manual import find_page
 from app.features.search.results import SearchScope
 from app.features.search.schemas import Found, ManualPage
 from app.features.search.wiring import finder
+from engine.core import limits
 from engine.guard.caller import access_of
 
 router = ApiRouter(
     prefix="/api/v1", needs="", tags=["search"], dependencies=[Depends(confirm_read)]
 )
 
-QUESTION_MAX: Final = 200
 RESULTS_MAX: Final = 50
 
 
@@ -48,8 +48,8 @@ async def search(
     Searching never performs an action. An action result links to the page where the user confirms
     it.
     """
-    if len(q) > QUESTION_MAX:
-        raise invalid("q", f"is longer than {QUESTION_MAX} characters", "a few words")
+    if len(q) > limits.SEARCH_TEXT.maximum:
+        raise invalid("q", f"is longer than {limits.SEARCH_TEXT.amount}", "a few words")
     services = services_of(request)
     scope = SearchScope(
         services.view, services.queries, access_of(actor_of(request)), services.clock.now_us()

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from fastapi import Depends
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -16,6 +14,7 @@ from app.api.routing import ApiRouter, needs
 from app.features.secrets.rotation_writes import rotate_key
 from app.features.secrets.schemas import EncryptionKeyRotation, JobsToMove, MovedSecretList
 from app.features.secrets.writes import SecretExtractor
+from engine.core import limits
 from engine.model.credentials.references import replace_spec_secrets
 from engine.model.jobs.job import Job
 from engine.state.view import View
@@ -27,8 +26,6 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-JOBS_MAX: Final = 1_000
-
 
 @router.post(
     "/-/move",
@@ -39,14 +36,21 @@ async def move_secrets(request: Request, key: Key, dry_run: bool = False) -> Rep
     """Move inline secrets from jobs to the secret store, replacing them with references."""
     services = services_of(request)
     refs = (await read_object(request)).get("jobs") or []
-    if not isinstance(refs, list) or len(refs) > JOBS_MAX:
-        raise invalid("jobs", f"is not a list of at most {JOBS_MAX} jobs", '["default/backup"]')
+    if not isinstance(refs, list) or len(refs) > limits.BULK_JOBS.maximum:
+        raise invalid(
+            "jobs",
+            f"is not a list of at most {limits.BULK_JOBS.maximum} jobs",
+            '["default/backup"]',
+        )
     jobs = [find_job(services, str(ref)) for ref in refs]
     jobs = jobs or await run_in_threadpool(_jobs_with_inline_secrets, services.view)
     moved = await services.gate.writer(SecretExtractor).move(
-        jobs[:JOBS_MAX], actor=actor_of(request), request_id=str(key), dry_run=dry_run
+        jobs[: limits.BULK_JOBS.maximum],
+        actor=actor_of(request),
+        request_id=str(key),
+        dry_run=dry_run,
     )
-    return answer({"moved": moved, "more": len(jobs) > JOBS_MAX})
+    return answer({"moved": moved, "more": len(jobs) > limits.BULK_JOBS.maximum})
 
 
 @router.post("/-/rotate-key", responses=errors(400, 409, 503))

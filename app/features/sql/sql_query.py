@@ -17,6 +17,7 @@ from app.features.sql.schemas import SqlRows
 from app.features.sql.streaming import NOTICE_HEADER, StreamedResult
 from app.node.services import Services
 from app.sdk.chronos_client import frames
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import new_query_id
@@ -27,7 +28,6 @@ from engine.model.jobs.job import Document
 from engine.model.kinds.query import sql_field_problems
 
 LIMIT_DEFAULT: Final = 1000
-LIMIT_MAX: Final = 100_000
 FORMATS: Final[dict[str, Format]] = {
     "text/csv": "csv",
     "application/vnd.apache.arrow.stream": "arrow",
@@ -62,8 +62,8 @@ def parse_sql_query(document: Document) -> SqlQuery:
     sql = document.get("sql")
     problems += sql_field_problems(document)
     limit = document.get("limit")
-    if limit is not None and (type(limit) is not int or not 1 <= limit <= LIMIT_MAX):
-        hint = f"a whole number from 1 to {LIMIT_MAX}"
+    if limit is not None and (type(limit) is not int or not 1 <= limit <= limits.SQL_ROWS.maximum):
+        hint = f"a whole number from 1 to {limits.SQL_ROWS.maximum}"
         problems.append(Problem("limit", f"{str(limit)[:60]!r} is not {hint}", hint))
     parameters = document.get("parameters", {})
     if not isinstance(parameters, dict):

@@ -11,10 +11,11 @@ import orjson
 from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.ids import event_mark, new_request_id
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import HOPS_MAX, Event, hops_of, identity_of, matches_event_type
+from engine.model.events.event import Event, hops_of, identity_of, matches_event_type
 from engine.state.messages.subscriptions import PublishedEvent, PublishEvents, ResendEvents
 
 CACHED_TYPES_MAX: Final = 10_000
@@ -54,8 +55,9 @@ class SubscriptionWrites:
             allowed = allowed.within(NamespaceSet(frozenset((namespace,))))
         published = []
         for event in events:
-            if hops_of(event) >= HOPS_MAX:
-                message = f"event {event['id'][:80]!r} has already been forwarded {HOPS_MAX} times"
+            if hops_of(event) >= limits.EVENT_HOPS.maximum:
+                hops = limits.EVENT_HOPS.maximum
+                message = f"event {event['id'][:80]!r} has already been forwarded {hops} times"
                 raise Refused("CONFLICT", f"{message}: it appears to be in a delivery loop")
             if subscribed := [
                 candidate

@@ -3,18 +3,16 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any, Final
+from typing import Any
 
 from app.writes.gate import Gate
+from engine.core import limits
 from engine.core.clock import HOUR_US, SECOND_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.target_names import normalize_target_name
 from engine.model.circuit import Circuit
 from engine.model.validation.reader import Reader
 from engine.state.messages.targets import SwitchTarget
-
-DURATION_MAX_US: Final = 30 * 24 * HOUR_US
-REASON_BYTES_MAX: Final = 500
 
 
 class TargetWrites:
@@ -63,14 +61,14 @@ def read_switch(document: Mapping[str, Any], *, is_open: bool, now_us: int) -> S
     target = normalize_target_name(reader.text("target"))
     if not target:
         reader.add_problem("target", "is missing", "use a name from the Endpoints page")
-    reason = reader.text("reason", most=REASON_BYTES_MAX)
+    reason = reader.text("reason", most=limits.NOTE.maximum)
     until = reader.moment("until")
-    length_us = reader.duration("for", 0, low=SECOND_US, high=DURATION_MAX_US)
+    length_us = reader.duration("for", 0, low=SECOND_US, high=limits.TARGET_OVERRIDE.maximum)
     if length_us and until is not None:
         reader.add_problem("for", "cannot be combined with until", "specify only one of them")
     if until is None:
         until = -(-(now_us + (length_us or HOUR_US)) // SECOND_US) * SECOND_US
-    elif not now_us < until <= now_us + DURATION_MAX_US:
+    elif not now_us < until <= now_us + limits.TARGET_OVERRIDE.maximum:
         reader.add_problem(
             "until", "is not within the next 30 days", "specify a time in the future"
         )

@@ -10,6 +10,7 @@ from starlette.requests import Request
 from app.api.body import (
     DEFAULT_CLIENT_TYPES,
     YAML_TYPES,
+    accepts,
     body_of,
     content_type,
     read_json,
@@ -40,8 +41,9 @@ from app.features.templates.schemas import (
     TemplateWithdrawn,
 )
 from app.features.templates.writes import TemplateWrites
-from app.formats.definitions import TEXT_BYTES_MAX, read_yaml
+from app.formats.definitions import read_yaml
 from app.formats.document import with_quoted_text, write_yaml
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.templates.template_document import (
     parse_template,
@@ -64,6 +66,7 @@ router = ApiRouter(
     openapi_extra=json_body(TemplateDocument),
 )
 @needs("template:create")
+@accepts(limits.TEMPLATE_TEXT)
 async def publish_template(
     request: Request, key: Key, namespace: Namespace = None, dry_run: bool = False
 ) -> Reply[TemplateDetail]:
@@ -100,7 +103,7 @@ async def publish_template(
 
 async def _text_of(request: Request) -> str:
     """Return the request body as YAML text, converting JSON so that it is easier to read."""
-    kind, body = content_type(request), await body_of(request, TEXT_BYTES_MAX)
+    kind, body = content_type(request), await body_of(request)
     if "json" in kind:
         return write_yaml(await read_json(request))
     if kind not in YAML_TYPES | DEFAULT_CLIENT_TYPES:

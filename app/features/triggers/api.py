@@ -10,6 +10,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
+from app.api.body import accepts
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_of, node_services, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.problems import Reply, answer, fetched
@@ -31,13 +32,10 @@ from app.features.triggers.schemas import (
 )
 from app.features.triggers.writes import EventWrites
 from app.node.services import Services
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.history.queries.events import TriggerEventRecord, event_log, latest_events
-from engine.model.events.event import (
-    BATCH,
-    EVENTS_PER_REQUEST_MAX,
-    STRUCTURED,
-)
+from engine.model.events.event import BATCH, STRUCTURED
 from engine.model.kinds import KINDS
 
 router = ApiRouter(prefix="/api/v1/events", needs="event:create", tags=["events"])
@@ -57,7 +55,7 @@ all_triggers = ApiRouter(
 
 _ONE: Final = json_body(SentEvent)["requestBody"]["content"]["application/json"]
 _SEVERAL: Final = {
-    "schema": {"type": "array", "items": _ONE["schema"], "maxItems": EVENTS_PER_REQUEST_MAX}
+    "schema": {"type": "array", "items": _ONE["schema"], "maxItems": limits.EVENTS.maximum}
 }
 _TAKES: Final[dict[str, Any]] = {
     "requestBody": {
@@ -75,6 +73,7 @@ _TAKES: Final[dict[str, Any]] = {
     ),
     openapi_extra=_TAKES,
 )
+@accepts(limits.BULK_BODY)
 async def send_events(
     request: Request,
     key: Key,

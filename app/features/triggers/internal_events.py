@@ -13,6 +13,7 @@ from typing import Final
 import structlog
 
 from app.features.triggers.writes import EventWrites
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
@@ -37,8 +38,6 @@ CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which the read position is recorded in the Raft log."""
 EDIT_LOOKBACK_US: Final = 5 * SECOND_US
 """An edited trigger also gets events from this long before the edit, as they may be unread."""
-CHAIN_MAX: Final = 100
-"""Maximum length of a chain of runs that trigger each other. A longer one is taken for a loop."""
 
 
 class InternalEventReader:
@@ -125,7 +124,7 @@ def _internal_events(events: Iterable[Event]) -> Iterator[Event]:
         if not event["type"].startswith(CLUSTER_EVENT_PREFIX):
             continue
         try:
-            if event["data"].get("chain", 0) > CHAIN_MAX:
+            if event["data"].get("chain", 0) > limits.JOB_CHAIN.maximum:
                 log.error("trigger loop detected; chain stopped", job=event["subject"])
             else:
                 yield event

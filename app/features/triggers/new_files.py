@@ -24,6 +24,7 @@ import structlog
 from app.features.triggers.file_tracker import FileTracker, ScannedFile, TrackedFile
 from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
+from engine.core import limits
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
@@ -36,8 +37,6 @@ log = structlog.get_logger(__name__)
 
 SCAN_INTERVAL_S: Final = 1.0
 SCAN_INTERVAL_S_MAX: Final = 20.0
-FILES_MAX: Final = 250_000
-"""A trigger whose pattern matches more files raises an alarm, because some are not seen."""
 EVENT_BATCH_SIZE: Final = 1_000
 TYPE: Final = f"{CLUSTER_EVENT_PREFIX}file.appeared"
 
@@ -124,10 +123,10 @@ class FileWatcher:
             tracker.mark_reported(files)
         if not tracker.is_saved:
             await asyncio.to_thread(tracker.save, self._checkpoint(trigger.key))
-        if len(scanned) > FILES_MAX:
+        if len(scanned) > limits.WATCHED_FILES.maximum:
             raise OverflowError(
-                f"{trigger.body['files']} matches more than {FILES_MAX:,} files, so new files can "
-                "be missed; move processed files away or narrow the pattern"
+                f"{trigger.body['files']} matches more than {limits.WATCHED_FILES.amount}, "
+                "so new files can be missed; move processed files away or narrow the pattern"
             )
 
     def _checkpoint(self, key: str) -> Path:
@@ -159,9 +158,12 @@ class FileWatcher:
         await self._events.reject_events(trigger, [event], f"the file was skipped: {error}")
 
     def _find(self, trigger: Resource) -> list[ScannedFile]:
-        """Return the files that a trigger watches, at most one more than `FILES_MAX`."""
+        """Return the files that a trigger watches, at most one more than `limits.WATCHED_FILES`."""
         return list(
-            islice(self._matching_files(trigger.namespace, trigger.body["files"]), FILES_MAX + 1)
+            islice(
+                self._matching_files(trigger.namespace, trigger.body["files"]),
+                limits.WATCHED_FILES.maximum + 1,
+            )
         )
 
     def _matching_files(self, namespace: str, pattern: str) -> Iterator[ScannedFile]:

@@ -11,16 +11,10 @@ from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, 
 from app.api.deps import node_services
 from app.api.problems import Refusal
 from app.features.triggers.writes import EventWrites
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.events.event import (
-    BATCH,
-    CLUSTER_EVENT_PREFIX,
-    EVENTS_PER_REQUEST_MAX,
-    STRUCTURED,
-    Event,
-    event_of,
-)
+from engine.model.events.event import BATCH, CLUSTER_EVENT_PREFIX, STRUCTURED, Event, event_of
 from engine.model.events.incoming import cloud_events, decode_json, events_in
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
 
@@ -92,8 +86,8 @@ async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Eve
 
 def _check_event_count(events: list[Event]) -> None:
     """Refuse a request that has too many events."""
-    if len(events) > EVENTS_PER_REQUEST_MAX:
+    if len(events) > limits.EVENTS.maximum:
         message = (
-            f"the request has {len(events):,} events, but the limit is {EVENTS_PER_REQUEST_MAX:,}"
+            f"the request has {len(events):,} events, but the limit is {limits.EVENTS.maximum:,}"
         )
         raise Refusal("TOO_LARGE", message)

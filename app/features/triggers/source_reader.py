@@ -21,6 +21,7 @@ from app.features.triggers.writes import EventWrites
 from engine.core.clock import Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import ChronosError, InvalidDocument
+from engine.core.limits import EVENT_SIZE
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.egress import Egress
 from engine.dispatch.replies import describe_error as reason_of
@@ -34,7 +35,7 @@ from engine.dispatch.source import (
     sources,
 )
 from engine.model.connection import Connection
-from engine.model.events.event import EVENT_BYTES_MAX, Event
+from engine.model.events.event import Event
 from engine.model.kinds.trigger import TriggerSpec
 from engine.model.resource import Resource
 from engine.model.targets.server import WEB, protocol_of
@@ -46,7 +47,7 @@ RETRY_S: Final = 5.0
 READ_TIMEOUT_S: Final = 120.0
 """Seconds that a source's server may take to respond. Listing a large bucket is slow."""
 CLOSE_S: Final = 5.0
-TOO_LARGE_REASON: Final = f"left out: it has more than {EVENT_BYTES_MAX:,} bytes"
+TOO_LARGE_REASON: Final = f"left out: it has more than {EVENT_SIZE.maximum:,} bytes"
 PLACEHOLDER_FIELDS: Final = ("specversion", "id", "source", "type", "time")
 """The CloudEvents attributes that are kept for an event that is too large."""
 
@@ -182,7 +183,7 @@ class SourceReader:
                 placeholder = event_from_message(SourceMessage("", b""), self._protocol, "", now)
                 skipped.append((placeholder, f"left out: {describe_error(error)}"))
                 continue
-            if len(orjson.dumps(event)) <= EVENT_BYTES_MAX:
+            if len(orjson.dumps(event)) <= EVENT_SIZE.maximum:
                 events.append(event)
             else:
                 skipped.append(

@@ -9,7 +9,7 @@ from fastapi import APIRouter, Query
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import node_services
 from app.api.envelope import Envelope, documents
 from app.api.problems import Refusal, Reply, answer, not_found
@@ -19,9 +19,10 @@ from app.features.triggers.results import event_results
 from app.features.triggers.schemas import ReceivedEvents
 from app.features.triggers.writes import EventWrites
 from app.writes.refused import suspended
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.ids import new_request_id
-from engine.model.events.event import EVENT_BYTES_MAX, event_of
+from engine.model.events.event import event_of
 from engine.model.events.hooks import SENDERS, challenge_of, hook_readings
 from engine.model.events.signatures import Hook
 from engine.model.resource import key_of
@@ -38,6 +39,7 @@ _REQUEST_BODY_SCHEMA: Final[dict[str, Any]] = {
     responses=documents(202, Envelope[ReceivedEvents], 400, 401, 404, 409, 413, 429, 503),
     openapi_extra=_REQUEST_BODY_SCHEMA,
 )
+@accepts(limits.WEBHOOK_BODY)
 async def take_hook(
     request: Request,
     namespace: str,
@@ -60,14 +62,7 @@ async def take_hook(
         raise not_found(
             "trigger", f"{namespace}/{name}", "use the name of a trigger that has a webhook"
         )
-    length = request.headers.get("content-length", "")
-    if length.isdecimal() and int(length) > EVENT_BYTES_MAX:
-        message = (
-            f"the request body has {int(length):,} bytes, but at most {EVENT_BYTES_MAX:,} are "
-            "allowed"
-        )
-        raise Refusal("TOO_LARGE", message)
-    hook = Hook(request.headers, await body_of(request, EVENT_BYTES_MAX))
+    hook = Hook(request.headers, await body_of(request))
     secret = services.keyring.open(trigger.sealed["secret"], f"{key}.secret")
     now = services.clock.now_us()
     if not SENDERS[sender].is_signed(secret, hook, now):

@@ -17,6 +17,7 @@ from app.writes.gate import Gate
 from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
+from engine.core import limits
 from engine.core.clock import SECOND_US, rfc3339
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import InvalidDocument, NotReady
@@ -29,13 +30,7 @@ from engine.core.ids import (
 )
 from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.events.event import (
-    CLUSTER_EVENT_PREFIX,
-    EVENT_BYTES_MAX,
-    Event,
-    event_of,
-    identity_of,
-)
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of, identity_of
 from engine.model.events.event_batch import Intake
 from engine.model.expressions.expression import CelUnavailable, ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
@@ -382,8 +377,8 @@ class EventWrites:
 
 def _encode(event: Event) -> str:
     text = orjson.dumps(event).decode()
-    if len(text) > EVENT_BYTES_MAX:
-        message = f"event {event['id'][:80]!r} is larger than {EVENT_BYTES_MAX:,} bytes"
+    if len(text) > limits.EVENT_SIZE.maximum:
+        message = f"event {event['id'][:80]!r} is larger than {limits.EVENT_SIZE.maximum:,} bytes"
         raise Refused("TOO_LARGE", message)
     return text
 

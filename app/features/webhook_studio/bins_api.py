@@ -20,12 +20,11 @@ from app.features.webhook_studio.capture import Capture
 from app.features.webhook_studio.store import CaptureNotStored
 from app.features.webhook_studio.wiring import request_bins
 from app.node.services import Services
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.model.kinds.bin import BinSpec, PlayedAnswer
 from engine.model.resource import Resource
 
-BODY_BYTES_MAX: Final = 25 * 1024 * 1024
-"""Largest body that a request bin accepts. Matches GitHub, whose webhooks are the largest."""
 IN_FLIGHT_BYTES_MAX: Final = 256 * 1024 * 1024
 """Maximum total bytes being received by all request bins of a node at the same time."""
 SLOW_MAX: Final = 100
@@ -99,8 +98,8 @@ class RequestBinReceiver:
                 piece = message.get("body", b"")
                 body += piece
                 self._bytes_in_flight += len(piece)
-                if len(body) > BODY_BYTES_MAX:
-                    reason = f"the body is larger than {BODY_BYTES_MAX:,} bytes and was not stored"
+                if len(body) > limits.CAPTURED_BODY.maximum:
+                    reason = f"the body {limits.CAPTURED_BODY.reason}, and was not stored"
                     raise Refusal("TOO_LARGE", reason)
                 if self._bytes_in_flight > IN_FLIGHT_BYTES_MAX:
                     raise Refusal(

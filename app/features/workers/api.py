@@ -9,7 +9,7 @@ import msgspec
 from fastapi import Query
 from starlette.requests import Request
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import Key, actor_of, node_of, node_services, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, fetched, invalid
@@ -37,6 +37,7 @@ from app.features.workers.schemas import (
 from app.features.workers.schemas import Worker as WorkerStatus
 from app.features.workers.wiring import worker_service
 from app.features.workers.writes import WorkerWrites
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.model.runs.execution import Execution
 from engine.state.view import View
@@ -46,7 +47,6 @@ from engine.state.workers import runs_by_worker
 router = ApiRouter(prefix="/api/v1/workers", needs="worker:run", tags=["workers"])
 
 RUNS_SHOWN: Final = 20
-BODY_MAX: Final = 32 << 20
 T = TypeVar("T")
 
 
@@ -128,6 +128,7 @@ async def register_worker(request: Request, name: str, key: Key) -> Reply[Regist
     responses=errors(400, 404, 409, 503),
     openapi_extra=json_body(ClaimDocument),
 )
+@accepts(limits.BULK_BODY)
 async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
     """Claim runs that match this worker, waiting until some are available (long poll)."""
     claim = await _read(request, Claim)
@@ -153,6 +154,7 @@ async def claim_runs(request: Request, name: str) -> Reply[HandedOver]:
     responses=errors(400, 503),
     openapi_extra=json_body(WorkerReport),
 )
+@accepts(limits.BULK_BODY)
 async def report_runs(request: Request, name: str) -> Reply[ReportTaken]:
     """Report a worker's finished commands, and the output of those still running.
 
@@ -180,6 +182,6 @@ async def dismiss_worker(
 
 async def _read(request: Request, kind: type[T]) -> T:
     try:
-        return msgspec.json.decode(await body_of(request, BODY_MAX), type=kind)
+        return msgspec.json.decode(await body_of(request), type=kind)
     except (msgspec.DecodeError, UnicodeDecodeError) as error:
         raise invalid("body", f"cannot be parsed: {error}", "see /openapi.json") from error

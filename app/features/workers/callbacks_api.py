@@ -10,7 +10,7 @@ from typing import Final
 from starlette.datastructures import Headers
 from starlette.requests import Request
 
-from app.api.body import body_of, content_type, read_object, text_of
+from app.api.body import accepts, body_of, content_type, read_object, text_of
 from app.api.deps import node_services
 from app.api.envelope import errors, json_body, optional_body
 from app.api.middleware.authenticate import presented_credential
@@ -22,6 +22,7 @@ from app.features.workers.schemas import Completion, Noted, Words
 from app.node.callback_tokens import AttemptRef, attempt_of
 from app.node.context import NodeContext
 from app.node.services import Services
+from engine.core import limits
 from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -30,7 +31,6 @@ from engine.state.rules.pings import RUN_OUTPUT_MAX
 
 router = ApiRouter(prefix="/api/v1/executions", needs="", tags=["executions"])
 
-READ_MAX: Final = 1 << 20
 _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.FAILED}
 
 
@@ -39,6 +39,7 @@ _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.
     responses=errors(400, 401, 409, 503),
     openapi_extra=optional_body(Completion),
 )
+@accepts(limits.WEBHOOK_BODY)
 async def complete_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt has finished. An empty body means success."""
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
@@ -67,6 +68,7 @@ async def complete_execution(request: Request, execution_id: str) -> Reply[Noted
 
 
 @router.post("/{execution_id}/heartbeat", responses=errors(400, 401, 409, 503))
+@accepts(limits.WEBHOOK_BODY)
 async def note_heartbeat(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt is still running."""
     return await _report_progress(request, execution_id, "")
@@ -77,6 +79,7 @@ async def note_heartbeat(request: Request, execution_id: str) -> Reply[Noted]:
     responses=errors(400, 401, 409, 503),
     openapi_extra=json_body(Words),
 )
+@accepts(limits.WEBHOOK_BODY)
 async def log_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Append text to the live log of a running attempt."""
     _authenticate_attempt(request, execution_id)  # authenticate before reading the body
@@ -118,7 +121,7 @@ def _authenticate_attempt(request: Request, execution_id: str) -> AttemptRef:
 
 async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
     """Read a callback body: JSON with the allowed fields, or plain text for the field `alone`."""
-    body = await body_of(request, READ_MAX)
+    body = await body_of(request)
     if not body.strip():
         return {}
     if content_type(request) == "text/plain" or not body.lstrip().startswith(b"{"):

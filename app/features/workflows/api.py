@@ -9,7 +9,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_fields, read_model, read_object
+from app.api.body import accepts, read_fields, read_model, read_object
 from app.api.deps import (
     Comment,
     Cursor,
@@ -51,6 +51,7 @@ from app.features.workflows.worker_results import open_results
 from app.node.sensitive_requests import stored_output
 from app.node.services import Services
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.errors import Problem
 from engine.core.ids import requested_execution_id
 from engine.model.jobs.document import job_document
@@ -106,6 +107,7 @@ async def list_workflows(
     openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:create")
+@accepts(limits.BULK_BODY)
 async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> Reply[Workflow]:
     """Create a workflow.
 
@@ -127,6 +129,7 @@ async def create_workflow(request: Request, key: Key, dry_run: bool = False) -> 
     openapi_extra=json_body(WorkflowDocument),
 )
 @needs("workflow:update")
+@accepts(limits.BULK_BODY)
 async def update_workflow(
     request: Request,
     ref: str,
@@ -150,6 +153,7 @@ async def update_workflow(
     openapi_extra=patch_body(WorkflowDocument),
 )
 @needs("workflow:update")
+@accepts(limits.BULK_BODY)
 async def patch_workflow(
     request: Request,
     ref: str,

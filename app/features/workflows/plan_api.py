@@ -8,7 +8,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import confirm_read, instant, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
@@ -20,6 +20,7 @@ from app.features.workflows.plan import (
     workflow_plan,
 )
 from app.features.workflows.schemas import WorkflowDocument, WorkflowPlan
+from engine.core import limits
 from engine.model.jobs.document import parse_job
 from engine.model.workflows.workflow_document import as_job, workflow_field_paths
 
@@ -36,6 +37,7 @@ router = ApiRouter(
     responses=errors(400),
     openapi_extra=json_body(WorkflowDocument),
 )
+@accepts(limits.BULK_BODY)
 async def plan_workflow(
     request: Request,
     begins: Annotated[

@@ -13,10 +13,9 @@ from __future__ import annotations
 from functools import partial
 from typing import Final
 
-from engine.core.clock import HOUR_US, SECOND_US
+from engine.core.clock import DAY_US, HOUR_US, SECOND_US
 from engine.core.limits.limit import BYTES, CHARACTERS, KIB, MIB, MICROSECONDS, Limit, Scope
 
-_DAY: Final = 24 * HOUR_US
 _body = partial(
     Limit, unit=BYTES, scope=Scope.REQUEST, hint="send less in one request", code="TOO_LARGE"
 )
@@ -35,6 +34,7 @@ WEBHOOK_BODY: Final = _body(MIB, subject="an incoming webhook or callback")
 BULK_BODY: Final = _body(64 * MIB, subject="a request with jobs, workflows, events or imports")
 YAML_BODY: Final = _body(256 * KIB, subject="a request in YAML", hint="send it as JSON")
 JSON_VALUES: Final = _body(2_000_000, unit="values", subject="a request in JSON")
+"""A parsed value takes up to 100 bytes, which can be 30 times the size of its text."""
 
 # Other input in requests
 
@@ -45,23 +45,26 @@ APPLIED_DOCUMENTS: Final = _request(12_000, "documents", "one apply request")
 BULK_JOBS: Final = _request(1_000, "jobs", "one bulk action")
 EVENTS: Final = _request(1_000, "events", "one request", code="TOO_LARGE")
 EVENT_SIZE: Final = _request(MIB, BYTES, "one event", code="TOO_LARGE")
+"""CloudEvents requires only 64 KiB, but a Git push event can be larger."""
 EVENT_DEPTH: Final = _request(250, "levels", "the nesting of an event")
+"""orjson encodes 254 levels, and API responses wrap an event in four."""
 EVENT_ATTRIBUTE: Final = _request(1_000, CHARACTERS, "an event's attribute")
-EVENT_HOPS: Final = _request(25, "hops", "forwarding one event")
+EVENT_HOPS: Final = _request(25, "hops", "forwarding one event", code="CONFLICT")
 IMPORT_SIZE: Final = _request(8 * MIB, BYTES, "the files of one import")
 IMPORT_FILES: Final = _request(20_000, "files", "one import")
 IMPORT_DEPTH: Final = _request(100, "levels", "the nesting of an imported file")
 IMPORT_JOBS: Final = _request(5_000, "jobs", "one import")
+"""All jobs of an import are created in one log entry."""
 IMPORT_LINES: Final = _request(100_000, "lines", "the crontabs of one import")
 IMPORT_RUNS: Final = _request(5_000, "runs", "one request to import history")
 SQL_LENGTH: Final = _request(100_000, BYTES, "a SQL query")
 SQL_ROWS: Final = _request(100_000, "rows", "a SQL result that is not streamed")
 SQL_RESULT: Final = _request(64 * MIB, BYTES, "a SQL result that is not streamed")
-REPORT_RANGE: Final = _request(366 * _DAY, MICROSECONDS, "the time range of a report or timeline")
+REPORT_RANGE: Final = _request(366 * DAY_US, MICROSECONDS, "the time range of a report or timeline")
 BACKFILL_FIRES: Final = _request(1_000_000, "fire times", "one backfill")
 REDRIVE_RUNS: Final = _request(10_000, "runs", "one redrive")
-PAUSE_DURATION: Final = _request(5 * 366 * _DAY, MICROSECONDS, "a pause with an end")
-TARGET_OVERRIDE: Final = _request(30 * _DAY, MICROSECONDS, "opening or closing a circuit by hand")
+PAUSE_DURATION: Final = _request(5 * 366 * DAY_US, MICROSECONDS, "a pause with an end")
+TARGET_OVERRIDE: Final = _request(30 * DAY_US, MICROSECONDS, "opening or closing a circuit by hand")
 NOTE: Final = _request(500, BYTES, "the note of a pause, backfill, redrive, canary or circuit")
 CANARY_RUNS: Final = _request(1_000, "runs", "one step of a canary")
 CANARY_STEPS: Final = _request(10, "steps", "a canary")
@@ -71,6 +74,7 @@ SEARCH_TEXT: Final = _request(200, CHARACTERS, "a search")
 ASSISTANT_QUESTION: Final = _request(500, CHARACTERS, "a question or schedule in words")
 ASSISTANT_SENTENCE: Final = _request(2_000, CHARACTERS, "a job in words")
 CAPTURED_BODY: Final = _request(25 * MIB, BYTES, "a request to a request bin", code="TOO_LARGE")
+"""The limit of GitHub, whose webhooks are the largest."""
 PLUGIN_MODULE: Final = _request(8 * MIB, BYTES, "a plugin's module", code="TOO_LARGE")
 
 # Jobs and resources
@@ -81,16 +85,16 @@ EXPRESSION_LENGTH: Final = _document(
 )
 SCHEDULE_LENGTH: Final = _document(1_000, CHARACTERS, "a schedule")
 SCHEDULES: Final = _document(10, "schedules", "one job")
-START_WINDOW: Final = _document(_DAY, MICROSECONDS, "a job's start window")
-CATCH_UP_WINDOW: Final = _document(366 * _DAY, MICROSECONDS, "a job's catch-up window")
+START_WINDOW: Final = _document(DAY_US, MICROSECONDS, "a job's start window")
+CATCH_UP_WINDOW: Final = _document(366 * DAY_US, MICROSECONDS, "a job's catch-up window")
 ATTEMPTS: Final = _document(200, "attempts", "a retry policy")
-CALL_TIMEOUT: Final = _document(_DAY, MICROSECONDS, "the timeout of a call, and a retry interval")
+CALL_TIMEOUT: Final = _document(DAY_US, MICROSECONDS, "the timeout of a call, and a retry interval")
 LONG_WAIT: Final = _document(
-    366 * _DAY, MICROSECONDS, "waiting for a callback, a heartbeat or a workflow step"
+    366 * DAY_US, MICROSECONDS, "waiting for a callback, a heartbeat or a workflow step"
 )
 SEMAPHORES: Final = _document(20, "semaphores", "one job")
 DEPENDENCIES: Final = _document(100, "dependencies", "one job")
-DEPENDENCY_TIMEOUT: Final = _document(31 * _DAY, MICROSECONDS, "waiting for dependencies")
+DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
 INPUTS: Final = _document(200, "inputs", "one job")
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
@@ -108,6 +112,7 @@ WORKFLOW_EDGES: Final = _document(50_000, "edges", "a workflow")
 WORKFLOW_SOURCE: Final = _document(MIB, BYTES, "the YAML text that a workflow keeps")
 PARALLEL_ITEMS: Final = _document(1_000, "items", "the parallelism of a fan-out step")
 SECRET: Final = _document(16 * KIB, BYTES, "a secret")
+"""Tokens that list an account's groups take several kilobytes."""
 CERTIFICATE: Final = _document(64 * KIB, BYTES, "a connection's certificate or key")
 GRPC_DESCRIPTORS: Final = _document(512 * KIB, BYTES, "a connection's gRPC descriptors")
 CHANNEL_ADDRESS: Final = _document(4_096, CHARACTERS, "a channel's address")
@@ -118,7 +123,7 @@ POLICY_RULES: Final = _document(1_000, "rules", "a policy")
 POLICY_DEPTH: Final = _document(20, "levels", "the nesting of a policy's condition")
 TRIGGER_BATCH: Final = _document(1_000, "events", "a trigger's batch")
 TRIGGER_STEPS: Final = _document(10, "steps", "a trigger's sequence")
-TRIGGER_WAIT: Final = _document(_DAY, MICROSECONDS, "a trigger's debounce or throttle")
+TRIGGER_WAIT: Final = _document(DAY_US, MICROSECONDS, "a trigger's debounce or throttle")
 BASELINE_DOCUMENTS: Final = _document(200, "documents", "a baseline")
 BIN_CAPTURES: Final = _document(100_000, "requests", "what a request bin keeps")
 BIN_RESPONSE: Final = _document(100_000, CHARACTERS, "a request bin's response")
@@ -130,6 +135,7 @@ AUTOSCALED_WORKERS: Final = _document(100_000, "workers", "an autoscaler")
 TEMPLATE_VARIABLES: Final = _document(40, "variables", "a template")
 TEMPLATE_VALUE: Final = _document(4_096, CHARACTERS, "the value of a template's variable")
 COMMENTS: Final = _document(200, "comments", "one job or resource", code="CONFLICT")
+"""Each new comment writes all of them to the log."""
 
 # Runs and other work in the background
 
@@ -149,6 +155,7 @@ RESPONSE: Final = _run(4 * MIB, BYTES, "a response that a condition, step or plu
 REDIRECTS: Final = _run(10, "redirects", "one attempt")
 STEP_OUTPUT: Final = _run(MIB, BYTES, "the output of one step")
 VALUE_DEPTH: Final = _run(200, "levels", "the nesting of an input, variable or output")
+"""Every encoder of the log, snapshots and responses can handle this, however deep its stack is."""
 RUN_OUTPUTS: Final = _run(16 * MIB, BYTES, "all outputs of a workflow run")
 FAN_OUT_ITEMS: Final = _run(50_000, "items", "a fan-out step")
 NESTED_WORKFLOWS: Final = _run(20, "levels", "workflows that run workflows")

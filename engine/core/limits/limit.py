@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import StrEnum
 from typing import Final, NamedTuple
 
+from engine.core.clock import DAY_US
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 
@@ -49,7 +50,8 @@ class Limit(NamedTuple):
     def amount(self) -> str:
         """The maximum with its unit, such as "64 KiB", "24h" or "1,000 jobs"."""
         if self.unit == MICROSECONDS:
-            return format_duration(self.maximum)
+            days = self.maximum // DAY_US
+            return f"{days:,} days" if days > 1 else format_duration(self.maximum)
         for size, unit in ((MIB, "MiB"), (KIB, "KiB")):
             if self.unit == BYTES and self.maximum % size == 0:
                 return f"{self.maximum // size:,} {unit}"

@@ -7,9 +7,10 @@ import codecs
 from collections.abc import Iterable
 from typing import cast
 
+from engine.core import limits
 from engine.dispatch.commands.output import Output, Source
 from engine.dispatch.secrets.redactor import StreamRedactor, redact_data
-from engine.model.workflows.step_output import OUTPUT_BYTES_MAX, TOO_LARGE, text_output
+from engine.model.workflows.step_output import TOO_LARGE, text_output
 
 
 class StdoutBuffer:
@@ -22,7 +23,7 @@ class StdoutBuffer:
     @property
     def is_overflowing(self) -> bool:
         """Whether the command has written more output than a workflow step can pass on."""
-        return len(self._data) > OUTPUT_BYTES_MAX
+        return len(self._data) > limits.STEP_OUTPUT.maximum
 
     def add(self, data: bytes) -> None:
         """Append a chunk of standard output, unless the buffer has overflowed."""

@@ -19,7 +19,6 @@ from engine.model.runs.execution import AttemptResult
 REDIRECTS: Final = frozenset({301, 302, 303, 307, 308})
 SEE_OTHER: Final = (302, 303)
 """Redirect codes with which a target reports that the work is done and the result is elsewhere."""
-REDIRECTS_MAX: Final = 10
 
 _PORTS: Final = {"http": 80, "https": 443}
 _steps = msgspec.json.Decoder(list[tuple[str, int, dict[str, Any]]])

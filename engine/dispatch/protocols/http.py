@@ -9,6 +9,7 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId
+from engine.core.limits import REDIRECTS
 from engine.dispatch.credentials.logins import Logins
 from engine.dispatch.credentials.signing import sign_request
 from engine.dispatch.dispatcher import (
@@ -27,12 +28,7 @@ from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.plain import PlainHttp
 from engine.dispatch.http.prepared import prepare_once, target_once
-from engine.dispatch.http.redirects import (
-    REDIRECTS_MAX,
-    Redirected,
-    merge_redirected_results,
-    next_request,
-)
+from engine.dispatch.http.redirects import Redirected, merge_redirected_results, next_request
 from engine.dispatch.reactor import Reactor
 from engine.model.credentials.hosts import host_restriction_error
 from engine.model.jobs.job import Job
@@ -140,7 +136,7 @@ class HttpDispatcher:
         """Follow a redirect and return None, or return the attempt's final result."""
         key = ended.execution_id, ended.attempt
         hops = self._hops.get(key, [])
-        if isinstance(ended, Redirected) and len(hops) < REDIRECTS_MAX and self._may_send():
+        if isinstance(ended, Redirected) and len(hops) < REDIRECTS.maximum and self._may_send():
             result = ended.make()
             if result.outcome is not AttemptOutcome.SUCCESS:
                 spent_us = result.finished_us - result.started_us

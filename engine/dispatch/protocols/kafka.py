@@ -17,6 +17,7 @@ from typing import Any, Final
 
 from confluent_kafka import KafkaError, KafkaException, Message, Producer
 
+from engine.core import limits
 from engine.dispatch.credentials.tls import trusted_ca_pem
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.publisher import Confirm, Publisher
@@ -24,7 +25,7 @@ from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.model.connection import Connection
 from engine.model.targets.kafka import Kafka as Options
 from engine.model.targets.kafka import mechanism_of
-from engine.model.targets.server import BODY_MAX, hosts_of
+from engine.model.targets.server import hosts_of
 
 BUSY_POLL_S: Final = 0.001
 """How often the producer is polled while a connection or delivery is pending."""
@@ -210,7 +211,7 @@ def settings_of(server: Connection, connect_us_max: int, ca_file: Path | None) -
         "partitioner": "murmur2_random",  # the same partitioning by key as the Java client
         "linger.ms": 1,
         # A topic's size limit applies per batch, and an oversized batch fails all its messages.
-        "batch.size": BODY_MAX,
+        "batch.size": limits.PAYLOAD.maximum,
         "topic.metadata.propagation.max.ms": UNKNOWN_TOPIC_MS,
         "socket.connection.setup.timeout.ms": max(1_000, connect_us_max // 1_000),
         "socket.keepalive.enable": True,  # the library leaves the timing to the operating system

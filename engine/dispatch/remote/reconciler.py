@@ -20,6 +20,7 @@ from typing import Final, TypeVar
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.clock import SECOND_US, Clock, from_datetime
 from engine.core.containment import contained
 from engine.dispatch.carrier import failure_result
@@ -28,7 +29,6 @@ from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from engine.model.targets.shell_command import OUTPUT_MAX
 
 CONFIRMATION_S: Final = 90.0
 """How long a server may take to confirm the end of overdue work before its result is unknown."""
@@ -73,7 +73,7 @@ class Reconciler:
         self.result: asyncio.Future[AttemptResult] = self._loop.create_future()
         self.work: RemoteWork | None = None
         self.is_cancelled = bool(request.execution.stop_reason)
-        self._progress = AttemptProgress(request, clock, OUTPUT_MAX)
+        self._progress = AttemptProgress(request, clock, limits.COMMAND_OUTPUT.maximum)
         self._is_adopted = request.execution.lease is not None
         self._began_s = self._loop.time()
         self._exists = False

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.dispatch.vaults.calls import SecretUnavailable, VaultUnreachable
 from engine.dispatch.vaults.provider import NOT_TEXT, FetchedSecret
@@ -24,7 +25,6 @@ LEASE_FRACTION: Final = 0.8
 """Fraction of a lease during which its secret is sent. Requests need it for a while longer."""
 OVERLAP_US: Final = 3600 * SECOND_US
 """Time after a secret changes during which its previous value may still be tried."""
-VALUE_BYTES_MAX: Final = 64 * 1024
 
 
 class CachedSecret:
@@ -146,8 +146,8 @@ def secret_field_value(secret: FetchedSecret, reference: VaultReference) -> str:
     except UnicodeEncodeError:
         reason = f"{reference.path}#{reference.field} {NOT_TEXT}"
         raise SecretUnavailable(f"the vault {reference.vault}: {reason}") from None
-    if not value or "\x00" in value or size > VALUE_BYTES_MAX:
-        reason = f"is empty, is longer than {VALUE_BYTES_MAX} bytes, or contains a NUL character"
+    if not value or "\x00" in value or size > limits.VAULT_VALUE.maximum:
+        reason = f"is empty, is longer than {limits.VAULT_VALUE.amount}, or has a NUL character"
         raise SecretUnavailable(
             f"the vault {reference.vault}: {reference.path}#{reference.field} {reason}"
         )

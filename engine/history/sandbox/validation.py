@@ -13,9 +13,9 @@ from typing import Final, NamedTuple
 
 import duckdb
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
-SQL_BYTES_MAX: Final = 100_000
 QUERY_TYPES: Final = ("SELECT", "MULTI", "EXPLAIN", "CALL", "PRAGMA")
 """The statements that can return rows. DuckDB parses a `PIVOT` without `IN` as `MULTI`."""
 TABLE_FUNCTIONS: Final = frozenset(
@@ -83,8 +83,10 @@ def validate_sql(
     Raises:
         InvalidDocument: the SQL is not a single query, or calls an unavailable table function.
     """
-    if len(sql.encode("utf-8", "replace")) > SQL_BYTES_MAX:
-        raise sql_error(f"the query is longer than {SQL_BYTES_MAX} bytes", "shorten the query")
+    if len(sql.encode("utf-8", "replace")) > limits.SQL_LENGTH.maximum:
+        raise sql_error(
+            f"the query is longer than {limits.SQL_LENGTH.maximum} bytes", "shorten the query"
+        )
     try:
         statements = parser.extract_statements(sql)
     except duckdb.Error as error:

@@ -25,6 +25,7 @@ import orjson
 import pyarrow as pa
 import pyarrow.parquet as _parquet  # noqa: F401  # loaded before the limits are set
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, NotReady
 from engine.core.system.limits import limit_memory
 from engine.history.export.manifest import live_paths
@@ -42,7 +43,6 @@ from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED
 ADDRESS_EXTRA_MB: Final = 2048  # for code, Arrow and results, on top of DuckDB's memory
 FILES_MAX: Final = 256
 BATCH_ROWS: Final = 2048
-RESULT_BYTES_MAX: Final = 64 * 1024 * 1024
 ALARM_EXTRA_S: Final = 2
 FILE_READ_TRIES: Final = 3
 SEE_SCHEMA: Final = "see the tables and columns of the schema"
@@ -254,9 +254,9 @@ def _fetch(
     reader: Any = result.to_arrow_reader(BATCH_ROWS)
     batches, rows, size, truncated = [], 0, 0, False
     for batch in reader:
-        if size > RESULT_BYTES_MAX and rows < limit:
+        if size > limits.SQL_RESULT.maximum and rows < limit:
             if kind != "json":
-                reason = f"has a result of more than {RESULT_BYTES_MAX >> 20} MiB"
+                reason = f"has a result of more than {limits.SQL_RESULT.amount}"
                 raise sql_error(reason, "omit the limit, so that the whole result is streamed")
             truncated = True
             break

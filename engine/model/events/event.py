@@ -12,22 +12,11 @@ from collections.abc import Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Any, Final, TypeAlias
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 Event: TypeAlias = dict[str, Any]
 
-EVENT_BYTES_MAX: Final = 1 << 20
-"""Maximum size of an event.
-
-The specification requires 64 KiB, but a Git push event can be larger.
-"""
-DEPTH_MAX: Final = 250
-"""Maximum nesting depth of an event's arrays and objects, including the event itself.
-
-orjson encodes 254 levels, and API responses wrap an event in four.
-"""
-EVENTS_PER_REQUEST_MAX: Final = 1_000
-TEXT_MAX: Final = 1_000
 STRUCTURED: Final = "application/cloudevents+json"
 BATCH: Final = "application/cloudevents-batch+json"
 _SPEC_VERSION: Final = re.compile(r"0\.[1-3]|1(\.\d+){0,2}")
@@ -44,8 +33,6 @@ ON_DEMAND_EVENT_TYPES: Final = (RUN_STARTED, RUN_RETRYING, NODE_LEADS, NODE_JOIN
 """Cluster event types that are recorded only while something listens. Others always are."""
 HOPS: Final = "chronoshops"
 """The event attribute that counts how often subscriptions have delivered the event."""
-HOPS_MAX: Final = 25
-"""Maximum number of times that an event may be forwarded before it is treated as a loop."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
 _INTEGERS: Final = range(-(2**63), 2**64)
@@ -56,7 +43,7 @@ TOO_LARGE_INTEGER: Final = Problem(
 )
 TOO_DEEP: Final = Problem(
     "data",
-    f"is nested too deeply: an event has at most {DEPTH_MAX} levels of arrays and objects",
+    f"is nested too deeply: an event has at most {limits.EVENT_DEPTH.amount} of arrays and objects",
     "flatten it, or send it as a string",
 )
 
@@ -112,9 +99,12 @@ def event_of(
     problems = [
         Problem(name, "is not a string", "write it in quotes")
         if not isinstance(event[name], str)
-        else Problem(name, f"has more than {TEXT_MAX:,} characters", "put it into data")
+        else Problem(name, f"has more than {limits.EVENT_ATTRIBUTE.amount}", "put it into data")
         for name in _TEXTS
-        if name in event and not (isinstance(event[name], str) and len(event[name]) <= TEXT_MAX)
+        if name in event
+        and not (
+            isinstance(event[name], str) and len(event[name]) <= limits.EVENT_ATTRIBUTE.maximum
+        )
     ]
     version = str(event["specversion"])  # some senders write the number 1.0
     event["specversion"] = "0.3" if version == "0.3" else "1.0"  # all that CloudEvents SDKs accept
@@ -162,13 +152,13 @@ def _encoding_problem(event: Event) -> Problem | None:
         if "64-bit" in str(error):
             return TOO_LARGE_INTEGER
         return Problem("data", f"cannot be stored as JSON: {error}", "send that value as a string")
-    may_be_too_deep = text.count(b"[") + text.count(b"{") > DEPTH_MAX
+    may_be_too_deep = text.count(b"[") + text.count(b"{") > limits.EVENT_DEPTH.maximum
     return TOO_DEEP if may_be_too_deep and _is_too_deep(event) else None
 
 
 def _is_too_deep(event: Event) -> bool:
     level: list[Any] = [event]
-    for _ in range(DEPTH_MAX):
+    for _ in range(limits.EVENT_DEPTH.maximum):
         level = [
             child
             for parent in level

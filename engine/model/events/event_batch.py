@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Final, NamedTuple
 
+from engine.core import limits
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 
-EVENTS_MAX: Final = 1_000
-"""The most events in one batch. `BATCH_BYTES_MAX` also limits their total size."""
 BATCH_BYTES_MAX: Final = 1 << 20
 
 
@@ -38,7 +37,7 @@ class Intake(NamedTuple):
     def size(self) -> int:
         """The maximum number of events in one batch."""
         gathers = self.debounce_us or self.within_us or self.throttle_us
-        return (self.most or EVENTS_MAX) if gathers else 1
+        return (self.most or limits.TRIGGER_BATCH.maximum) if gathers else 1
 
 
 class EventBatch(Record, frozen=True, kw_only=True):

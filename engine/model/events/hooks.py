@@ -7,9 +7,10 @@ from contextlib import suppress
 from typing import Any, Final, Literal, NamedTuple, TypeAlias
 from urllib.parse import parse_qs
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.core.ids import Instant
-from engine.model.events.event import CLUSTER_EVENT_PREFIX, TEXT_MAX, Event, event_of
+from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of
 from engine.model.events.incoming import cloud_events, decode_json, only_event
 from engine.model.events.signatures import SCHEMES, Hook, constant_time_equal
 
@@ -127,7 +128,7 @@ def hook_readings(name: SenderName, hook: Hook) -> list[Event]:
         return [plain | shared]
     cloud_event.pop("data_base64", None)
     # An ID is unique only within its source, which the plain reading replaces.
-    plain["id"] = f"{cloud_event['id']}@{cloud_event['source']}"[:TEXT_MAX]
+    plain["id"] = f"{cloud_event['id']}@{cloud_event['source']}"[: limits.EVENT_ATTRIBUTE.maximum]
     return [cloud_event | shared, plain | shared]
 
 

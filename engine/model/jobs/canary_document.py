@@ -5,17 +5,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.job import Document
 from engine.model.validation.reader import Reader, shown
 
-RUNS_MAX: Final = 1_000
-STEPS_MAX: Final = 10
 _STEPS: Final = "increasing percentages from 1 to 99, such as [5, 25, 50]"
 LONGEST_US: Final = 366 * 86_400 * SECOND_US
-COMMENT_BYTES_MAX: Final = 500
 
 
 class CanaryRequest(NamedTuple):
@@ -45,12 +43,12 @@ def parse_canary(document: Mapping[str, Any]) -> CanaryRequest:
         changes=changes,
         rule=CanaryRule(
             steps=_steps(reader),
-            good_runs=reader.number("after_runs", 0, 0, RUNS_MAX, int),
+            good_runs=reader.number("after_runs", 0, 0, limits.CANARY_RUNS.maximum, int),
             after_us=reader.duration("after", 0, low=0, high=LONGEST_US),
             rolls_back=reader.flag("roll_back", True),
             may_take=reader.number("may_take", 1.2, 0, 1_000, float),
         ),
-        comment=reader.text("comment", most=COMMENT_BYTES_MAX),
+        comment=reader.text("comment", most=limits.NOTE.maximum),
     )
     reader.close()
     if problems:
@@ -65,6 +63,10 @@ def _steps(reader: Reader) -> tuple[int, ...]:
         return (10,)
     steps = tuple(supplied) if isinstance(supplied, list) else ()
     is_right = all(type(percent) is int and 1 <= percent <= 99 for percent in steps)
-    if not is_right or not 1 <= len(steps) <= STEPS_MAX or list(steps) != sorted(set(steps)):
+    if (
+        not is_right
+        or not 1 <= len(steps) <= limits.CANARY_STEPS.maximum
+        or list(steps) != sorted(set(steps))
+    ):
         reader.add_problem("steps", f"{shown(supplied)} is not a valid list of steps", _STEPS)
     return steps

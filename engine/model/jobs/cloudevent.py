@@ -12,9 +12,10 @@ from typing import Annotated, Final, NamedTuple
 
 from pydantic import AfterValidator, Field
 
+from engine.core import limits
+
 MODE: Final = "mode"
 BINARY, STRUCTURED = "binary", "structured"
-ATTRIBUTES_MAX: Final = 50
 RESERVED_ATTRIBUTES: Final = {
     "specversion": "is 1.0",
     "id": "is the run's id",
@@ -64,8 +65,8 @@ def validate_event_attributes(written: Mapping[str, str]) -> dict[str, str]:
     Raises:
         ValueError: an attribute is invalid; the message names it.
     """
-    if len(written) > ATTRIBUTES_MAX:
-        raise ValueError(f"has more than {ATTRIBUTES_MAX} attributes")
+    if len(written) > limits.CLOUDEVENT_ATTRIBUTES.maximum:
+        raise ValueError(f"has more than {limits.CLOUDEVENT_ATTRIBUTES.amount}")
     for name, value in written.items():
         if name in RESERVED_ATTRIBUTES:
             raise ValueError(f"sets {name}, which {RESERVED_ATTRIBUTES[name]}; leave it out")

@@ -7,14 +7,13 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from enum import StrEnum
 from typing import Any, Final
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.core.value import Value
 from engine.model.validation.reader import Reader
 
-DEPENDENCIES_MAX: Final = 100
 TIMEOUT_US: Final = 24 * 3600 * SECOND_US
-TIMEOUT_US_MAX: Final = 31 * TIMEOUT_US
 FIELD: Final = "dependencies"
 DEPENDENCY_ALIASES: Final = ("depends_on", "dependsOn")
 """Aliases of the `dependencies` field that other systems use."""
@@ -64,7 +63,7 @@ def read_dependencies(job: Reader, namespace: str, name: str) -> Dependencies | 
         dependencies = _read(Reader(job.take(field), field, job.problems), namespace)
     else:
         dependencies = Dependencies(
-            depends_on=job.names(field, namespace, most=DEPENDENCIES_MAX, hint=_HINT)
+            depends_on=job.names(field, namespace, most=limits.DEPENDENCIES.maximum, hint=_HINT)
         )
     if f"{namespace}/{name}" in dependencies.depends_on:
         job.add_problem(field, f"{name} would wait for itself", "name other jobs")
@@ -76,9 +75,11 @@ def _read(reader: Reader, namespace: str) -> Dependencies:
         (key for key in DEPENDENCY_ALIASES if reader.take(key) is not None), DEPENDENCY_ALIASES[0]
     )
     dependencies = Dependencies(
-        depends_on=reader.names(key, namespace, most=DEPENDENCIES_MAX, hint=_HINT),
+        depends_on=reader.names(key, namespace, most=limits.DEPENDENCIES.maximum, hint=_HINT),
         condition=reader.choice("condition", Condition, Condition.ALL_SUCCESS),
-        timeout_us=reader.duration("timeout", TIMEOUT_US, low=SECOND_US, high=TIMEOUT_US_MAX),
+        timeout_us=reader.duration(
+            "timeout", TIMEOUT_US, low=SECOND_US, high=limits.DEPENDENCY_TIMEOUT.maximum
+        ),
     )
     reader.close()
     return dependencies

@@ -12,6 +12,7 @@ from typing import Any
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -27,7 +28,6 @@ from engine.model.expressions.expression import expressions_in, is_path
 from engine.model.jobs.declared_inputs import input_document
 from engine.model.jobs.dependencies import FIELD, dependencies_document, read_dependencies
 from engine.model.jobs.job import (
-    CALL_TIMEOUT_US_MAX,
     COMMAND_PROTOCOLS,
     HEARTBEAT,
     WORKFLOW,
@@ -63,13 +63,9 @@ from engine.timing.interval import shortest_interval
 from engine.timing.parse import Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
 
-WINDOW_US_MAX = 24 * 3600 * 1_000_000
 LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
 """Maximum timeout of a command or a workflow, in microseconds."""
 NO_RETRIES = RetryPolicy(max_attempts=1)
-CATCH_UP_US_MAX = 366 * 24 * 3600 * 1_000_000
-ATTEMPTS_MAX = 200
-SEMAPHORES_MAX = 20
 FAILURES_MAX = 100_000
 MULTIPLIER_MAX = 10.0
 
@@ -143,7 +139,7 @@ def parse_job(
     is_workflow = target is not None and target.protocol == WORKFLOW
     retries, timeout_us = defaults.retry_policy, defaults.timeout_us
     if is_workflow:  # its steps have their own
-        retries, timeout_us = NO_RETRIES, CALL_TIMEOUT_US_MAX
+        retries, timeout_us = NO_RETRIES, limits.CALL_TIMEOUT.maximum
     spec = structs.replace(
         timed,
         guarantee=guarantee,
@@ -243,7 +239,9 @@ def _sensitivity(reader: Reader) -> Sensitivity:
 def _semaphores(reader: Reader, namespace: str) -> tuple[str, ...]:
     """Return a job's semaphores as `namespace/name`, sorted so all jobs use the same order."""
     hint = "a list of names, such as [db-load]"
-    return tuple(sorted(reader.names("semaphores", namespace, most=SEMAPHORES_MAX, hint=hint)))
+    return tuple(
+        sorted(reader.names("semaphores", namespace, most=limits.SEMAPHORES.maximum, hint=hint))
+    )
 
 
 def parse_timing(document: Mapping[str, Any], key: str = "") -> JobSpec:
@@ -333,7 +331,7 @@ def _catch_up(reader: Reader) -> int | None:
     """Read the maximum age of a missed fire time that is still run; None means no limit."""
     if reader.take("catch_up_window") in (None, ""):
         return None
-    return reader.duration("catch_up_window", 0, low=1_000_000, high=CATCH_UP_US_MAX)
+    return reader.duration("catch_up_window", 0, low=1_000_000, high=limits.CATCH_UP_WINDOW.maximum)
 
 
 def _window(reader: Reader, schedule: Schedule | None) -> int:
@@ -341,7 +339,7 @@ def _window(reader: Reader, schedule: Schedule | None) -> int:
 
     It must be shorter than the time between fire times.
     """
-    window = reader.duration("window", 0, low=0, high=WINDOW_US_MAX)
+    window = reader.duration("window", 0, low=0, high=limits.START_WINDOW.maximum)
     interval = shortest_interval(schedule) if window and schedule else None
     if interval is not None and window >= interval:
         reason = f"{format_duration(window)} reaches the next fire time"
@@ -358,16 +356,18 @@ def _retry_policy(parent: Reader, default: RetryPolicy) -> RetryPolicy:
         return default
     reader = Reader(value, "retry_policy", parent.problems)
     initial = reader.duration(
-        "initial_interval", default.initial_interval_us, low=1000, high=CALL_TIMEOUT_US_MAX
+        "initial_interval", default.initial_interval_us, low=1000, high=limits.CALL_TIMEOUT.maximum
     )
     policy = RetryPolicy(
-        max_attempts=reader.number("max_attempts", default.max_attempts, 1, ATTEMPTS_MAX, int),
+        max_attempts=reader.number(
+            "max_attempts", default.max_attempts, 1, limits.ATTEMPTS.maximum, int
+        ),
         initial_interval_us=initial,
         max_interval_us=reader.duration(
             "max_interval",
             max(initial, default.max_interval_us),
             low=1000,
-            high=CALL_TIMEOUT_US_MAX,
+            high=limits.CALL_TIMEOUT.maximum,
         ),
         multiplier=reader.number("multiplier", default.multiplier, 1.0, MULTIPLIER_MAX, float),
     )
@@ -511,4 +511,4 @@ def retry_policy_document(policy: RetryPolicy) -> Document:
 def timeout_us_max(target: Target | None) -> int:
     """Return the longest timeout that a job with this target may have."""
     is_long = target is not None and target.protocol in (WORKFLOW, *COMMAND_PROTOCOLS)
-    return LONG_TIMEOUT_US_MAX if is_long else CALL_TIMEOUT_US_MAX
+    return LONG_TIMEOUT_US_MAX if is_long else limits.CALL_TIMEOUT.maximum

@@ -11,6 +11,7 @@ from typing import Any, Final
 import msgspec
 from msgspec import UNSET, structs
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.version import BUILT_US
 from engine.model.expressions.expression import ExpressionError, check, expressions_in
@@ -28,7 +29,6 @@ from engine.model.validation.texts import map_texts, texts_in
 from engine.timing.parse import MANUALLY, schedule_of
 from engine.timing.union import expressions_of
 
-INPUTS_MAX: Final = 200
 COMPARED_FIRES_MAX: Final = 400
 """How many fire times of each schedule are checked for coinciding with another schedule."""
 
@@ -105,8 +105,8 @@ def _read_inputs(reader: Reader) -> tuple[Input, ...]:
         if any(map(looks_like_declaration, written.values())):
             reader.add_problem("inputs", "types can only be declared in a list", _EXAMPLE)
         written = declarations_in({"inputs": written})
-    if not isinstance(written, list) or len(written) > INPUTS_MAX:
-        reader.add_problem("inputs", f"is not a list of at most {INPUTS_MAX} inputs", _EXAMPLE)
+    if not isinstance(written, list) or len(written) > limits.INPUTS.maximum:
+        reader.add_problem("inputs", f"is not a list of at most {limits.INPUTS.amount}", _EXAMPLE)
         return ()
     return tuple(
         _read_input(Reader(entry, f"inputs[{index}]", reader.problems))

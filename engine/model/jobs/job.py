@@ -30,8 +30,6 @@ WORKFLOW: Final = "workflow"
 """The protocol of jobs that run a graph of steps."""
 COMMAND_PROTOCOLS: Final = frozenset({COMMAND, "ssh", "container", "kubernetes"})
 """The protocols that start a process, which may run for days."""
-CALL_TIMEOUT_US_MAX: Final = 24 * 3600 * SECOND_US
-"""The longest timeout of a job that is neither a command nor a workflow."""
 COMMAND_ATTEMPTS: Final = 1
 COMMAND_TIMEOUT: Final = "24h"
 """Defaults for a new command job in the console and the assistant, but not in the REST API."""
@@ -44,10 +42,6 @@ class Concurrency(StrEnum):
     FORBID = "forbid"
     REPLACE = "replace"
     QUEUE = "queue"
-
-
-QUEUED_RUNS_MAX: Final = 100
-"""The most runs that wait behind the first open run of a job with `concurrency: queue`."""
 
 
 class MissedRunPolicy(StrEnum):

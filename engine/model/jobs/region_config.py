@@ -7,12 +7,12 @@ from collections.abc import Callable
 from enum import StrEnum
 from typing import Any, Final
 
+from engine.core import limits
 from engine.core.value import Value
 from engine.model.validation.countries import country_code
 from engine.model.validation.reader import Reader, shown
 
 FIELD: Final = "region_config"
-LIST_ITEMS_MAX: Final = 100
 _REGION: Final = re.compile(r"[\w.*?-]{1,128}", re.ASCII)
 
 
@@ -89,9 +89,11 @@ def _read_list(reader: Reader, key: str, read: Callable[[str], str], hint: str) 
         entries = [entry for entry in entries.split(",") if entry.strip()]
     if entries is None:
         return ()
-    if not isinstance(entries, list) or len(entries) > LIST_ITEMS_MAX:
+    if not isinstance(entries, list) or len(entries) > limits.LIST_ITEMS.maximum:
         reader.add_problem(
-            key, f"{shown(entries)} is not a list of at most {LIST_ITEMS_MAX} items", hint
+            key,
+            f"{shown(entries)} is not a list of at most {limits.LIST_ITEMS.amount}",
+            hint,
         )
         return ()
     values = []

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 from urllib.parse import urlsplit
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.redaction import (
@@ -54,10 +55,6 @@ SLO_MIN, SLO_MAX = 0.5, 0.99999
 METHODS = ("GET", "POST", "PUT", "PATCH", "DELETE", "HEAD")
 AUTH_TYPES = ("basic", "bearer", "api_key")
 EXECUTION_ID_PLACEHOLDER = "{execution_id}"
-BODY_BYTES_MAX = 64 * 1024
-SECRET_BYTES_MAX: Final = 16 * 1024
-"""The size limit of a credential. Tokens that list an account's groups take several kilobytes."""
-ACCEPTED_US_MAX: Final = 366 * 86_400 * SECOND_US
 _TOKEN = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]+\Z")
 _SPACE_OR_CONTROL = re.compile(r"[\x00-\x20\x7f]")
 _EXPRESSION = re.compile(r"\$\{\{.*?\}\}")
@@ -211,7 +208,7 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
         url=url,
         method=method,
         headers=headers,
-        body=reader.text("body", most=BODY_BYTES_MAX),
+        body=reader.text("body", most=limits.PAYLOAD.maximum),
         auth=_auth(reader, retained),
         success_codes=_success_codes(reader, stored),
         status_url=status_url,
@@ -248,9 +245,9 @@ def _accepted(parent: Reader) -> Acceptance | None:
     reader, usual = Reader(value, parent.path_of("accepted"), parent.problems), Acceptance()
     acceptance = Acceptance(
         timeout_us=reader.duration(
-            "timeout", usual.timeout_us, low=SECOND_US, high=ACCEPTED_US_MAX
+            "timeout", usual.timeout_us, low=SECOND_US, high=limits.LONG_WAIT.maximum
         ),
-        silence_us=reader.duration("silence", 0, low=0, high=ACCEPTED_US_MAX),
+        silence_us=reader.duration("silence", 0, low=0, high=limits.LONG_WAIT.maximum),
     )
     reader.close()
     return acceptance
@@ -358,7 +355,7 @@ def _auth(parent: Reader, retained: _RetainedSecrets) -> WebhookAuth | None:
         reader.add_problem("type", f"{shown(kind)} is unknown", one_of(kind, [*AUTH_TYPES]))
     secrets = {}
     for key in SECRETS:
-        secret = reader.text(key, most=SECRET_BYTES_MAX)
+        secret = reader.text(key, most=limits.SECRET.maximum)
         if secret == HIDDEN:
             secret = (getattr(stored, key) if stored else "") or HIDDEN
             if secret == HIDDEN:

@@ -6,13 +6,11 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
+from engine.core import limits
 from engine.model.credentials.redaction import is_secret_reference
 from engine.model.credentials.references import NAME
 from engine.model.validation.reader import Reader, shown
 
-CODES_MAX: Final = 100
-SIGNING_KEYS_MAX: Final = 4
-"""The most signing keys for a webhook: two kinds of key, with two of each during rotation."""
 SUCCESS_CODES: Final[tuple[int | str, ...]] = ("200-299",)
 """The HTTP status codes that count as success if a job specifies none."""
 _CODES: Final = re.compile(r"([1-5]\d\d)-([1-5]\d\d)\Z")
@@ -33,8 +31,8 @@ def read_codes(reader: Reader, key: str, usual: tuple[int | str, ...]) -> tuple[
     if not isinstance(codes, list | tuple):
         reader.add_problem(key, f"{shown(value)} is not a list", hint)
         return usual
-    if len(codes) > CODES_MAX:
-        reader.add_problem(key, f"has {len(codes)} entries", f"at most {CODES_MAX}")
+    if len(codes) > limits.LIST_ITEMS.maximum:
+        reader.add_problem(key, f"has {len(codes)} entries", f"at most {limits.LIST_ITEMS.maximum}")
         return usual
     for entry in codes:
         code = int(entry) if isinstance(entry, str) and entry.isdecimal() else entry
@@ -96,9 +94,9 @@ def read_signing_keys(reader: Reader, headers: Mapping[str, str]) -> tuple[str, 
     if not isinstance(keys, list) or not all(map(is_secret_reference, keys)):
         reader.add_problem("signing_keys", "is not a list of secret references", hint)
         return ()
-    if len(keys) > SIGNING_KEYS_MAX:
+    if len(keys) > limits.SIGNING_KEYS.maximum:
         reader.add_problem(
-            "signing_keys", f"has {len(keys)} entries", f"at most {SIGNING_KEYS_MAX}"
+            "signing_keys", f"has {len(keys)} entries", f"at most {limits.SIGNING_KEYS.maximum}"
         )
         return ()
     for name in headers:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model import document_keys
 from engine.model.credentials.references import replace_spec_secrets
@@ -16,8 +17,6 @@ from engine.model.kinds.cluster import Labels
 from engine.model.validation.checked import Description
 from engine.model.workflows import workflow_document  # circular import
 
-DOCUMENTS_MAX: Final = 200
-
 
 @kind("baseline", plural="baselines", is_global=True)
 class BaselineSpec(Spec):
@@ -27,7 +26,7 @@ class BaselineSpec(Spec):
         tuple[dict[str, Any], ...],
         Field(
             min_length=1,
-            max_length=DOCUMENTS_MAX,
+            max_length=limits.BASELINE_DOCUMENTS.maximum,
             description=(
                 "The documents to apply, in the format of chronosctl apply and each with its "
                 "kind. Refer to secrets by name."

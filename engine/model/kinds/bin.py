@@ -7,6 +7,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, SecretStr, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.rates import parse_rate
 from engine.model.events.hooks import SenderName
@@ -14,10 +15,7 @@ from engine.model.kinds import Spec, kind
 from engine.model.resource import Resource
 from engine.model.validation.checked import Checked, Description, Duration
 
-ANSWERS_MAX: Final = 100
-BODY_MAX: Final = 100_000
 HEADERS_MAX: Final = 50
-KEEP_MAX: Final = 100_000
 DELAY: Final = "5m"
 """The maximum delay before a request bin responds, and the maximum time to send the body."""
 KEEP_FOR: Final = "90d"
@@ -47,7 +45,9 @@ class PlayedAnswer(Checked):
     headers: Annotated[
         dict[str, str], Field(max_length=HEADERS_MAX, description="The response headers.")
     ] = {}  # noqa: RUF012
-    body: Annotated[str, Field(max_length=BODY_MAX, description="The response body.")] = ""
+    body: Annotated[
+        str, Field(max_length=limits.BIN_RESPONSE.maximum, description="The response body.")
+    ] = ""
     delay: Annotated[
         Duration, Field(description="How long to wait before responding, up to 5m.")
     ] = ""
@@ -92,7 +92,7 @@ class BinSpec(Spec):
     answers: Annotated[
         tuple[PlayedAnswer, ...],
         Field(
-            max_length=ANSWERS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The responses to send, in order; the last one repeats. Each can set status, "
                 "headers, body, delay, body_time and drop. Each node follows the list "
@@ -113,7 +113,7 @@ class BinSpec(Spec):
         int,
         Field(
             ge=1,
-            le=KEEP_MAX,
+            le=limits.BIN_CAPTURES.maximum,
             description="The number of requests that each node retains for this bin.",
         ),
     ] = 1_000

@@ -9,13 +9,13 @@ from urllib.parse import unquote, urlsplit
 
 from pydantic import Field, SecretStr, model_validator
 
+from engine.core import limits
 from engine.core.errors import Problem
 from engine.core.extensions import extension_names
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
 
-LENGTH_MAX: Final = 4_096
 GLOBAL_CHANNEL_NAMESPACE: Final = "default"
 """The namespace whose channels are notified about all jobs, unless an alert rule says otherwise."""
 SCHEMES: Final = (
@@ -118,7 +118,7 @@ def redacted_channel_address(address: str) -> str:
     """
     address = address.strip()
     match = _SCHEME.fullmatch(address)
-    if match is None or len(address) > LENGTH_MAX:
+    if match is None or len(address) > limits.CHANNEL_ADDRESS.maximum:
         raise ValueError(
             "is not a valid address; write https://..., smtp://host?to=..., or another URL"
         )

@@ -7,6 +7,7 @@ from typing import Annotated, Final, Literal, Self, TypeAlias
 
 from pydantic import AfterValidator, Field, SecretStr, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.errors import Problem
 from engine.model.connection import connection_of
 from engine.model.credentials.host_keys import read_host_keys
@@ -16,8 +17,6 @@ from engine.model.kinds import NAME, Spec, kind
 from engine.model.resource import CONNECTION
 from engine.model.validation.checked import Base64, reference_schema
 
-PEM_MAX: Final = 64 * 1024
-DESCRIPTORS_MAX: Final = 512 * 1024
 _PEM: Final = re.compile(r"\s*(-----BEGIN [A-Z ]+-----[A-Za-z0-9+/=\s]+-----END [A-Z ]+-----\s*)+")
 
 
@@ -48,7 +47,7 @@ _REPLACED_BY_NODE_IDENTITY: Final = {
     "azure": ("password", "token_url"),
 }
 
-Pem = Annotated[str, Field(max_length=PEM_MAX), AfterValidator(_is_pem)]
+Pem = Annotated[str, Field(max_length=limits.CERTIFICATE.maximum), AfterValidator(_is_pem)]
 
 
 def _is_connection(text: str) -> str:
@@ -184,14 +183,14 @@ class ConnectionSpec(Spec):
                 "The private key of the client certificate, as PEM, or an SSH private key as "
                 "written by ssh-keygen. Write-only."
             ),
-            json_schema_extra={"maxLength": PEM_MAX},
+            json_schema_extra={"maxLength": limits.CERTIFICATE.maximum},
         ),
     ] = SecretStr("")
     host_keys: Annotated[
         str,
         AfterValidator(_are_host_keys),
         Field(
-            max_length=PEM_MAX,
+            max_length=limits.CERTIFICATE.maximum,
             description=(
                 "The SSH server's trusted keys: fingerprints such as SHA256:..., or "
                 "known_hosts lines, including @cert-authority lines."
@@ -202,7 +201,7 @@ class ConnectionSpec(Spec):
     descriptors: Annotated[
         Base64,
         Field(
-            max_length=DESCRIPTORS_MAX,
+            max_length=limits.GRPC_DESCRIPTORS.maximum,
             description=(
                 "The descriptor set for a gRPC server without reflection, as written by "
                 "protoc --include_imports --descriptor_set_out. In documents, encode it as "

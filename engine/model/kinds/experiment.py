@@ -6,6 +6,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
 from engine.model.faults import FAULTS, LATENCY
@@ -16,9 +17,7 @@ from engine.timing.zones import find_zone
 
 FOLLOWER: Final = "follower"
 LEADER: Final = "leader"
-DURATION_US_MAX: Final = 3_600_000_000
 LATENCY_US_MAX: Final = 1_000_000
-PATTERNS_MAX: Final = 100
 
 
 @kind("experiment", plural="experiments")
@@ -39,7 +38,7 @@ class ExperimentSpec(Spec):
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             min_length=1,
-            max_length=PATTERNS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The jobs whose attempts are affected: names or patterns in the experiment's "
                 "namespace, such as load-*."
@@ -83,7 +82,7 @@ class ExperimentSpec(Spec):
     peers: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
-            max_length=PATTERNS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The nodes whose network links to the affected node are disrupted. If empty, "
                 "all nodes."
@@ -146,7 +145,7 @@ class ExperimentSpec(Spec):
     @field_validator("duration")
     @classmethod
     def _check_duration(cls, text: str) -> str:
-        if not 0 < parse_duration(text or "0s") <= DURATION_US_MAX:
+        if not 0 < parse_duration(text or "0s") <= limits.EXPERIMENT_DURATION.maximum:
             raise ValueError("must be between 1s and 1h")
         return text
 

@@ -6,7 +6,8 @@ from typing import Annotated, Final, Literal, TypeAlias
 
 from pydantic import Field, field_validator
 
-from engine.model.egress import RULES_MAX, read_rule
+from engine.core import limits
+from engine.model.egress import read_rule
 from engine.model.kinds import Spec, kind
 from engine.model.resource import key_of
 from engine.model.validation.checked import Description
@@ -58,7 +59,7 @@ class NamespaceSpec(Spec):
     allowed_hosts: Annotated[
         tuple[str, ...],
         Field(
-            max_length=RULES_MAX,
+            max_length=limits.EGRESS_RULES.maximum,
             description=(
                 "The hosts that the namespace's jobs, channels and connections may call, "
                 "such as api.example.com, *.example.com, 10.0.0.1:8443 or 10.0.0.0/8. If "
@@ -69,7 +70,7 @@ class NamespaceSpec(Spec):
     denied_hosts: Annotated[
         tuple[str, ...],
         Field(
-            max_length=RULES_MAX,
+            max_length=limits.EGRESS_RULES.maximum,
             description=(
                 "The hosts that the namespace may never call, even if allowed_hosts includes them."
             ),

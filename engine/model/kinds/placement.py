@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final, Literal, Self
+from typing import Annotated, Literal, Self
 
 from pydantic import Field, model_validator
 
+from engine.core import limits
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.region import Latitude, Longitude
 from engine.model.validation.checked import Description
 from engine.model.validation.countries import Country
 
-PATTERNS_MAX: Final = 100
-REGIONS_MAX: Final = 100
 Pattern = Annotated[str, Field(min_length=1, max_length=200)]
 Routing = Literal["nearest", "priority", "round_robin", "least_loaded", "fixed"]
 
@@ -25,7 +24,7 @@ class PlacementSpec(Spec):
         tuple[Pattern, ...],
         Field(
             min_length=1,
-            max_length=PATTERNS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description="The namespaces whose jobs the placement covers, such as pay-*.",
         ),
     ] = ("*",)
@@ -81,7 +80,7 @@ class PlacementSpec(Spec):
     regions: Annotated[
         tuple[Pattern, ...],
         Field(
-            max_length=REGIONS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The regions to use, in order of preference. If empty, all regions are used."
             ),
@@ -90,7 +89,7 @@ class PlacementSpec(Spec):
     data_residency: Annotated[
         tuple[Country, ...],
         Field(
-            max_length=REGIONS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The countries in which the jobs may run, such as DE. If no region there is "
                 "available, the jobs do not run."

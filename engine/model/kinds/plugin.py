@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.ids import JobId
 from engine.model.jobs.selectors import selects
@@ -20,10 +21,6 @@ from engine.model.validation.checked import (
     Names,
     reference_schema,
 )
-
-TIMEOUT_US_MAX: Final = 1_000_000
-MEMORY_MAX: Final = 256
-SETTINGS_MAX: Final = 16_384
 
 
 @kind("plugin", plural="plugins", is_global=True)
@@ -66,7 +63,9 @@ class PluginSpec(Spec):
     memory: Annotated[
         int,
         Field(
-            ge=1, le=MEMORY_MAX, description="The memory limit for each plugin instance, in MiB."
+            ge=1,
+            le=limits.PLUGIN_MEMORY.maximum,
+            description="The memory limit for each plugin instance, in MiB.",
         ),
     ] = 32
     grants: Annotated[
@@ -93,15 +92,15 @@ class PluginSpec(Spec):
     @field_validator("timeout")
     @classmethod
     def _check_timeout(cls, text: str) -> str:
-        if not 1_000 <= parse_duration(text or "0s") <= TIMEOUT_US_MAX:
+        if not 1_000 <= parse_duration(text or "0s") <= limits.PLUGIN_TIMEOUT.maximum:
             raise ValueError("must be between 1ms and 1s")
         return text
 
     @field_validator("settings")
     @classmethod
     def _is_short(cls, settings: dict[str, Any]) -> dict[str, Any]:
-        if len(json.dumps(settings)) > SETTINGS_MAX:
-            raise ValueError(f"has more than {SETTINGS_MAX:,} characters")
+        if len(json.dumps(settings)) > limits.PLUGIN_SETTINGS.maximum:
+            raise ValueError(f"has more than {limits.PLUGIN_SETTINGS.amount}")
         return settings
 
     def covers(self, job_id: JobId, namespace: str, name: str, tags: Mapping[str, str]) -> bool:

@@ -10,6 +10,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import AliasChoices, ConfigDict, Field, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.ids import Instant
 from engine.model.expressions.pattern import pattern
@@ -22,8 +23,6 @@ JOB: Final = "job"
 EXECUTION: Final = "execution"
 _EXEMPT_KINDS: Final = ("policy", "exception")
 """Kinds that policies cannot cover, because a policy could otherwise forbid its own removal."""
-DEPTH_MAX: Final = 20
-RULES_MAX: Final = 1_000
 
 
 class Operator(StrEnum):
@@ -171,8 +170,8 @@ class PolicyRule(Checked):
     @field_validator("condition")
     @classmethod
     def _check_depth(cls, condition: Condition | None) -> Condition | None:
-        if condition is not None and _depth(condition) > DEPTH_MAX:
-            raise ValueError(f"is nested deeper than {DEPTH_MAX} conditions")
+        if condition is not None and _depth(condition) > limits.POLICY_DEPTH.maximum:
+            raise ValueError(f"is nested deeper than {limits.POLICY_DEPTH.maximum} conditions")
         return condition
 
     @property
@@ -274,7 +273,8 @@ class PolicySpec(Spec):
         ),
     ] = False
     rules: Annotated[
-        tuple[PolicyRule, ...], Field(max_length=RULES_MAX, description="The rules to check.")
+        tuple[PolicyRule, ...],
+        Field(max_length=limits.POLICY_RULES.maximum, description="The rules to check."),
     ]
     metadata: Annotated[
         dict[str, str], Field(description="Additional information about the policy.")

@@ -7,6 +7,7 @@ from typing import Annotated, Any, Final, Literal
 
 from pydantic import Field, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.jobs.job import Document
 from engine.model.kinds import Spec, kind
@@ -19,7 +20,6 @@ from engine.model.parameter import (
 )
 from engine.model.validation.checked import Checked, Description
 
-SQL_BYTES_MAX: Final = 100_000
 PERMISSIONS: Final = {
     "read": "execution:read",
     "create": "query:update",
@@ -98,7 +98,9 @@ class QueryColumn(Checked):
 class QuerySpec(Spec):
     """A saved SQL query, which can be run, downloaded, scheduled and included in reports."""
 
-    sql: Annotated[str, Field(description="One read-only SQL statement.", max_length=SQL_BYTES_MAX)]
+    sql: Annotated[
+        str, Field(description="One read-only SQL statement.", max_length=limits.SQL_LENGTH.maximum)
+    ]
     title: Title = ""
     description: Description = ""
     parameters: Annotated[
@@ -158,8 +160,8 @@ def sql_field_problems(document: Document) -> list[Problem]:
     if not isinstance(sql, str) or not sql.strip():
         reason = "is not a statement" if "sql" in document else "is missing"
         return [Problem("sql", reason, "SELECT status, count(*) FROM runs GROUP BY 1")]
-    if len(sql.encode(errors="replace")) > SQL_BYTES_MAX:
-        reason = f"the statement is longer than {SQL_BYTES_MAX} bytes"
+    if len(sql.encode(errors="replace")) > limits.SQL_LENGTH.maximum:
+        reason = f"the statement is longer than {limits.SQL_LENGTH.maximum} bytes"
         return [Problem("sql", reason, "shorten the statement")]
     if "\x00" in sql:
         return [Problem("sql", "the statement contains a NUL character", "remove it")]

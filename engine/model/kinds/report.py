@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final, Literal
+from typing import Annotated, Any, Literal
 
 from pydantic import Field, model_validator
 
+from engine.core import limits
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.query import PERMISSIONS, Title
 from engine.model.parameter import Given
 from engine.model.resource import Resource, key_of
 from engine.model.validation.checked import Checked, Description
-
-ROWS_MAX: Final = 100_000
 
 
 class ReportPart(Checked):
@@ -45,7 +44,7 @@ class ReportPart(Checked):
         int,
         Field(
             ge=1,
-            le=ROWS_MAX,
+            le=limits.SQL_ROWS.maximum,
             description="The number of rows shown. Workbooks, CSV and Parquet have all.",
         ),
     ] = 1_000

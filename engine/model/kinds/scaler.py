@@ -6,6 +6,7 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.model.connected import ConnectionMixin
 from engine.model.credentials.redaction import redacted_url
@@ -15,8 +16,6 @@ from engine.model.kinds import NAME, Spec, kind
 from engine.model.validation.checked import Description, Duration, reference_schema
 
 EVERYWHERE: Final = "*"
-NAMES_MAX: Final = 100
-WORKERS_MAX: Final = 100_000
 BOUNDS: Final = {"wait": "1h", "startup": "30m", "cooldown": "1h"}
 """The maximum value of each duration field of an autoscaler."""
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
@@ -30,7 +29,7 @@ class ScalerSpec(ConnectionMixin, Spec):
     namespaces: Annotated[
         tuple[Text, ...],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The namespaces whose jobs the workers serve, or * for all. If empty, the "
                 "autoscaler's own namespace."
@@ -40,7 +39,7 @@ class ScalerSpec(ConnectionMixin, Spec):
     tags: Annotated[
         tuple[Text, ...],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description="Count only jobs with one of these tags, such as pool:etl.",
         ),
     ] = ()
@@ -74,10 +73,16 @@ class ScalerSpec(ConnectionMixin, Spec):
         ),
     ] = 1
     min_workers: Annotated[
-        int, Field(ge=0, le=WORKERS_MAX, description="The minimum number of workers.")
+        int,
+        Field(
+            ge=0, le=limits.AUTOSCALED_WORKERS.maximum, description="The minimum number of workers."
+        ),
     ] = 0
     max_workers: Annotated[
-        int, Field(ge=1, le=WORKERS_MAX, description="The maximum number of workers.")
+        int,
+        Field(
+            ge=1, le=limits.AUTOSCALED_WORKERS.maximum, description="The maximum number of workers."
+        ),
     ] = 100
     wait: Annotated[
         Duration,

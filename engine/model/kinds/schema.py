@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Any, Final
+from typing import Annotated, Any
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.model.events.event_schema import validator_of
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
-
-TYPES_MAX: Final = 100
 
 
 @kind("schema", plural="schemas", is_global=True)
@@ -21,7 +20,7 @@ class SchemaSpec(Spec):
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             min_length=1,
-            max_length=TYPES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The event types to which the schema applies, such as com.example.order.*."
             ),

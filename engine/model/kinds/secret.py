@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Final
+from typing import Annotated
 
 from pydantic import Field, SecretStr, field_validator
 
+from engine.core import limits
 from engine.model.credentials.hosts import read_host
 from engine.model.kinds import Spec, kind
 from engine.model.validation.checked import Description
-
-LENGTH_MAX: Final = 16 * 1024
-HOSTS_MAX: Final = 100
 
 
 @kind("secret", plural="secrets")
@@ -23,7 +21,7 @@ class SecretSpec(Spec):
     hosts: Annotated[
         tuple[str, ...],
         Field(
-            max_length=HOSTS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The hosts to which the secret may be sent, such as api.example.com, "
                 "*.example.com or 10.0.0.1:8443. If empty, any host."
@@ -37,8 +35,8 @@ class SecretSpec(Spec):
         text = value.get_secret_value()
         if not text:
             raise ValueError("is empty")
-        if len(text.encode(errors="replace")) > LENGTH_MAX:
-            raise ValueError(f"is longer than {LENGTH_MAX} bytes")
+        if len(text.encode(errors="replace")) > limits.SECRET.maximum:
+            raise ValueError(f"is longer than {limits.SECRET.maximum} bytes")
         if "\x00" in text:
             raise ValueError("holds a NUL character")
         return value

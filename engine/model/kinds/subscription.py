@@ -6,6 +6,7 @@ from typing import Annotated, Final, Self
 
 from pydantic import Field, SecretStr, ValidationInfo, field_validator, model_validator
 
+from engine.core import limits
 from engine.model.connected import ConnectionMixin
 from engine.model.credentials.redaction import redacted_url
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, matches_event_type
@@ -13,7 +14,6 @@ from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.validation.checked import Description, Expression, reference_schema
 
-TYPES_MAX: Final = 100
 EVERYWHERE: Final = "*"
 
 
@@ -25,7 +25,7 @@ class SubscriptionSpec(ConnectionMixin, Spec):
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
             min_length=1,
-            max_length=TYPES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The event types to deliver, such as com.example.order.*. The cluster's own "
                 "types begin with chronos., such as chronos.job.failed."
@@ -45,7 +45,7 @@ class SubscriptionSpec(ConnectionMixin, Spec):
     namespaces: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=128)], ...],
         Field(
-            max_length=TYPES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The namespaces whose run and anomaly events are delivered, if those types "
                 "are selected. * includes all namespaces and cluster events. If empty, the "

@@ -12,12 +12,13 @@ from pydantic import (
     model_validator,
 )
 
+from engine.core import limits
 from engine.core.clock import DAY_US, MINUTE_US
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.connected import ConnectionMixin
 from engine.model.events.event import CLUSTER_EVENT_PREFIX
-from engine.model.events.event_batch import EVENTS_MAX, Intake
+from engine.model.events.event_batch import Intake
 from engine.model.events.hooks import SenderName
 from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
@@ -32,10 +33,7 @@ from engine.model.validation.checked import (
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
 
-WAIT_US_MAX: Final = DAY_US
-TYPES_MAX: Final = 100
 KEY_MAX: Final = 200
-STEPS_MAX: Final = 10
 
 
 @kind("trigger", plural="triggers")
@@ -56,7 +54,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     event_types: Annotated[
         tuple[Annotated[str, Field(min_length=1, max_length=200)], ...],
         Field(
-            max_length=TYPES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The event types to accept, such as com.example.order.*. If empty, all types."
             ),
@@ -95,7 +93,7 @@ class TriggerSpec(ConnectionMixin, Spec):
         int,
         Field(
             ge=0,
-            le=EVENTS_MAX,
+            le=limits.TRIGGER_BATCH.maximum,
             description="Start a run as soon as this many events have arrived.",
         ),
     ] = 0
@@ -120,7 +118,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     sequence: Annotated[
         tuple[Annotated[Expression, Field(min_length=1, max_length=LENGTH_MAX)], ...],
         Field(
-            max_length=STEPS_MAX,
+            max_length=limits.TRIGGER_STEPS.maximum,
             description=(
                 "Start a run once events that match these expressions have arrived in order, "
                 "in the time set by `within`. For example: event.type == 'a', event.type == "
@@ -219,7 +217,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     @field_validator("debounce", "within", "throttle", "settle")
     @classmethod
     def _is_short(cls, text: str) -> str:
-        if text and not 0 < parse_duration(text) <= WAIT_US_MAX:
+        if text and not 0 < parse_duration(text) <= limits.TRIGGER_WAIT.maximum:
             raise ValueError("must be greater than zero and 24h at most")
         return text
 

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 import msgspec
 from pydantic import Field, SecretStr, field_validator, model_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.errors import Problem
 from engine.core.extensions import extension_names
@@ -18,7 +19,6 @@ from engine.model.credentials.vault import NODE_AUTH, Vault, VaultAccess
 from engine.model.jobs.job import Document
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import Pem
-from engine.model.kinds.secret import HOSTS_MAX
 from engine.model.validation.checked import Duration, reference_schema
 
 Auth: TypeAlias = Literal["token", "approle", "kubernetes", "node"]
@@ -143,7 +143,7 @@ class VaultSpec(Spec):
     namespaces: Annotated[
         tuple[str, ...],
         Field(
-            max_length=HOSTS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The namespaces whose jobs may use the vault's secrets. If empty, all namespaces."
             ),
@@ -153,7 +153,7 @@ class VaultSpec(Spec):
     hosts: Annotated[
         tuple[str, ...],
         Field(
-            max_length=HOSTS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The hosts to which the vault's secrets may be sent, in the same format as "
                 "for a secret. If empty, any host."

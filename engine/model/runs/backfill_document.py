@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Any, Final
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
@@ -15,7 +16,6 @@ from engine.model.runs.backfill import Backfill
 from engine.model.validation.reader import Reader
 
 PARALLEL_MAX: Final = 100
-NOTE_BYTES_MAX: Final = 500
 
 
 class Which(StrEnum):
@@ -69,7 +69,7 @@ def parse_backfill(document: Mapping[str, Any], now_us: Instant) -> BackfillRequ
         until_us=until,
         which=reader.choice("which", Which, Which.UNDONE),
         parallel=reader.number("parallel", 1, 1, PARALLEL_MAX, int),
-        note=reader.text("note", most=NOTE_BYTES_MAX),
+        note=reader.text("note", most=limits.NOTE.maximum),
     )
     reader.close()
     if problems:

@@ -4,12 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Final
 
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.runs.context import RunContext
-
-RUNS_MAX: Final = 10_000
 
 
 class RedriveState(StrEnum):

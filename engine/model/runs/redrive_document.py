@@ -5,17 +5,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
+from engine.core import limits
 from engine.core.clock import MINUTE_US, SECOND_US, rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Document
-from engine.model.runs.redrive import RUNS_MAX, Redrive
+from engine.model.runs.redrive import Redrive
 from engine.model.validation.reader import Reader, shown
 
 PER_MINUTE: Final = 60
 PER_MINUTE_MAX: Final = 60_000
-NOTE_BYTES_MAX: Final = 500
 
 
 class DeadLetterSelection(NamedTuple):
@@ -65,7 +65,7 @@ def parse_redrive(document: Mapping[str, Any]) -> RedriveRequest:
     request = RedriveRequest(
         chosen=chosen,
         per_minute=reader.number("per_minute", PER_MINUTE, 1, PER_MINUTE_MAX, int),
-        note=reader.text("note", most=NOTE_BYTES_MAX),
+        note=reader.text("note", most=limits.NOTE.maximum),
     )
     reader.close()
     if problems:
@@ -78,8 +78,8 @@ def _executions(reader: Reader) -> tuple[ExecutionId, ...] | None:
     if value is None:
         return None
     is_list = isinstance(value, list) and all(isinstance(item, str) for item in value)
-    if not is_list or not 1 <= len(value) <= RUNS_MAX:
-        hint = f"give 1 to {RUNS_MAX:,} IDs from GET /api/v1/dead-letters"
+    if not is_list or not 1 <= len(value) <= limits.REDRIVE_RUNS.maximum:
+        hint = f"give 1 to {limits.REDRIVE_RUNS.maximum:,} IDs from GET /api/v1/dead-letters"
         reader.add_problem("executions", f"{shown(value)} is not a list of executions", hint)
         return None
     return tuple(dict.fromkeys(value))

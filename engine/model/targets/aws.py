@@ -9,10 +9,11 @@ from typing import Annotated, ClassVar, Final, NamedTuple, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
+from engine.core import limits
 from engine.model.credentials.references import REFERENCE
 from engine.model.jobs.cloudevent import MODE, STRUCTURED
 from engine.model.targets import protocol
-from engine.model.targets.server import BODY_MAX, WEB, Message
+from engine.model.targets.server import WEB, Message
 from engine.model.validation.checked import Duration
 
 _GROUP: Final = "MessageGroupId"
@@ -135,7 +136,7 @@ class Aws(Message):
     body: Annotated[
         str,
         Field(
-            max_length=BODY_MAX,
+            max_length=limits.PAYLOAD.maximum,
             description=(
                 "The message body. The placeholders <aws.scheduler.scheduled-time>, "
                 ".execution-id, .attempt-number and .schedule-arn are replaced with the "

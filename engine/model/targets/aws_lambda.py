@@ -7,9 +7,10 @@ from typing import Annotated, ClassVar, Self
 
 from pydantic import Field, model_validator
 
+from engine.core import limits
 from engine.model.jobs.cloudevent import MODE, STRUCTURED
 from engine.model.targets import protocol
-from engine.model.targets.server import HEADERS_MAX, WEB, JsonBody, Message
+from engine.model.targets.server import WEB, JsonBody, Message
 
 
 @protocol("lambda")
@@ -48,7 +49,7 @@ class Lambda(Message):
     headers: Annotated[
         dict[str, str],
         Field(
-            max_length=HEADERS_MAX,
+            max_length=limits.MESSAGE_HEADERS.maximum,
             description=(
                 "Values passed as client_context.custom, along with the run's identifiers. "
                 "Requires wait."

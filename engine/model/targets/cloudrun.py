@@ -7,13 +7,13 @@ from typing import Annotated, ClassVar, Final, TypeVar
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.model.credentials.references import REFERENCE
 from engine.model.targets import protocol
 from engine.model.targets.server import WEB, Server
 from engine.model.targets.shell_command import holds_secret
 
 TEXT_MAX: Final = 32_768
-ENTRIES_MAX: Final = 100
 _EXPOSED_SECRET_MESSAGE: Final = (
     "holds a secret, which anyone who can view the execution could read; have the Cloud "
     "Run job read it from Secret Manager"
@@ -43,7 +43,8 @@ class CloudRun(Server):
     args: Annotated[
         tuple[Annotated[str, Field(max_length=TEXT_MAX)], ...],
         Field(
-            max_length=ENTRIES_MAX, description="Arguments that replace those of the Cloud Run job."
+            max_length=limits.LIST_ITEMS.maximum,
+            description="Arguments that replace those of the Cloud Run job.",
         ),
     ] = ()
     env: Annotated[
@@ -52,7 +53,7 @@ class CloudRun(Server):
             Annotated[str, Field(coerce_numbers_to_str=True, max_length=TEXT_MAX)],
         ],
         Field(
-            max_length=ENTRIES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "Environment variables added to the Cloud Run job's own and to those that "
                 "identify the run."

@@ -8,9 +8,10 @@ from typing import Annotated, Final, Literal, Self
 
 from pydantic import Field, field_validator, model_validator
 
+from engine.core import limits
 from engine.model.jobs.programs import program_of
 from engine.model.targets import protocol
-from engine.model.targets.shell_command import NAMES_MAX, Line, is_path
+from engine.model.targets.shell_command import Line, is_path
 
 _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
 HOST_SYSTEM_PATHS: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
@@ -27,7 +28,7 @@ class Command(Line):
     labels: Annotated[
         dict[str, str],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The labels of the worker that runs the command, such as host: db1. If "
                 "empty, the cluster's leader runs it."
@@ -57,11 +58,17 @@ class Command(Line):
     ] = False
     read: Annotated[
         tuple[Path, ...],
-        Field(max_length=NAMES_MAX, description="The paths that a sandboxed command may read."),
+        Field(
+            max_length=limits.LIST_ITEMS.maximum,
+            description="The paths that a sandboxed command may read.",
+        ),
     ] = ()
     write: Annotated[
         tuple[Path, ...],
-        Field(max_length=NAMES_MAX, description="The paths that a sandboxed command may modify."),
+        Field(
+            max_length=limits.LIST_ITEMS.maximum,
+            description="The paths that a sandboxed command may modify.",
+        ),
     ] = ()
     cpus: Annotated[
         float,

@@ -9,13 +9,12 @@ from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 
 from pydantic import ConfigDict, Field, ValidationInfo, field_validator, model_validator
 
+from engine.core import limits
 from engine.model.credentials.redaction import is_secret_reference
 from engine.model.credentials.references import REFERENCE
 from engine.model.targets import protocol
 from engine.model.targets.server import Server
 from engine.model.targets.shell_command import (
-    NAMES_MAX,
-    TEXT_MAX,
     GracePeriod,
     OutputLimit,
     SuccessCodes,
@@ -35,7 +34,8 @@ _VOLUME: Final = re.compile(r"(/[^:]*|[A-Za-z0-9][A-Za-z0-9_.-]*):(/[^:]*)(?::(?
 _SHELL_OPERATORS: Final = frozenset({"|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1"})
 
 CommandLine: TypeAlias = (
-    Annotated[str, Field(max_length=TEXT_MAX)] | Annotated[tuple[str, ...], Field(max_length=1_000)]
+    Annotated[str, Field(max_length=limits.PAYLOAD.maximum)]
+    | Annotated[tuple[str, ...], Field(max_length=1_000)]
 )
 
 
@@ -88,7 +88,7 @@ class Container(Server):
     env: Annotated[
         dict[str, str],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The container's environment variables. Write a secret as ${secret:NAME}; "
                 "anyone with access to the container engine can read its value."
@@ -98,7 +98,7 @@ class Container(Server):
     input: Annotated[
         str,
         Field(
-            max_length=TEXT_MAX,
+            max_length=limits.PAYLOAD.maximum,
             description="The container's standard input, at most 64 KiB.",
         ),
     ] = ""
@@ -123,7 +123,7 @@ class Container(Server):
     volumes: Annotated[
         tuple[str, ...],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The volumes to mount, such as data:/data. Mounting a directory of the "
                 "engine's host, such as /srv/reports:/reports:ro, requires the permission "
@@ -241,10 +241,10 @@ class Container(Server):
     @classmethod
     def _check_input_size(cls, text: str) -> str:
         """Limit the input to one pipe buffer, so the container gets all of it if the node dies."""
-        if len(text.encode()) > TEXT_MAX:
+        if len(text.encode()) > limits.PAYLOAD.maximum:
             raise ValueError(
-                f"the container's input is longer than {TEXT_MAX:,} bytes; mount a volume with "
-                "the data instead"
+                f"the container's input is longer than {limits.PAYLOAD.amount}; "
+                "mount a volume with the data instead"
             )
         return text
 

@@ -8,8 +8,9 @@ from typing import Annotated, ClassVar, Final
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.model.targets import protocol
-from engine.model.targets.server import BODY_MAX, HEADERS_MAX, JsonBody, Message
+from engine.model.targets.server import JsonBody, Message
 from engine.model.validation.checked import Base64
 
 _KEY: Final = re.compile(r"(?!grpc-)[a-z0-9_.-]+", re.IGNORECASE)
@@ -37,14 +38,14 @@ class Grpc(Message):
     headers: Annotated[
         dict[str, str],
         Field(
-            max_length=HEADERS_MAX,
+            max_length=limits.MESSAGE_HEADERS.maximum,
             description="The gRPC metadata to send, in addition to the run's identifiers.",
         ),
     ] = Field(default_factory=dict)
     descriptors: Annotated[
         Base64,
         Field(
-            max_length=BODY_MAX,
+            max_length=limits.PAYLOAD.maximum,
             description=(
                 "The descriptor set, as base64, if the server has no reflection and the "
                 "connection provides none. Create it with protoc --include_imports "

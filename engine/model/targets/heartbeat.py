@@ -7,6 +7,7 @@ from uuid import UUID
 
 from pydantic import Field, field_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.ids import ping_key
 from engine.model.jobs.job import Job, JobSpec
@@ -18,7 +19,6 @@ from engine.timing.schedule import Schedule
 
 UNREPORTED: Final = "nobody reported its end"
 """Part of the error of a run that never reported its end. The history counts pings by it."""
-LENGTH_US_MAX: Final = 366 * 86_400_000_000
 
 
 @protocol("heartbeat")
@@ -64,7 +64,7 @@ class Heartbeat(Options):
     @field_validator("grace", "longest")
     @classmethod
     def _is_bounded(cls, text: str) -> str:
-        if not text or parse_duration(text) > LENGTH_US_MAX:
+        if not text or parse_duration(text) > limits.LONG_WAIT.maximum:
             raise ValueError("must be a duration up to 366d, such as 5m")
         return text
 

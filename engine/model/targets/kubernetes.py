@@ -9,15 +9,15 @@ from typing import Annotated, Any, ClassVar, Final, Literal, Self, TypeAlias
 import msgspec
 from pydantic import Field, JsonValue, field_validator, model_validator
 
+from engine.core import limits
 from engine.model.connection import connection_of
 from engine.model.targets import protocol
-from engine.model.targets.server import BODY_MAX, Server
-from engine.model.targets.shell_command import OUTPUT_MAX, holds_secret
+from engine.model.targets.server import Server
+from engine.model.targets.shell_command import holds_secret
 from engine.model.validation.checked import Duration
 
 Json: TypeAlias = dict[str, Any]
 
-NAMES_MAX: Final = 100
 KINDS: Final = ("Job", "CronJob", "PodTemplate")
 _NAME: Final = r"[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?"
 _SECRET_HINT: Final = "write ${secret:NAME}, or valueFrom with a secretKeyRef in a manifest"
@@ -27,7 +27,7 @@ _EXPANDED: Final = re.compile(
     re.DOTALL,
 )
 
-Text = Annotated[str, Field(max_length=BODY_MAX)]
+Text = Annotated[str, Field(max_length=limits.PAYLOAD.maximum)]
 Quantity = Annotated[str, Field(max_length=60, coerce_numbers_to_str=True)]
 
 
@@ -62,17 +62,21 @@ class Kubernetes(Server):
     command: Annotated[
         tuple[Text, ...],
         Field(
-            max_length=NAMES_MAX, description="The command that replaces the image's entry point."
+            max_length=limits.LIST_ITEMS.maximum,
+            description="The command that replaces the image's entry point.",
         ),
     ] = ()
     args: Annotated[
         tuple[Text, ...],
-        Field(max_length=NAMES_MAX, description="The arguments passed to the container's command."),
+        Field(
+            max_length=limits.LIST_ITEMS.maximum,
+            description="The arguments passed to the container's command.",
+        ),
     ] = ()
     env: Annotated[
         dict[str, str],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The container's environment variables. Write a secret as ${secret:NAME}; "
                 "anyone who can read pods in that namespace can read its value."
@@ -118,7 +122,7 @@ class Kubernetes(Server):
         int,
         Field(
             ge=0,
-            le=OUTPUT_MAX,
+            le=limits.COMMAND_OUTPUT.maximum,
             description=(
                 "How many characters of the pod's log are stored, taken from its beginning and end."
             ),
@@ -148,8 +152,8 @@ class Kubernetes(Server):
             return manifest
         if manifest.get("kind") not in KINDS:
             raise ValueError(f"the manifest must have one of the kinds {', '.join(KINDS)}")
-        if len(msgspec.json.encode(manifest)) > BODY_MAX:
-            raise ValueError(f"the manifest is longer than {BODY_MAX} bytes")
+        if len(msgspec.json.encode(manifest)) > limits.PAYLOAD.maximum:
+            raise ValueError(f"the manifest is longer than {limits.PAYLOAD.maximum} bytes")
         try:
             containers = [*containers_of(template_in(manifest))]
             variables = [

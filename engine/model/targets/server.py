@@ -8,6 +8,7 @@ from typing import Annotated, ClassVar, Final, Self
 
 from pydantic import AfterValidator, Field, field_validator, model_validator
 
+from engine.core import limits
 from engine.model.connection import Connection, connection_of
 from engine.model.credentials.hosts import HostPort
 from engine.model.credentials.redaction import is_secret_reference, is_sensitive
@@ -16,10 +17,6 @@ from engine.model.jobs.cloudevent import CloudEvent
 from engine.model.targets import PROTOCOLS, Options
 from engine.model.validation.checked import reference_schema
 
-BODY_MAX: Final = 64 * 1024
-HEADERS_MAX: Final = 100
-HEADERS_BYTES_MAX: Final = 64 * 1024
-"""The size limit of all header names and values together, also after secrets are resolved."""
 HEADER_NAME_BYTES_MAX: Final = 255
 WEB: Final = {"https": 443, "http": 80}
 """The default ports of web APIs, such as those of cloud providers."""
@@ -138,7 +135,7 @@ def _is_json(body: str) -> str:
     return body
 
 
-JsonBody = Annotated[str, Field(max_length=BODY_MAX), AfterValidator(_is_json)]
+JsonBody = Annotated[str, Field(max_length=limits.PAYLOAD.maximum), AfterValidator(_is_json)]
 """A message body that is empty or JSON, in which secret references may replace values."""
 
 
@@ -150,11 +147,13 @@ class Message(Server):
     KEY: ClassVar[str] = ""
     """The name of the option that holds the ordering key, if the server partitions by one."""
 
-    body: Annotated[str, Field(max_length=BODY_MAX, description="The message body.")] = ""
+    body: Annotated[
+        str, Field(max_length=limits.PAYLOAD.maximum, description="The message body.")
+    ] = ""
     headers: Annotated[
         dict[str, str],
         Field(
-            max_length=HEADERS_MAX,
+            max_length=limits.MESSAGE_HEADERS.maximum,
             description="The headers to send, in addition to those that identify the run.",
         ),
     ] = Field(default_factory=dict)
@@ -176,8 +175,10 @@ class Message(Server):
                 raise ValueError(
                     f"the header name {name[:60]!r} is longer than {HEADER_NAME_BYTES_MAX} bytes"
                 )
-        if headers_size(headers) > HEADERS_BYTES_MAX:
-            raise ValueError(f"the headers are longer than {HEADERS_BYTES_MAX} bytes in total")
+        if headers_size(headers) > limits.MESSAGE_HEADERS_SIZE.maximum:
+            raise ValueError(
+                f"the headers are longer than {limits.MESSAGE_HEADERS_SIZE.maximum} bytes in total"
+            )
         return headers
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:

@@ -7,6 +7,7 @@ from typing import Annotated, ClassVar, Final, TypeAlias
 
 from pydantic import AfterValidator, Field, ValidationInfo, field_validator
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.model.connection import connection_of
 from engine.model.credentials.redaction import is_secret_reference, is_sensitive
@@ -15,10 +16,6 @@ from engine.model.jobs.grace_period import DEFAULT_GRACE, GRACE_MAX
 from engine.model.targets import EVALUATED, Options
 from engine.model.validation.checked import Duration
 
-TEXT_MAX: Final = 64 * 1024
-OUTPUT_MAX: Final = 64 * 1024
-"""The most output that a run may store, since it is replicated through the cluster's log."""
-NAMES_MAX: Final = 100
 _VALUE_LOOKUP: Final = re.compile(r"\$\{\{\s*(?:inputs|steps|event|item)\b[\w.]*\s*\}\}")
 _VARIABLE: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
 _EXPOSED_SECRET_MESSAGE: Final = (
@@ -37,7 +34,7 @@ OutputLimit: TypeAlias = Annotated[
     int,
     Field(
         ge=0,
-        le=OUTPUT_MAX,
+        le=limits.COMMAND_OUTPUT.maximum,
         description=(
             "How many bytes of the command's output are stored, taken from its beginning and end."
         ),
@@ -72,7 +69,7 @@ class Line(Options):
         str,
         Field(
             min_length=1,
-            max_length=TEXT_MAX,
+            max_length=limits.PAYLOAD.maximum,
             description="The command, passed to the shell unchanged. It may span several lines.",
         ),
     ]
@@ -86,12 +83,12 @@ class Line(Options):
     env: Annotated[
         dict[str, str],
         Field(
-            max_length=NAMES_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description="The command's environment variables. Write a secret as ${secret:NAME}.",
         ),
     ] = Field(default_factory=dict)
     input: Annotated[
-        str, Field(max_length=TEXT_MAX, description="The command's standard input.")
+        str, Field(max_length=limits.PAYLOAD.maximum, description="The command's standard input.")
     ] = ""
     shell: Annotated[
         str,

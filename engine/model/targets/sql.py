@@ -17,15 +17,15 @@ from pydantic import (
     model_validator,
 )
 
+from engine.core import limits
 from engine.model.connection import Connection, connection_of
 from engine.model.credentials.references import REFERENCE
 from engine.model.expressions.placeholders import NAME, for_mysql, for_postgresql
 from engine.model.targets import protocol
-from engine.model.targets.server import BODY_MAX, Server
+from engine.model.targets.server import Server
 
 RUN_PARAMETERS: Final = ("execution_id", "job_id", "attempt", "scheduled_time", "traceparent")
 """The SQL parameters that Chronos provides for every run."""
-PARAMETERS_MAX: Final = 100
 
 _MODES: Final = ("disable", "prefer", "require", "verify-ca", "verify-full")
 _ENCRYPTED: Final = _MODES[2:]
@@ -99,7 +99,9 @@ def _one_error(value: Any, validate: ValidatorFunctionWrapHandler) -> Any:
 
 
 Parameter: TypeAlias = Annotated[
-    Annotated[str, Field(coerce_numbers_to_str=True, max_length=BODY_MAX)] | StrictBool | None,
+    Annotated[str, Field(coerce_numbers_to_str=True, max_length=limits.PAYLOAD.maximum)]
+    | StrictBool
+    | None,
     WrapValidator(_one_error),
 ]
 
@@ -121,7 +123,7 @@ class Sql(Server):
         str,
         Field(
             min_length=1,
-            max_length=BODY_MAX,
+            max_length=limits.PAYLOAD.maximum,
             description=(
                 "One SQL statement, such as CALL clean_up(:days). It can also use these "
                 "parameters of the run: "
@@ -136,7 +138,7 @@ class Sql(Server):
             Parameter,
         ],
         Field(
-            max_length=PARAMETERS_MAX,
+            max_length=limits.LIST_ITEMS.maximum,
             description=(
                 "The statement's parameter values by name: days is bound to :days. Values "
                 "are sent separately from the statement, and a null is sent as NULL."

@@ -16,6 +16,7 @@ from pydantic import (
     model_validator,
 )
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.model.expressions.expression import expressions_in
 from engine.model.targets import Options, protocol
@@ -28,11 +29,6 @@ from engine.model.validation.checked import (
 )
 from engine.model.validation.texts import texts_in
 
-NODES_MAX: Final = 10_000
-EDGES_MAX: Final = 50_000
-SOURCE_MAX: Final = 1 << 20
-PARALLEL_MAX: Final = 1_000
-DELAY_US_MAX: Final = 366 * 86_400_000_000
 NODE: Final = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_-]{0,63}")
 _EDGE: Final = re.compile(r"\s*(\S+)\s*->\s*([^\s:]+)\s*(?::\s*(\w+))?\s*")
 _CYCLE_SHOWN: Final = 10
@@ -99,7 +95,7 @@ class Node(Checked):
         int,
         Field(
             ge=1,
-            le=PARALLEL_MAX,
+            le=limits.PARALLEL_ITEMS.maximum,
             description="How many of the step's entries or workers run at the same time.",
         ),
     ] = 50
@@ -217,7 +213,7 @@ class Delay(Checked):
     def _check_duration(self) -> Self:
         if bool(self.duration) == bool(self.until):
             raise ValueError("needs exactly one of duration and until")
-        if self.duration and parse_duration(self.duration) > DELAY_US_MAX:
+        if self.duration and parse_duration(self.duration) > limits.LONG_WAIT.maximum:
             raise ValueError("is longer than 366 days")
         return self
 
@@ -319,12 +315,16 @@ class WorkflowSteps(Options):
     ] = Field(default_factory=dict)
     nodes: Annotated[
         dict[str, Node],
-        Field(min_length=1, max_length=NODES_MAX, description="The workflow's steps, by ID."),
+        Field(
+            min_length=1,
+            max_length=limits.WORKFLOW_STEPS.maximum,
+            description="The workflow's steps, by ID.",
+        ),
     ]
     edges: Annotated[
         tuple[Edge, ...],
         Field(
-            max_length=EDGES_MAX,
+            max_length=limits.WORKFLOW_EDGES.maximum,
             description=(
                 'The dependencies between steps. An edge can also be written as "extract -> load" '
                 'or "load -> report: failure".'
@@ -336,7 +336,7 @@ class WorkflowSteps(Options):
     source: Annotated[
         str,
         Field(
-            max_length=SOURCE_MAX,
+            max_length=limits.WORKFLOW_SOURCE.maximum,
             description="The workflow's source text with comments, as saved by an editor.",
         ),
     ] = ""
@@ -349,7 +349,7 @@ class WorkflowSteps(Options):
     @field_validator("cleanup_timeout")
     @classmethod
     def _is_in_range(cls, text: str) -> str:
-        if text and not 1_000_000 <= parse_duration(text) <= DELAY_US_MAX:
+        if text and not 1_000_000 <= parse_duration(text) <= limits.LONG_WAIT.maximum:
             raise ValueError("must be between 1 second and 366 days")
         return text
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
@@ -28,8 +29,6 @@ from engine.model.templates.template_rendering import (
 from engine.model.validation.reader import one_of, shown
 from engine.timing.parse import parse_schedule
 
-VALUE_LENGTH_MAX: Final = 4096
-VARIABLES_MAX: Final = 40
 _TEXT_MAX: Final = 2000
 _NAME: Final = re.compile(r"[a-z0-9][a-z0-9-]{0,63}")
 _VARIABLE: Final = re.compile(r"[a-z][a-z0-9_]{0,39}")
@@ -168,8 +167,8 @@ def _check_metadata(
 def _variables(value: object, errors: _ProblemCollector) -> Iterable[Variable]:
     if value is None:
         return
-    if not isinstance(value, Mapping) or len(value) > VARIABLES_MAX:
-        reason = f"{shown(value)} is not an object of at most {VARIABLES_MAX} variables"
+    if not isinstance(value, Mapping) or len(value) > limits.TEMPLATE_VARIABLES.maximum:
+        reason = f"{shown(value)} is not an object of at most {limits.TEMPLATE_VARIABLES.amount}"
         errors.add("variables", reason, "database: {type: string, title: Database}")
         return
     for name, definition in value.items():
@@ -464,8 +463,10 @@ def _boolean(value: Any) -> bool:
 
 def _check_text(variable: Variable, value: str) -> None:
     kind, label = variable.type, shown(value)
-    if len(value) > VALUE_LENGTH_MAX:
-        raise _InvalidValue(f"is longer than {VALUE_LENGTH_MAX} characters", "shorten it")
+    if len(value) > limits.TEMPLATE_VALUE.maximum:
+        raise _InvalidValue(
+            f"is longer than {limits.TEMPLATE_VALUE.maximum} characters", "shorten it"
+        )
     if kind is VariableType.SECRET:
         label = "it"
         if value == HIDDEN:

@@ -12,27 +12,20 @@ from typing import Any, Final
 
 import msgspec
 
+from engine.core import limits
 from engine.model.runs.sealed import SEALED, shown_value
 
-OUTPUT_BYTES_MAX: Final = 1 << 20
-"""The largest output of one step or list entry. Outputs are replicated through the log."""
-DEPTH_MAX: Final = 200
-"""The deepest nesting of an output that is read as JSON.
-
-Values from outputs are written to the log, to snapshots and to API responses. A fixed limit keeps
-them within what every encoder and decoder can handle, however deep its call stack is.
-"""
 _MARKER: Final = "$chronos.unavailable"
 
 
 class NestedTooDeeply(ValueError):
-    """A workflow step's output has more than `DEPTH_MAX` levels of arrays and objects."""
+    """A workflow step's output has more than `limits.VALUE_DEPTH` levels of arrays and objects."""
 
 
 def value_output(value: Any) -> str:
     """Encode a JSON value as a workflow step's output."""
     data = msgspec.json.encode(value)
-    return TOO_LARGE if len(data) > OUTPUT_BYTES_MAX else data.decode()
+    return TOO_LARGE if len(data) > limits.STEP_OUTPUT.maximum else data.decode()
 
 
 def text_output(text: str) -> str:
@@ -76,7 +69,7 @@ def unavailable(reason: str) -> str:
 
 
 TOO_LARGE: Final = unavailable(
-    f"exceeds the limit of {OUTPUT_BYTES_MAX >> 20} MiB and would be truncated; "
+    f"exceeds the limit of {limits.STEP_OUTPUT.amount} and would be truncated; "
     "store the data elsewhere and pass on its location"
 )
 
@@ -102,7 +95,7 @@ def parse_output(output: str) -> Any:
     ({'rows': [1]}, 'done', None)
 
     Raises:
-        NestedTooDeeply: the output's nesting exceeds `DEPTH_MAX`.
+        NestedTooDeeply: the output's nesting exceeds `limits.VALUE_DEPTH`.
     """
     try:
         value = msgspec.json.decode(output)
@@ -110,7 +103,10 @@ def parse_output(output: str) -> Any:
         return output or None
     except RecursionError:
         raise NestedTooDeeply from None
-    if output.count("[") + output.count("{") > DEPTH_MAX and _depth(value) > DEPTH_MAX:
+    if (
+        output.count("[") + output.count("{") > limits.VALUE_DEPTH.maximum
+        and _depth(value) > limits.VALUE_DEPTH.maximum
+    ):
         raise NestedTooDeeply
     return value
 

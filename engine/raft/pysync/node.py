@@ -15,6 +15,7 @@ from concurrent.futures import Future
 from functools import partial
 from pathlib import Path
 
+from engine.core import limits
 from engine.core.expiring import ExpiringValue
 from engine.core.quarantine import quarantine_files
 from engine.core.supervisor import critical_thread
@@ -42,7 +43,6 @@ __all__ = [
 IDLE_TICK_S = 0.05
 PROPOSE_TIMEOUT_S = 5.0
 SUBMIT_MAX = 1000  # commands submitted per tick
-COMMAND_BYTES_MAX = 16 << 20
 _US = 1_000_000
 
 
@@ -199,7 +199,7 @@ class RaftNode:
         """Propose a command to the Raft cluster.
 
         Args:
-            raw: the command, at most `COMMAND_BYTES_MAX` bytes.
+            raw: the command, at most `limits.LOG_ENTRY` bytes.
             done: called once, in the tick thread, with this node's result of `Machine.apply` or
                 with a `Failure`. It must return quickly.
             timeout: the seconds after which `done` gets `UNKNOWN`, or `NOT_READY` if no leader was
@@ -208,10 +208,10 @@ class RaftNode:
         Raises:
             ValueError: the command is too long.
         """
-        if len(raw) > COMMAND_BYTES_MAX:
+        if len(raw) > limits.LOG_ENTRY.maximum:
             raise ValueError(
                 f"a command of {len(raw)} bytes is too long for the Raft log, whose limit is "
-                f"{COMMAND_BYTES_MAX} bytes"
+                f"{limits.LOG_ENTRY.maximum} bytes"
             )
         proposed_at = now()
         proposal = Proposal(

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import Final
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.calendars import (
     CalendarDeleted,
@@ -25,8 +25,6 @@ from engine.state.rules.endings import (
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import State
-
-CALENDARS_MAX: Final = 200
 
 
 @decides(SaveCalendar)
@@ -52,8 +50,8 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
         metadata = {name: getattr(stored, name) for name in ("version", "updated_at", "updated_by")}
         if replace(calendar, **metadata) == stored:  # unchanged: leave jobs and backfills alone
             return Accepted(value=version)
-    if stored is None and len(state.calendars) >= CALENDARS_MAX:
-        message = f"there are {CALENDARS_MAX} calendars, which is the most"
+    if stored is None and len(state.calendars) >= limits.CALENDARS.maximum:
+        message = f"there are {limits.CALENDARS.amount}, which is the most"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
     observers = {job.id: job for job in state.jobs.values() if job.spec.calendar == calendar.name}
     stated = {job_id: generation for job_id, generation, _ in command.moved}

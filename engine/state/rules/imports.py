@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from engine.core import limits
 from engine.core.ids import Instant
 from engine.model.runs.execution import Status
 from engine.state.messages import Accepted, Rejected
@@ -24,7 +25,6 @@ from engine.state.messages.imports import (
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.state import IMPORT_LABELS_MAX, State
 
-IMPORT_ROWS_MAX: Final = 5_000
 INSTANT_US_MAX: Final[Instant] = 4_102_444_800_000_000  # the year 2100
 FINAL: Final = frozenset(Status) - {Status.PENDING, Status.RUNNING}
 
@@ -32,9 +32,9 @@ FINAL: Final = frozenset(Status) - {Status.PENDING, Status.RUNNING}
 @decides(ImportExecutions)
 def import_runs(state: State, command: ImportExecutions, context: Context) -> Decision:
     """Import all of the runs, or none if the proposer's view of the history is out of date."""
-    if not command.label or not 1 <= len(command.runs) <= IMPORT_ROWS_MAX:
+    if not command.label or not 1 <= len(command.runs) <= limits.IMPORT_RUNS.maximum:
         message = f"{len(command.runs)} executions under the label {command.label!r}"
-        hint = f"provide a label and 1 to {IMPORT_ROWS_MAX} runs"
+        hint = f"provide a label and 1 to {limits.IMPORT_RUNS.maximum} runs"
         return Rejected(code="VALIDATION_ERROR", message=message, field="executions", hint=hint)
     unfit = sum(not _is_storable(run, len(command.jobs)) for run in command.runs)
     if unfit:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from msgspec import UNSET
 
-from engine.model.jobs.job import QUEUED_RUNS_MAX, Concurrency, Job
+from engine.core import limits
+from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome
@@ -65,8 +66,8 @@ def _reject_start(state: State, job: Job) -> Rejected | None:
     elif open_ids and job.spec.concurrency is Concurrency.FORBID:
         message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for that run to end, cancel it, or set concurrency to allow"
-    elif job.spec.concurrency is Concurrency.QUEUE and len(open_ids) > QUEUED_RUNS_MAX:
-        message = f"the job's queue is full: {QUEUED_RUNS_MAX} runs are waiting"
+    elif job.spec.concurrency is Concurrency.QUEUE and len(open_ids) > limits.QUEUED_RUNS.maximum:
+        message = f"the job's queue is full: {limits.QUEUED_RUNS.amount} are waiting"
         hint = "wait for a run to end, or cancel one"
     else:
         return None

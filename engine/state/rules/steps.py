@@ -12,6 +12,7 @@ from typing import Final
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.ids import ExecutionId, Instant
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status
@@ -25,7 +26,7 @@ from engine.model.workflows.workflow import (
     is_instant_step,
 )
 from engine.state.broadcast import failure_summary
-from engine.state.flows import STEP_OUTPUT_BYTES_MAX, Flow, Items
+from engine.state.flows import Flow, Items
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
@@ -40,7 +41,7 @@ FINAL: Final = frozenset(
 _READY: Final = Step(status=StepStatus.READY)
 _SKIPPED: Final = Step(status=StepStatus.SKIPPED)
 _OVER_RUN_LIMIT: Final = unavailable(
-    f"was dropped because the outputs of this run exceed {STEP_OUTPUT_BYTES_MAX >> 20} MiB in total"
+    f"was dropped because the outputs of this run exceed {limits.RUN_OUTPUTS.amount} in total"
 )
 _STEP_STATUS_BY_RUN_STATUS: Final = {
     Status.SUCCESS: StepStatus.SUCCESS,
@@ -114,10 +115,10 @@ def _retain_output(flow: Flow, graph: Graph, name: str, step: Step) -> Step:
     if step.output == _OVER_RUN_LIMIT:
         return step
     flow.kept += len(step.output)
-    if flow.kept <= STEP_OUTPUT_BYTES_MAX:
+    if flow.kept <= limits.RUN_OUTPUTS.maximum:
         return step
     flow.kept -= len(step.output)
-    error = f"the steps of this run hand on more than {STEP_OUTPUT_BYTES_MAX >> 20} MiB"
+    error = f"the steps of this run hand on more than {limits.RUN_OUTPUTS.amount}"
     return structs.replace(step, status=StepStatus.FAILED, output="", error=error)
 
 
@@ -190,7 +191,7 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
     output = result.response if result and status is StepStatus.SUCCESS else ""
     if event.execution.captures_output and result and status is StepStatus.SUCCESS:
         output = result.output or output
-        if flow.kept + len(output) > STEP_OUTPUT_BYTES_MAX:
+        if flow.kept + len(output) > limits.RUN_OUTPUTS.maximum:
             output = _OVER_RUN_LIMIT
         elif part.item >= 0:  # `set_step` counts the output of a whole step
             flow.kept += len(output)

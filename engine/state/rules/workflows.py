@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Generator
-from typing import Final
 
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.ids import step_execution_id
 from engine.model.jobs.job import WhenFull
 from engine.model.runs.context import RunContext, first_context
@@ -56,9 +56,6 @@ from engine.state.rules.steps import (
 )
 from engine.state.state import State
 from engine.state.step_overlap import blockers
-
-NESTED_MAX: Final = 20
-"""Maximum nesting depth of workflows. Without it, one that runs itself would never end."""
 
 
 @decides(AdvanceWorkflows)
@@ -186,7 +183,7 @@ def _step_context(state: State, run: Execution, going: StepStart, identity: str)
 
 
 def _is_too_deep(state: State, run: Execution) -> bool:
-    return len(state.lineage(run)) - 1 > NESTED_MAX
+    return len(state.lineage(run)) - 1 > limits.NESTED_WORKFLOWS.maximum
 
 
 def _finish_run(state: State, run: str, context: Context) -> Generator[Event, None, None]:

@@ -20,6 +20,7 @@ from app.features.triggers import writes as events
 from app.features.triggers.new_files import FileWatcher
 from app.features.triggers.writes import EventWrites
 from app.node.watched_folders import WatchedFolders
+from engine.core import limits
 from engine.model.runs.execution import Status
 from engine.scheduler import events as event_runs
 from engine.scheduler import variables
@@ -105,7 +106,7 @@ async def test_an_oversized_internal_event_does_not_block_its_batch(node):
     door, client = node
     await post_ok(client, "triggers", TRIGGER)
     unfit = []
-    huge = ORDER | {"id": "huge", "data": "x" * events.EVENT_BYTES_MAX}
+    huge = ORDER | {"id": "huge", "data": "x" * limits.EVENT_SIZE.maximum}
     bad, (good,) = await door.gate.writer(EventWrites).take(
         [huge, ORDER], actor="", on_unfit=lambda event, _: unfit.append(event["id"])
     )

@@ -6,11 +6,11 @@ import asyncio
 
 import pytest
 
+from engine.core import limits
 from engine.core.clock import SystemClock
 from engine.core.supervisor import spawn
 from engine.dispatch.outbox import BATCH_BYTES_MAX, BATCH_MAX, Batches, Outbox, encoded_size_max
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
-from engine.raft.pysync.node import COMMAND_BYTES_MAX
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.messages.executions import RecordExecutions
@@ -61,7 +61,7 @@ def test_a_batch_of_worst_case_results_fits_in_a_log_entry() -> None:
             command = RecordExecutions(results=tuple(batch))
             entry = Entry(at=0, actor="n", request_id="", command=command)
             assert 1 <= len(batch) < 500
-            assert len(encode(entry)) < COMMAND_BYTES_MAX
+            assert len(encode(entry)) < limits.LOG_ENTRY.maximum
 
 
 def test_an_oversized_result_gets_its_own_batch() -> None:

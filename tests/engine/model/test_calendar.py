@@ -8,9 +8,10 @@ from typing import Any
 import msgspec
 import pytest
 
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, ClosedDay, ClosedSpan, day_of
-from engine.model.calendar_document import ICS_BYTES_MAX, calendar_document, parse_calendar
+from engine.model.calendar_document import calendar_document, parse_calendar
 
 FULL = {
     "name": "de-by",
@@ -88,7 +89,7 @@ def test_all_problems_are_reported_at_once() -> None:
             "subdivision": "BY;",
             "dates": ["2026-02-30", 5, "03/04/2026"],
             "open_dates": "2026-01-01",
-            "ics": "x" * (ICS_BYTES_MAX + 1),
+            "ics": "x" * (limits.CALENDAR_FILE.maximum + 1),
             "color": "red",
         }
     )

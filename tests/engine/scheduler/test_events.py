@@ -51,10 +51,8 @@ def start_task(leader):
         ("queue", 2, []),
     ],
 )
-def test_batches_start_in_order_as_concurrency_allows(
-    leader, monkeypatch, policy, open_runs, marks
-):
-    monkeypatch.setattr(events, "QUEUED_RUNS_MAX", 1)
+def test_batches_start_in_order_as_concurrency_allows(leader, policy, open_runs, marks, set_limit):
+    set_limit("QUEUED_RUNS", 1)
     leader.add(concurrency=policy)
     for _ in range(open_runs):
         leader.trigger()

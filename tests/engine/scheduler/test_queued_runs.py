@@ -5,8 +5,8 @@ from __future__ import annotations
 import threading
 from typing import Any
 
+from engine.core import limits
 from engine.guard.namespace_set import NamespaceSet
-from engine.model.jobs.job import QUEUED_RUNS_MAX
 from engine.model.runs.execution import Status
 from engine.scheduler.queue import DueQueue
 from engine.state.features import level_needed_by
@@ -83,7 +83,7 @@ def test_the_queue_survives_a_new_leader_and_a_cancelled_run() -> None:
 
 def test_a_full_queue_skips_fire_times_and_refuses_manual_runs() -> None:
     leader = Leader()
-    assert len(leader.fire(QUEUED_RUNS_MAX + 2)) == QUEUED_RUNS_MAX + 1
+    assert len(leader.fire(limits.QUEUED_RUNS.maximum + 2)) == limits.QUEUED_RUNS.maximum + 1
     (skipped,) = leader.log.committed[-1].events
     assert isinstance(skipped, FiresSkipped)
     assert "the queue is full" in skipped.reason

@@ -10,15 +10,12 @@ import pytest
 from msgspec import structs
 
 from app.features.plugins.payloads import ResponseVerdict, with_answer
+from engine.core import limits
 from engine.dispatch.http.response_headers import parse_response_metadata
 from engine.dispatch.response_capture import http_response, step_output, with_output
 from engine.model.jobs.document import parse_job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Status
-from engine.model.workflows.step_output import (
-    OUTPUT_BYTES_MAX,
-    TOO_LARGE,
-    parse_output,
-)
+from engine.model.workflows.step_output import TOO_LARGE, parse_output
 from engine.model.workflows.workflow_document import as_job
 from engine.scheduler import workflows
 from engine.state.features import level_needed_by
@@ -78,7 +75,7 @@ def test_only_a_step_that_refers_to_an_oversized_output_fails():
 
 
 def test_the_outputs_of_a_fan_out_count_towards_the_limit_of_the_run():
-    flows = FlowsWithOutput("x" * OUTPUT_BYTES_MAX)
+    flows = FlowsWithOutput("x" * limits.STEP_OUTPUT.maximum)
     nodes = {"wide": HTTP | {"each": "inputs.ids"}, "sum": transform("${{ steps.wide.output }}")}
     flows.workflow(nodes, "wide -> sum", inputs={"ids": list(range(17))})
     assert "the output of step wide was dropped" in flows.run().result.error
@@ -86,7 +83,7 @@ def test_the_outputs_of_a_fan_out_count_towards_the_limit_of_the_run():
 
 def test_a_compressed_response_is_measured_after_decompression():
     notes = parse_response_metadata({"Content-Encoding": "gzip"})
-    small, large = gzip.compress(b"[1]"), gzip.compress(b"1" * (OUTPUT_BYTES_MAX + 1))
+    small, large = gzip.compress(b"[1]"), gzip.compress(b"1" * (limits.STEP_OUTPUT.maximum + 1))
     assert step_output(http_response(small, notes, len(small))) == "[1]"
     assert step_output(http_response(large, notes, len(large))) == TOO_LARGE
 

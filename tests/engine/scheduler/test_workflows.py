@@ -72,8 +72,8 @@ def test_a_slow_run_yields_after_it_has_made_some_progress(leader, node, took_us
         (job_step("gone"), "there is no job"),
     ],
 )
-def test_a_step_that_cannot_start_fails_with_the_reason(leader, monkeypatch, node, error):
-    monkeypatch.setattr(workflows, "ITEMS_MAX", 2)
+def test_a_step_that_cannot_start_fails_with_the_reason(leader, node, error, set_limit):
+    set_limit("FAN_OUT_ITEMS", 2)
     leader.add("external", **HEARTBEAT)
     leader.launch({"bad": node, "good": HTTP | {"each": "[1, 2]"}})
     assert leader.settled["bad"].settled.error.startswith(error)

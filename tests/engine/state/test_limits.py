@@ -31,9 +31,16 @@ from tests.kit.jobs import DAY
 
 
 @pytest.fixture
-def limit(monkeypatch):
-    """Lower a limit, such as `pauses.PAUSES_MAX`, of the state machine's rules."""
-    return lambda name, value: monkeypatch.setattr(f"engine.state.rules.{name}", value)
+def limit(monkeypatch, set_limit):
+    """Lower a limit of the table, or a constant of the rules, such as `models.MODELS_MAX`."""
+
+    def lower(name, value):
+        if "." in name:
+            monkeypatch.setattr(f"engine.state.rules.{name}", value)
+        else:
+            set_limit(name, value)
+
+    return lower
 
 
 @pytest.mark.parametrize(
@@ -58,7 +65,7 @@ def test_finished_backfills_and_redrives_make_room_for_new_ones(
     ("name", "save"),
     [
         (
-            "calendars.CALENDARS_MAX",
+            "CALENDARS",
             lambda key, day: SaveCalendar(calendar=parse_calendar({"name": key, "weekend": [day]})),
         ),
         (
@@ -114,9 +121,8 @@ def test_a_pause_makes_room_forty_days_after_its_end(machine, limit):
     assert [*machine.state.pauses] == ["second"]
 
 
-def test_a_queue_holds_a_limited_number_of_waiting_runs(machine, limit, monkeypatch):
-    limit("requested_runs.QUEUED_RUNS_MAX", 1)
-    monkeypatch.setattr("engine.state.admission.QUEUED_RUNS_MAX", 1)
+def test_a_queue_holds_a_limited_number_of_waiting_runs(machine, limit):
+    limit("QUEUED_RUNS", 1)
     for name, policy in (("scheduled", "queue"), ("manual", "queue"), ("free", "allow")):
         machine.add(name, concurrency=policy)
     for number in range(3):
@@ -197,7 +203,7 @@ def test_one_entry_adds_each_model_once_and_stays_within_the_limit(machine, limi
 
 def test_the_least_recently_used_import_label_is_evicted(machine, limit):
     limit("imports.IMPORT_LABELS_MAX", 2)
-    limit("imports.IMPORT_ROWS_MAX", 1)
+    limit("IMPORT_RUNS", 1)
     run = imported_runs.run(1)._replace(started_us=None, completed_us=INSTANT_US_MAX, status_code=0)
     for label in "abac":
         machine.ok(imported_runs.batch(label, run, known_upto=machine.index))

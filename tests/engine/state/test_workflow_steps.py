@@ -117,8 +117,8 @@ def test_a_step_fails_if_its_job_was_deleted_after_it_was_planned(machine):
 
 
 @pytest.mark.parametrize("level", [3, 4])
-def test_nested_steps_know_their_outermost_run_and_are_limited_in_depth(level, monkeypatch):
-    monkeypatch.setattr("engine.state.rules.workflows.NESTED_MAX", 1)
+def test_nested_steps_know_their_outermost_run_and_are_limited_in_depth(level, set_limit):
+    set_limit("NESTED_WORKFLOWS", 1)
     machine = Machine(level)
     run = machine.launch({"again": sub_workflow("flow")}, concurrency="allow", **ONCE)
     assert "too deep" in machine.end(run).reason
@@ -151,8 +151,8 @@ def test_only_the_outputs_of_successful_steps_that_are_read_are_retained(level, 
 
 
 @pytest.mark.parametrize(("level", "status"), [(3, "failed"), (4, "success")])
-def test_an_output_beyond_the_limit_of_a_run_is_dropped(level, status, monkeypatch):
-    monkeypatch.setattr("engine.state.rules.steps.STEP_OUTPUT_BYTES_MAX", 4)
+def test_an_output_beyond_the_limit_of_a_run_is_dropped(level, status, set_limit):
+    set_limit("RUN_OUTPUTS", 4)
     machine = Machine(level)
     run = machine.launch(
         dict.fromkeys("abc", HTTP)

@@ -172,22 +172,18 @@ def test_a_stalled_reader_is_disconnected(
         wait_for(lambda: served.door.live.followers == 0, what="the reader is let go")
 
 
-async def test_the_number_of_streams_is_limited(
-    client: httpx.AsyncClient, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(events_api, "STREAMS_MAX", 0)
+async def test_the_number_of_streams_is_limited(client: httpx.AsyncClient, set_limit) -> None:
+    set_limit("EVENT_STREAMS", 0)
     response = await client.get("/api/v1/events")
     assert response.status_code == 429
     assert response.headers["Retry-After"]
     assert json.loads(response.text)["error"]["code"] == "RATE_LIMITED"
 
 
-def test_the_number_of_streams_is_limited_per_caller(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_the_number_of_streams_is_limited_per_caller(tmp_path: Path, set_limit) -> None:
     keys = [{"name": name, "key": name[0] * 32} for name in ("bob", "eve")]
     settings = {"cluster": {"data_dir": str(tmp_path)}, "auth": {"type": "api_key", "keys": keys}}
-    monkeypatch.setattr(events_api, "STREAMS_PER_CALLER_MAX", 1)
+    set_limit("CALLER_EVENT_STREAMS", 1)
     served = ServedNode(tmp_path / "node", load_config(None, settings))
     url, (bob, eve) = f"{served.url}/api/v1/events", ({"X-API-Key": key["key"]} for key in keys)
     try:

@@ -12,8 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from app.api.deps import LIMIT_MAX
 from app.client.api import ApiClient
+from engine.core import limits
 from tests.kit.fixtures.cli import Run
 from tests.kit.served import ServedNode
 
@@ -71,7 +71,7 @@ def test_a_policy_with_an_unquoted_yes_is_refused(run: Run) -> None:
 @pytest.mark.slow
 def test_get_lists_the_jobs_of_all_pages(run: Run, served: ServedNode) -> None:
     job = {"schedule": "@daily", "webhook": {"url": served.url}}
-    jobs = [job | {"name": f"job{number}"} for number in range(LIMIT_MAX + 1)]
+    jobs = [job | {"name": f"job{number}"} for number in range(limits.LIST_ROWS.maximum + 1)]
     with closing(ApiClient(served.url)) as client:
         client.jobs.create_batch({"jobs": jobs})
     assert len(json.loads(run("get", "job", "-o", "json").output)) == len(jobs)

@@ -263,8 +263,8 @@ async def test_old_files_do_not_hide_new_ones(tmp_path, size):
         assert len(queued_events(door)) == 100
 
 
-async def test_too_many_files_raise_an_alarm(tmp_path, monkeypatch):
-    monkeypatch.setattr("app.features.triggers.new_files.FILES_MAX", 2)
+async def test_too_many_files_raise_an_alarm(tmp_path, set_limit):
+    set_limit("WATCHED_FILES", 2)
     failures = ItemFailures("files")
     async with open_node(tmp_path / "node") as (door, client):
         item_failures.set(failures)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Final
 
 from app.features.assistant.questions.aggregation import aggregate_rows
 from app.features.assistant.questions.catalog import Catalog
@@ -31,8 +30,7 @@ from app.features.assistant.questions.selection import (
     take_row_conditions,
 )
 from app.features.assistant.questions.time_context import resolve_times
-
-QUESTION_MAX: Final = 500
+from engine.core import limits
 
 
 def plan_question(question: str, now: datetime, catalog: Catalog) -> QueryPlan:
@@ -46,8 +44,8 @@ def plan_question(question: str, now: datetime, catalog: Catalog) -> QueryPlan:
     Raises:
         UnclearQuestion: a word is unknown, or a part is left over or contradicts another.
     """
-    if len(question) > QUESTION_MAX:
-        raise UnclearQuestion(f"ask the question in at most {QUESTION_MAX} characters")
+    if len(question) > limits.ASSISTANT_QUESTION.maximum:
+        raise UnclearQuestion(f"ask the question in at most {limits.ASSISTANT_QUESTION.amount}")
     scanner = Scanner(" ".join(question.split()), now, catalog)
     parts = scanner.scan()
     if not parts.find(*(set(Kind) - {Kind.YES_NO, Kind.AND, Kind.COUNT, Kind.ALL})):

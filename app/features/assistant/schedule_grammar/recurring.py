@@ -44,7 +44,8 @@ from app.features.assistant.schedule_grammar.terms import (
     WindowStart,
 )
 from app.features.assistant.schedule_grammar.times_of_day import TimesOfDay, take_times_of_day
-from engine.timing.union import EXPRESSIONS_MAX, SEPARATOR
+from engine.core import limits
+from engine.timing.union import SEPARATOR
 
 
 class _Pattern(NamedTuple):
@@ -81,7 +82,7 @@ def recurring_schedule(phrase: Clause, start: date | None) -> str:
             example="twice a day at 9am and 5pm",
         )
     expressions = [text for pattern in patterns for text in cron_expressions(*pattern)]
-    if len(expressions) > EXPRESSIONS_MAX:
+    if len(expressions) > limits.SCHEDULES.maximum:
         raise UnclearPhrase(SEVERAL_SCHEDULES, example="every weekday at 9am and 5pm")
     return f"{SEPARATOR} ".join(expressions)
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import Final
 
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
-from engine.model.jobs.document import ATTEMPTS_MAX
 from engine.model.jobs.job import COMMAND_TIMEOUT, Document
 
 _TIMEOUT_REMARK: Final = f"a job that had no timeout is stopped after {COMMAND_TIMEOUT}"
@@ -30,9 +30,9 @@ def timeout_remarks(job: Document) -> tuple[str, ...]:
 
 def retry_policy_of(retries: int, delay_s: int, differs: list[str]) -> Document:
     """Return a job's `retry_policy` for retries at a fixed delay. Differences go in `differs`."""
-    if retries >= ATTEMPTS_MAX:
-        differs.append(f"is retried {ATTEMPTS_MAX - 1} times instead of {retries}")
-    policy: Document = {"max_attempts": min(retries + 1, ATTEMPTS_MAX)}
+    if retries >= limits.ATTEMPTS.maximum:
+        differs.append(f"is retried {limits.ATTEMPTS.maximum - 1} times instead of {retries}")
+    policy: Document = {"max_attempts": min(retries + 1, limits.ATTEMPTS.maximum)}
     if retries:
         delay = f"{delay_s or 1}s"
         policy |= {"initial_interval": delay, "max_interval": delay}

@@ -14,13 +14,9 @@ from typing import Any, Final, NamedTuple
 from app.features.imports.importers.unrendered import find_unrendered
 from app.formats.document import parse
 from app.formats.text import decode, format_size_limit
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
-BYTES_MAX: Final = 8 << 20
-"""Maximum total size of an import's files, about 1,500 CronJobs as kubectl exports them."""
-FILES_MAX: Final = 20_000
-DEPTH_MAX: Final = 100
-"""Maximum nesting of a document's lists and mappings, which importers walk recursively."""
 LINK_HINT: Final = "create the archive with tar -chf, which stores the files that links point to"
 _GZIP: Final = b"\x1f\x8b"
 _ZIP: Final = b"PK\x03\x04"
@@ -116,7 +112,7 @@ def parse_file(file: ImportFile, encoding: str, text_fields: Collection[str]) ->
     documents = level = parse(
         file.text(encoding), file.name, allow_ambiguous=True, text_fields=text_fields
     )
-    for _ in range(DEPTH_MAX + 1):
+    for _ in range(limits.IMPORT_DEPTH.maximum + 1):
         level = [
             child
             for value in level
@@ -125,7 +121,7 @@ def parse_file(file: ImportFile, encoding: str, text_fields: Collection[str]) ->
         ]
         if not level:
             return documents
-    reason = f"is nested more than {DEPTH_MAX} levels deep"
+    reason = f"is nested more than {limits.IMPORT_DEPTH.amount} deep"
     raise InvalidDocument([Problem(file.name, reason, "check that it is an unmodified export")])
 
 
@@ -135,10 +131,10 @@ def describe_link(target: str) -> str:
 
 
 def _check_size(length: int, name: str) -> None:
-    if length > BYTES_MAX:
+    if length > limits.IMPORT_SIZE.maximum:
         hint = "import it in parts; jobs that were already imported are recognized"
         raise InvalidDocument(
-            [Problem(name, f"is longer than {format_size_limit(BYTES_MAX)}", hint)]
+            [Problem(name, f"is longer than {format_size_limit(limits.IMPORT_SIZE.maximum)}", hint)]
         )
 
 
@@ -149,7 +145,7 @@ def _is_tar(data: bytes) -> bool:
 def _gunzip(data: bytes, name: str) -> bytes:
     try:
         with gzip.open(io.BytesIO(data)) as file:
-            content = file.read(BYTES_MAX + 1)
+            content = file.read(limits.IMPORT_SIZE.maximum + 1)
     except (OSError, EOFError, zlib.error) as error:
         raise _corrupt_archive_error(name, error) from None
     _check_size(len(content), name)
@@ -197,8 +193,8 @@ def _link_target(link: tarfile.TarInfo) -> str:
 
 
 def _check_members(name: str, sizes: list[int]) -> None:
-    if len(sizes) > FILES_MAX:
-        reason = f"has {len(sizes)} files, but at most {FILES_MAX} are allowed"
+    if len(sizes) > limits.IMPORT_FILES.maximum:
+        reason = f"has {len(sizes)} files, but at most {limits.IMPORT_FILES.maximum} are allowed"
         raise InvalidDocument([Problem(name, reason, "split it into smaller files")])
     _check_size(sum(sizes), name)
 

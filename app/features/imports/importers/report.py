@@ -32,6 +32,7 @@ from app.features.imports.importers.schedule_comparison import (
     upcoming_clock_changes,
 )
 from app.features.imports.importers.source_fields import describe_unused
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId
@@ -40,8 +41,6 @@ from engine.model.jobs.job import Document, Job, JobSpec
 from engine.timing.parse import MANUALLY, depends_on_job_id, is_reboot
 from engine.timing.schedule import Schedule
 
-ITEMS_MAX: Final = 5_000
-"""Maximum number of items in an import. All jobs are created in one Raft log entry."""
 _TIMING_ATTRIBUTES: Final = {
     "schedule": "schedule",
     "timezone": "timezone",
@@ -108,9 +107,9 @@ def read_source_jobs(
     Raises:
         InvalidDocument: a file cannot be read, or the files have no items or too many.
     """
-    source_jobs = list(islice(importer.read(files, options), ITEMS_MAX + 1))
-    if len(source_jobs) > ITEMS_MAX:
-        reason = f"has more than {ITEMS_MAX} {importer.things}"
+    source_jobs = list(islice(importer.read(files, options), limits.IMPORT_JOBS.maximum + 1))
+    if len(source_jobs) > limits.IMPORT_JOBS.maximum:
+        reason = f"has more than {limits.IMPORT_JOBS.maximum} {importer.things}"
         raise InvalidDocument([Problem(files[0].name, reason, "split it into smaller files")])
     if not (source_jobs or may_be_empty):
         raise empty_export_error(importer, files)

@@ -22,14 +22,10 @@ from grpc_reflection.v1alpha.reflection_pb2 import (
     ServerReflectionResponse,
 )
 
+from engine.core import limits
 from engine.dispatch.protocols.grpc.messages import TypeResolver, message_value
 from engine.dispatch.replies import NotSent, Refusal, Reply
-from engine.model.workflows.step_output import (
-    OUTPUT_BYTES_MAX,
-    TOO_LARGE,
-    unavailable,
-    value_output,
-)
+from engine.model.workflows.step_output import TOO_LARGE, unavailable, value_output
 
 VERSIONS: Final = ("v1", "v1alpha")
 """The versions of the reflection service to try. Both use the same messages."""
@@ -83,7 +79,7 @@ class Method:
     async def reply(self, data: bytes, reflection: Reflection, *, captures_output: bool) -> Reply:
         """Convert a response to JSON. The call has succeeded even if that is not possible."""
         summary = f"{len(data):,} bytes of {self._response.DESCRIPTOR.full_name}"
-        if len(data) > OUTPUT_BYTES_MAX:
+        if len(data) > limits.STEP_OUTPUT.maximum:
             return Reply(summary, output=TOO_LARGE)
         try:
             while True:

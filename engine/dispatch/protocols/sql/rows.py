@@ -12,12 +12,8 @@ from uuid import UUID
 
 import msgspec
 
-from engine.model.workflows.step_output import (
-    OUTPUT_BYTES_MAX,
-    TOO_LARGE,
-    unavailable,
-    value_output,
-)
+from engine.core import limits
+from engine.model.workflows.step_output import TOO_LARGE, unavailable, value_output
 
 
 class RowCollector:
@@ -42,7 +38,7 @@ class RowCollector:
             self._unavailable = unavailable(
                 "has two columns with the same name; rename one with AS"
             )
-        elif self._size > OUTPUT_BYTES_MAX:
+        elif self._size > limits.STEP_OUTPUT.maximum:
             self._unavailable = TOO_LARGE
 
     def step_output(self) -> str:

@@ -32,10 +32,11 @@ from app.features.imports.importers.crontab.redaction import without_secrets
 from app.features.imports.importers.importer import ImportOptions, Note, SourceJob, SourceLine
 from app.features.imports.importers.literals import literal
 from app.features.imports.importers.scripts import environment_of
+from engine.core import limits
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import Document
-from engine.model.targets.shell_command import NAMES_MAX, holds_secret
+from engine.model.targets.shell_command import holds_secret
 from engine.timing.parse import is_reboot, parse_schedule
 
 _VARIABLE_NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_]*")
@@ -230,8 +231,8 @@ class Converter:
                 f"{place.user}",
                 "import it with a connection that logs in as that user",
             )
-        if len(variables) > NAMES_MAX:
-            reason = f"has more than {NAMES_MAX} variables above it"
+        if len(variables) > limits.LIST_ITEMS.maximum:
+            reason = f"has more than {limits.LIST_ITEMS.maximum} variables above it"
             raise _Refusal(reason, "move them to a file that the command reads")
         if not variables.get("SHELL", "/").startswith("/"):
             raise _Refusal("the SHELL above it is not an absolute path", "write it as /bin/bash")

@@ -12,8 +12,8 @@ from app.features.imports.importers.scripts import environment_of
 from app.features.imports.importers.secrets import ExtractedSecrets, reference
 from app.features.imports.importers.source_fields import SourceFields, describe_unused
 from app.features.imports.importers.unsupported import UnsupportedItem
+from engine.core import limits
 from engine.model.credentials.redaction import is_secret_reference
-from engine.model.targets.shell_command import NAMES_MAX, TEXT_MAX
 
 _GROUPS: Final = "job|node|globals|data|export|file|result|rundeck|execution"
 _IN_COMMAND: Final = re.compile(r"\$\{((?:\d+:)?[A-Za-z]\w*\.[^\s${}]+)\}")
@@ -27,7 +27,7 @@ _FORM_FIELDS: Final = (
     *("values", "valuesListDelimiter", "valuesUrl", "configRemoteUrl", "optionValuesPluginType"),
     *("enforced", "enforcedvalues", "regex", "multivalued", "delimiter"),
 )
-_INSERTED_MAX: Final = 4 * TEXT_MAX
+_INSERTED_MAX: Final = 4 * limits.PAYLOAD.maximum
 """How many characters of values a job's steps may receive in all, since each gets a copy."""
 FALSE: Final = (False, "false")
 """How the YAML and XML exports write a setting that is off."""
@@ -80,8 +80,10 @@ class JobContext:
         self._env: dict[str, str] = {}
         for name, option in _options_of(job):
             self._add_option(name, option)
-        if len(self._env) > NAMES_MAX:
-            raise UnsupportedItem(f"has more than {NAMES_MAX} options", "remove some of them")
+        if len(self._env) > limits.LIST_ITEMS.maximum:
+            raise UnsupportedItem(
+                f"has more than {limits.LIST_ITEMS.maximum} options", "remove some of them"
+            )
 
     def _add_option(self, name: str, option: SourceFields) -> None:
         option.ignore(*_FORM_FIELDS, because="they only offer or validate what a user enters")

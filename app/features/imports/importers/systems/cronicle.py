@@ -23,9 +23,10 @@ from app.features.imports.importers.scripts import ENVIRONMENT_REMARK, environme
 from app.features.imports.importers.source_fields import SourceFields
 from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
 from app.formats.document import parse_json
+from engine.core import limits
 from engine.model.credentials.references import escape
 from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
-from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, QUEUED_RUNS_MAX, Document
+from engine.model.jobs.job import Document
 from engine.timing.parse import MANUALLY
 
 _TEXT_FIELDS: Final = ("id", "title", "notes", "category", "script", "data", "env.*")
@@ -180,9 +181,9 @@ def _concurrency(event: SourceFields, differs: list[str]) -> str:
         differs.append(f"allows any number of runs at once, whereas Cronicle allows {limit}")
     if limit != 1:
         return "allow"
-    if queues and queue_max != QUEUED_RUNS_MAX:
+    if queues and queue_max != limits.QUEUED_RUNS.maximum:
         differs.append(
-            f"queues up to {QUEUED_RUNS_MAX} runs, "
+            f"queues up to {limits.QUEUED_RUNS.amount}, "
             f"whereas Cronicle queues {queue_max or 'any number'}"
         )
     return "queue" if queues else "forbid"
@@ -288,7 +289,9 @@ def _request(title: str, params: SourceFields, timeout_s: int, differs: list[str
     return {
         "webhook": webhook,
         "timeout": timeout_of(
-            min(filter(None, (timeout_s, response_s)), default=0), CALL_TIMEOUT_US_MAX, differs
+            min(filter(None, (timeout_s, response_s)), default=0),
+            limits.CALL_TIMEOUT.maximum,
+            differs,
         ),
     }
 

@@ -37,11 +37,10 @@ from app.features.imports.importers.importer import (
     SourceLine,
     importers,
 )
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.timing.parse import parse_schedule
 
-LINES_MAX: Final = 100_000
-"""The most lines in all files together, including comments."""
 _ENTRY: Final = re.compile(rb"^[ \t]*[\d*@]", re.MULTILINE)
 _AMBIGUOUS: Final = (
     "may or may not have a user before each command, and its path does not say",
@@ -86,8 +85,8 @@ def _check(files: Sequence[ImportFile], options: ImportOptions) -> None:
         parse_schedule("* * * * *", options.crontab.default_timezone or options.timezone)
     except InvalidDocument as error:
         problems += [Problem("--timezone", p.reason, p.hint) for p in error.problems]
-    if sum(file.data.count(b"\n") for file in files) > LINES_MAX:
-        reason = f"has more than {LINES_MAX:,} lines"
+    if sum(file.data.count(b"\n") for file in files) > limits.IMPORT_LINES.maximum:
+        reason = f"has more than {limits.IMPORT_LINES.amount}"
         problems.append(Problem(files[0].name, reason, "split it into smaller files"))
     if problems:
         raise InvalidDocument(problems)

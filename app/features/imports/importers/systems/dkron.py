@@ -22,8 +22,9 @@ from app.features.imports.importers.importer import Importer, ImportOptions, Sou
 from app.features.imports.importers.scripts import ENVIRONMENT_REMARK, environment_of
 from app.features.imports.importers.source_fields import SourceFields
 from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
+from engine.core import limits
 from engine.model.credentials.references import escape
-from engine.model.jobs.job import CALL_TIMEOUT_US_MAX, COMMAND_TIMEOUT, Document
+from engine.model.jobs.job import COMMAND_TIMEOUT, Document
 from engine.timing.parse import MANUALLY
 
 _TEXT_FIELDS: Final = (
@@ -286,7 +287,10 @@ def _request(config: SourceFields, differs: list[str]) -> Document:
         differs.append("succeeds even if the response does not match expectBody")
     seconds = str(config.get("timeout", ""))
     timeout_s = int(seconds) if seconds.isdecimal() else _HTTP_TIMEOUT_S
-    return {"webhook": webhook, "timeout": timeout_of(timeout_s, CALL_TIMEOUT_US_MAX, differs)}
+    return {
+        "webhook": webhook,
+        "timeout": timeout_of(timeout_s, limits.CALL_TIMEOUT.maximum, differs),
+    }
 
 
 importers.register("dkron")(

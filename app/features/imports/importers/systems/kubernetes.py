@@ -26,10 +26,11 @@ from app.features.imports.importers.unrendered import (
     PLACEHOLDER,
     PLACEHOLDER_HINT,
 )
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.references import unescape
-from engine.model.jobs.document import CATCH_UP_US_MAX, LONG_TIMEOUT_US_MAX
+from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
 from engine.model.jobs.job import Document
 from engine.model.targets.kubernetes import containers_of
 from engine.model.targets.shell_command import holds_secret
@@ -110,7 +111,7 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
     if policy not in _CONCURRENCY:
         reason = f"has the unknown concurrencyPolicy {str(policy)[:60]!r}"
         return refused_job(name, reason, "write Allow, Forbid or Replace", schedule)
-    limits, differs = _time_limits(manifest["spec"], spec.get("startingDeadlineSeconds"))
+    time_limits, differs = _time_limits(manifest["spec"], spec.get("startingDeadlineSeconds"))
     if text.startswith("@every"):
         differs.append(f"runs {text} at fixed times, whereas Kubernetes counts from the last run")
     if manifest["spec"].get("manualSelector"):
@@ -134,7 +135,7 @@ def _convert_cronjob(item: Document, options: ImportOptions) -> SourceJob:
                 "type": "kubernetes",
                 "kubernetes": {"connection": options.place.connection, "manifest": manifest},
             },
-            **limits,
+            **time_limits,
             "concurrency": _CONCURRENCY[policy],
             "missed_run_policy": "execute_one",
             "retry_policy": {"max_attempts": 1},
@@ -202,16 +203,18 @@ def _time_limits(job: Document, starting_deadline_s: Any) -> tuple[Document, lis
             f"is stopped after {format_duration(timeout_s * SECOND_US)}, whereas "
             f"activeDeadlineSeconds allows {format_duration(allowed_s * SECOND_US)}"
         )
-    limits = {"timeout": f"{timeout_s}s"}
+    fields = {"timeout": f"{timeout_s}s"}
     if starting_deadline_s is not None:
-        window_s = min(max(int(starting_deadline_s), 1), CATCH_UP_US_MAX // SECOND_US)
-        limits["catch_up_window"] = f"{window_s}s"
+        window_s = min(
+            max(int(starting_deadline_s), 1), limits.CATCH_UP_WINDOW.maximum // SECOND_US
+        )
+        fields["catch_up_window"] = f"{window_s}s"
         if window_s != int(starting_deadline_s):
             differs.append(
                 f"starts a missed run up to {window_s}s late, whereas startingDeadlineSeconds "
                 f"is {starting_deadline_s}"
             )
-    return limits, differs
+    return fields, differs
 
 
 def _manifest(template: SourceFields, space: str, name: str, secrets: ExtractedSecrets) -> Document:
