@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 
 import structlog
 
@@ -12,11 +12,11 @@ from app.auth.scoped.capabilities import may_fill
 from app.node.services import Services
 from app.node.watched_folders import WatchedFolders
 from engine.core.clock import rfc3339
-from engine.model.jobs.job import Document
+from engine.model.jobs.job import Document, Job
 from engine.model.kinds import KINDS, Kind
 from engine.model.kinds.bin import BinSpec
+from engine.model.references import KINDS_USED_BY_JOBS, keys_used_by, protected_keys
 from engine.model.resource import Resource, as_written
-from engine.state.rules.resources import JOB_REFERENCES
 
 log = structlog.get_logger(__name__)
 
@@ -101,13 +101,17 @@ def planned_change(services: Services, document: Document) -> Document:
 
 
 def users_of(services: Services, kind: Kind) -> dict[str, list[str]]:
-    """Map each resource key to the resources and jobs that refer to it."""
+    """Map each key of a kind to the visible resources and jobs that keep it from being deleted."""
+    view = services.view
     users: dict[str, list[str]] = defaultdict(list)
-    for resource in services.view.resources():
-        for key in resource.refs:
-            users[key].append(resource.key)
-    if named := JOB_REFERENCES.get(kind.name):
-        for job in services.view.jobs():
-            for name in named(job.spec):
-                users[f"{kind.name}/{name}"].append(f"{job.namespace}/{job.name}")
+
+    def add(referrer: Job | Resource, name: str, keys: Iterable[str]) -> None:
+        for key in dict.fromkeys(keys):
+            if (target := view.resource(key)) and not view.gives_way(referrer, target):
+                users[key].append(name)
+
+    for resource in view.resources():
+        add(resource, resource.key, protected_keys(resource))
+    for job in view.jobs() if kind.name in KINDS_USED_BY_JOBS else ():
+        add(job, f"{job.namespace}/{job.name}", keys_used_by(job.spec, kind.name, view.resource))
     return users

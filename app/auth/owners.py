@@ -42,9 +42,12 @@ class Owners:
         self._view = view
         self._clock = clock
 
-    def missing(self, owner: str, key: str) -> str:
-        """Return a permission that a job or resource needs but `owner` lacks, or ""."""
-        access = self._access(owner)
+    def missing(self, owner: str, key: str, *, is_deleted: bool = False) -> str:
+        """Return a permission that a job or resource needs but `owner` lacks, or "".
+
+        A deleted owner has no permissions, even if another now has the name.
+        """
+        access = _NO_ACCESS if is_deleted and self.is_enforced else self._access(owner)
         if access is FULL_ACCESS:
             return ""
         needs = self._view.delegations(key)

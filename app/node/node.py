@@ -44,6 +44,7 @@ from engine.core.skewed_clock import SkewedClock
 from engine.core.supervisor import Supervisor, spawn
 from engine.guard.namespace_set import NamespaceSet
 from engine.history.queries.events import runs_of_accepted_events
+from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
@@ -198,6 +199,7 @@ class Node:
             find_execution=queries.execution,
             found_upto=self.history.written_upto,
             find_contexts=partial(contexts_of, self.history),
+            find_history=partial(resource_history, self.history),
             find_taken=partial(runs_of_accepted_events, self.history),
             find_imported=queries.find_imported,
             keyring=replication.keyring,

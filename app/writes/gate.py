@@ -16,10 +16,12 @@ from app.writes.jobs import CheckJobs, Jobs
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies
 from app.writes.proposer import OnForbidden, Proposer
+from app.writes.references import FindHistory
 from app.writes.resources import CheckHolds, Confirm, Resources, confirm_nothing
 from app.writes.versions import FindVersion, Versions
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
+from engine.history.queries.resource_versions import ResourceHistory
 from engine.model.jobs.document import Defaults
 from engine.raft.store import Store
 
@@ -48,6 +50,7 @@ class Gate:
         check_jobs: validates jobs with plugins, which may be slow.
         confirm: checks documents that need more than the log, such as a plugin's module.
         check_holds: finds the legal holds that match nothing.
+        find_history: returns the earlier versions of a resource.
     """
 
     def __init__(
@@ -68,6 +71,7 @@ class Gate:
         check_jobs: CheckJobs = lambda _: None,
         confirm: Confirm = confirm_nothing,
         check_holds: CheckHolds = lambda *_: {},
+        find_history: FindHistory = lambda _: ResourceHistory([], None),
     ):
         self.store = store
         self.clock = clock
@@ -86,7 +90,9 @@ class Gate:
         self.executions = Executions(
             proposer, view, find_execution, find_contexts, found_upto, policies, level
         )
-        self.resources = Resources(proposer, view, keyring, policies, confirm, check_holds)
+        self.resources = Resources(
+            proposer, view, keyring, policies, confirm, check_holds, find_history
+        )
         self._writers: dict[Callable[[Gate], Any], Any] = {}
 
     def writer(self, kind: Callable[[Gate], W]) -> W:

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from app.writes.destinations import check_destinations
 from app.writes.level import ClusterLevel
+from app.writes.references import for_caller
 from app.writes.refused import Refused, forbidden, own_change, refused, suspended
 from engine.core.ids import sent_under, sub_request_id
 from engine.guard.caller import Caller, responsible_user
@@ -23,6 +24,7 @@ from engine.state.messages.cluster import Barrier
 from engine.state.messages.executions import TriggerJob
 from engine.state.messages.jobs import CreateJobs, UpdateJob
 from engine.state.messages.redrives import StartRedrive
+from engine.state.referrers import is_in_use_rejection
 
 DECIDE_TRIES: Final = 10
 RETRY_DELAY_S: Final = 0.02
@@ -77,7 +79,10 @@ class Proposer:
         await self._level.check(command)
         if self._make_key is not None and _gives_tokens(command):
             await self._make_key()
-        return await self._store.propose(command, actor=actor, request_id=request_id)
+        result = await self._store.propose(command, actor=actor, request_id=request_id)
+        if isinstance(result, Rejected) and is_in_use_rejection(result):
+            return await asyncio.to_thread(for_caller, self._store.view, command, actor, result)
+        return result
 
     def is_supported(self, command: Command) -> bool:
         """Return whether all nodes support a command."""

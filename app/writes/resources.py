@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from secrets import token_urlsafe
 from typing import Any
 
@@ -13,17 +14,22 @@ from msgspec import structs
 from app.node.keyring import Keyring
 from app.writes.policies import Policies
 from app.writes.proposer import Proposer
-from app.writes.refused import Refused
+from app.writes.references import (
+    FindHistory,
+    is_visible,
+    outdated_references,
+    role_problems,
+    warn_about_approvals,
+)
+from app.writes.refused import Refused, refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.secrets.substitution import Secret
-from engine.guard.caller import access_of
 from engine.model.connection import Connection
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.credentials.vault import Vault
 from engine.model.kinds import Kind, ValidatedResource
 from engine.model.kinds.bin import KEY
 from engine.model.kinds.exception import with_existing_approval
-from engine.model.kinds.report import queries_of
 from engine.model.kinds.vault import vault_of
 from engine.model.resource import BIN, CONNECTION, SECRET, VAULT, Resource, as_written, key_of
 from engine.state.messages.resources import ApplyResources, Draft
@@ -51,6 +57,7 @@ class Resources:
         policies: Policies,
         confirm: Confirm,
         check_holds: CheckHolds,
+        find_history: FindHistory,
     ):
         self._proposer = proposer
         self._view = view
@@ -58,6 +65,7 @@ class Resources:
         self._policies = policies
         self._confirm = confirm
         self._check_holds = check_holds
+        self._find_history = find_history
 
     async def save(
         self,
@@ -85,6 +93,8 @@ class Resources:
         self._check_policies([written], request_id, is_one=True)
         if unmatched := await self._unmatched_holds([written]):
             raise InvalidDocument(unmatched.values())
+        if problems := [problem for _, problem in role_problems(self._view, [written])]:
+            raise InvalidDocument(problems)
         await self._confirm([written])
         if written.secrets:
             await self._keyring.ready()
@@ -94,7 +104,8 @@ class Resources:
             draft = structs.replace(draft, own=dict(own))
         if previous_version:
             draft = structs.replace(draft, previous_version=previous_version)
-        return await self._commit_draft(draft, actor, request_id, comment)
+        outdated = await outdated_references(self._view, self._find_history, [written])
+        return await self._commit_draft(draft, actor, request_id, comment, outdated)
 
     async def save_internal_data(
         self,
@@ -123,9 +134,14 @@ class Resources:
         return await self._commit_draft(draft, actor, request_id, comment)
 
     async def _commit_draft(
-        self, draft: Draft, actor: str, request_id: str, comment: str
+        self,
+        draft: Draft,
+        actor: str,
+        request_id: str,
+        comment: str,
+        outdated: tuple[tuple[str, str], ...] = (),
     ) -> Resource:
-        command = ApplyResources(save=(draft,), comment=comment)
+        command = ApplyResources(save=(draft,), comment=comment, outdated=outdated)
         await self._proposer.propose(command, actor, request_id)
         saved = self._view.resource(draft.key)
         if saved is None:
@@ -175,7 +191,8 @@ class Resources:
                         "add it",
                     )
                     problems.append(problem)
-        for index, problem in (await self._unmatched_holds(written, jobs)).items():
+        unmatched = await self._unmatched_holds(written, jobs)
+        for index, problem in (*unmatched.items(), *role_problems(self._view, written)):
             problems.append(replace(problem, field=f"[{index}].{problem.field}"))
         if problems:
             raise InvalidDocument(problems)
@@ -192,7 +209,9 @@ class Resources:
         ]
         if not dry_run and {*results} - {"unchanged"}:
             drafts = tuple(map(self._draft, written, stored))
-            await self._proposer.propose(ApplyResources(save=drafts), actor, request_id)
+            outdated = await outdated_references(self._view, self._find_history, written)
+            command = ApplyResources(save=drafts, outdated=outdated)
+            await self._proposer.propose(command, actor, request_id)
         return results
 
     async def _unmatched_holds(
@@ -308,50 +327,21 @@ class Resources:
         Raises:
             Refused: the resource no longer exists, or something refers to it.
         """
+        # The state machine deletes them too, but only once all nodes are upgraded.
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
-        self.check_no_report_uses(resource, command, actor)
-        try:
-            await self._proposer.propose(command, actor, request_id)
-        except Refused as refusal:
-            if (
-                refusal.code != "CONFLICT"
-                or access_of(actor).namespaces_with("job:read").is_everywhere
-            ):
-                raise
-            # The referring resource may be in a namespace that the caller cannot see.
-            reason = "cannot be deleted while other jobs or resources refer to it"
-            problem = Problem("name", reason, "used_by lists those that you have permission to see")
-            raise Refused("CONFLICT", f"{resource.name} {reason}", (problem,)) from None
+        await self._proposer.propose(command, actor, request_id)
+        await asyncio.to_thread(warn_about_approvals, self._view, resource, actor)
 
-    def check_no_report_uses(self, resource: Resource, change: ApplyResources, actor: str) -> None:
-        """Refuse to remove a saved query or a report that a report or a report job needs.
+    def check_unused(self, resource: Resource, change: ApplyResources, actor: str) -> None:
+        """Refuse a change of several steps that would remove a resource which is in use.
 
-        These are not `refs`, because a query may also be built in or from an earlier release.
         Only an actor who may make the `change` learns what uses the resource.
         """
-        if resource.kind not in ("query", "report"):
-            return
         self._proposer.check(change, actor)
-        ref = f"{resource.namespace}/{resource.name}"
-        users = [
-            f"the report {report.namespace}/{report.name}"
-            for report in self._view.resources("report")
-            if resource.key in queries_of(report)
-        ]
-        # A job's `kind` means the report of that name, or else the query.
-        if resource.kind == "report" or not self._view.resource(f"report/{ref}"):
-            visible = access_of(actor).namespaces_with("job:read")
-            users += [
-                f"the job {job.namespace}/{job.name}" if job.namespace in visible else "a job"
-                for job in self._view.jobs()
-                if job.spec.report and job.spec.report.kind == ref
-            ]
-        if users:
-            reason = f"{users[0]} uses the {resource.kind} {ref}"
-            problem = Problem("name", reason, "remove that reference first")
-            raise Refused("CONFLICT", reason, (problem,))
+        if rejection := self._view.why_in_use(resource, partial(is_visible, actor)):
+            raise refused(rejection)
 
     def _seal_secrets(self, written: ValidatedResource, stored: Resource | None) -> dict[str, str]:
         """Return a resource's encrypted secrets, reusing the stored value where it is unchanged.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from app.writes.refused import Refused
+from engine.guard.caller import KEY_NAME_PREFIX
 from engine.model.jobs.job import Job
 from engine.model.resource import key_of
 from engine.model.targets.workflow import Approval
@@ -24,13 +25,17 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     if step is None or step.type != "approval":
         return
     approvers = Approval.model_validate(step.config).approvers
-    teams = (view.resource(key_of("team", "", name)) for name in approvers)
-    people = {member for team in teams if team for member in team.body.get("members", ())}
-    if approvers and actor not in people.union(approvers):
-        named = ", ".join(approvers)
-        raise Refused(
-            "FORBIDDEN", f"the step {node} must be approved by {named}, and not by {actor}"
-        )
+    deleted = view.deleted_approvers(workflow)
+    team_keys = {key_of("team", "", name) for name in approvers}.difference(deleted)
+    teams = filter(None, map(view.resource, team_keys))
+    people = {member for team in teams for member in team.body.get("members", ())}
+    is_key = actor.startswith(KEY_NAME_PREFIX)
+    own_key = key_of("key" if is_key else "user", "", actor.removeprefix(KEY_NAME_PREFIX))
+    if approvers and actor not in people and (actor not in approvers or own_key in deleted):
+        message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
+        if deleted:
+            message += "; an approver was deleted, and that name counts again after the next edit"
+        raise Refused("FORBIDDEN", message)
 
 
 def check_mark(view: View, workflow: Job, node: str, actor: str) -> None:

@@ -42,6 +42,12 @@ class Caller(str):
         return caller
 
 
+def actor_name_of(resource: Resource) -> str:
+    """Return the name under which a user or API key acts, or "" for other resources."""
+    names = {"user": resource.name, "key": KEY_NAME_PREFIX + resource.name}
+    return names.get(resource.kind, "")
+
+
 def address_of(actor: str) -> str:
     """Return the address that an actor's call came from, or "" for the node itself."""
     return actor.address if isinstance(actor, Caller) else ""

@@ -14,12 +14,13 @@ from engine.guard.need import Need, StateLookup, target_needs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.jobs.job_references import job_started_by
 from engine.model.kinds import KINDS, Kind
-from engine.model.resource import REPOSITORY, Resource
+from engine.model.references import Effect, keys_with_effect
+from engine.model.resource import CONNECTION, REPOSITORY, Resource
 from engine.model.runs.inputs import takes_values, variables_read
 from engine.model.workflows.workflow import job_run_by
 
 OWNED_KINDS: Final = frozenset(
-    {"channel", "experiment", REPOSITORY, "rule", "scaler", "subscription", "trigger"}
+    {"channel", "experiment", REPOSITORY, "rota", "rule", "scaler", "subscription", "trigger"}
 )
 """The resource kinds that can have an owner. Backups, regions and so on belong to the cluster."""
 _ACTIONS: Final = attrgetter(
@@ -75,14 +76,30 @@ def action_needs(kind: Kind, namespace: str, body: Mapping[str, Any]) -> Iterato
 def resource_delegations(resource: Resource, known: StateLookup) -> Iterator[Need]:
     """Yield the permissions that a resource uses later on behalf of its owner."""
     yield from _fixed_delegations(resource)
+    yield from map(read_need, _foreign_channels(resource))
     if (ref := job_started_by(resource)) and _takes_events(known.job(ref)):
         yield from _input_needs(ref, known, set())
 
 
-def is_resource_takeover(resource: Resource, before: Resource | None = None) -> bool:
-    """Return whether the caller who saves a resource becomes its owner, as for jobs."""
+def read_need(key: str) -> Need:
+    """Return the permission needed to read the resource with this key."""
+    kind, namespace, _ = key.split("/")
+    return Need(KINDS[kind].permission("read") if kind in KINDS else f"{kind}:read", namespace)
+
+
+def is_resource_takeover(
+    resource: Resource, before: Resource | None = None, *, counts_channels: bool = True
+) -> bool:
+    """Return whether the caller who saves a resource becomes its owner, as for jobs.
+
+    `counts_channels` is false for the log entries of releases in which naming another namespace's
+    channel needed no owner.
+    """
     if before is not None and not _acts_differently(resource, before):
         return False
+    known_channels = _foreign_channels(before) if before else ()
+    if counts_channels and any(key not in known_channels for key in _foreign_channels(resource)):
+        return True
     return bool(job_started_by(resource)) or any(_fixed_delegations(resource))
 
 
@@ -157,6 +174,18 @@ def _fixed_delegations(resource: Resource) -> Iterator[Need]:
         yield Need(kind.guard)
     needs = action_needs(kind, resource.namespace, resource.body)
     yield from (need for need in needs if need.namespace != resource.namespace)
+
+
+def _foreign_channels(resource: Resource) -> list[str]:
+    """Return the keys of the channels and on-call schedules that are named in other namespaces."""
+    if resource.kind not in OWNED_KINDS:
+        return []
+    keys = keys_with_effect(Effect.REQUIRE, resource.kind, resource.namespace, resource.body)
+    return [
+        key
+        for key in keys
+        if key.split("/")[1] != resource.namespace and not key.startswith(f"{CONNECTION}/")
+    ]
 
 
 def _acts_differently(resource: Resource, before: Resource) -> bool:

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from engine.model.resource import CONNECTION
-
 
 class ConnectionMixin:
     """Mixin for resource specs that have a `connection` field.
@@ -19,10 +17,6 @@ class ConnectionMixin:
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespace of the resource's connection, if it has one."""
         return (self.connection_in(namespace).partition("/")[0],) if self.connection else ()
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the resource key of the referenced connection, if there is one."""
-        return (f"{CONNECTION}/{self.connection_in(namespace)}",) if self.connection else ()
 
     def connection_in(self, namespace: str) -> str:
         """Return the connection as `namespace/name`, resolving a bare name in `namespace`."""

@@ -130,6 +130,8 @@ class State:
             there are `@reboot` jobs.
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
+        deleted_approvers: by workflow, the keys of the approvers that were deleted since its last
+            edit. Their names do not count, even if they exist again.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
         repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
@@ -201,6 +203,7 @@ class State:
     repairs: dict[str, Instant] = field(default_factory=dict)
     alerted_index: int = 0
     active_key: str = ""
+    deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
 
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.

@@ -48,6 +48,7 @@ from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
 from engine.history.queries.events import runs_of_accepted_events
 from engine.history.queries.history import Queries
+from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.retention.policy import retention_of
 from engine.history.sandbox.pool import SqlSandbox
@@ -146,6 +147,7 @@ class Door:
             find_execution=self.queries.execution,
             found_upto=self.history.written_upto,
             find_contexts=partial(contexts_of, self.history),
+            find_history=partial(resource_history, self.history),
             find_taken=partial(runs_of_accepted_events, self.history),
             find_imported=self.queries.find_imported,
             is_held=lambda: self.is_held,

@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterator
 from typing import Final
 
 import structlog
+from msgspec import structs
 
 from app.auth.owners import Owners
 from engine.core.clock import SECOND_US, Clock
@@ -118,7 +119,8 @@ class OwnerMonitor:
 
     def _review_ownership(self, owners: Owners, key: str, recorded: Ownership) -> Ownership:
         if recorded.owner:
-            return Ownership(owner=recorded.owner, missing=owners.missing(recorded.owner, key))
+            missing = owners.missing(recorded.owner, key, is_deleted=recorded.is_deleted)
+            return structs.replace(recorded, missing=missing)
         # An upgrade must not stop anything, so an editor who lacks a permission is not the owner.
         if recorded.by and self._view.delegations(key) and not owners.missing(recorded.by, key):
             return Ownership(owner=recorded.by)

@@ -13,7 +13,7 @@ from engine.core.ids import JobId, new_request_id
 from engine.model.jobs.dependencies import sort_by_dependencies
 from engine.model.jobs.job import Job
 from engine.model.jobs.job_references import job_started_by, jobs_used_by
-from engine.model.kinds.report import queries_of
+from engine.model.references import protected_keys
 from engine.model.resource import Resource
 from engine.model.workflows.workflow import jobs_run_by
 from engine.state.view import View
@@ -55,9 +55,7 @@ def _in_deletion_order(live: dict[str, Job | Resource]) -> Iterator[tuple[str, t
     yield from ((key, ()) for key in triggers)
     yield from _jobs_in_deletion_order(jobs)
     refs = {
-        key: resource.refs + queries_of(resource)
-        for key, resource in resources.items()
-        if key not in triggers
+        key: protected_keys(resource) for key, resource in resources.items() if key not in triggers
     }
     yield from ((key, ()) for key in reversed(sort_by_dependencies(refs)[0]))
 

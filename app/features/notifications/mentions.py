@@ -26,9 +26,9 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_request_id
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
-from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rota import RotaSpec
-from engine.model.resource import Resource, key_of
+from engine.model.references import CHANNEL, key_named
+from engine.model.resource import Resource
 from engine.raft.store import Store
 from engine.state.messages.resources import ApplyResources, Draft
 
@@ -149,8 +149,8 @@ class MentionNotifier:
         if rota is None:
             yield key
             return
-        channel_namespace, _, name = RotaSpec.model_validate(rota.body).on_call(now).rpartition("/")
-        yield key_of("channel", channel_namespace or namespace or GLOBAL_CHANNEL_NAMESPACE, name)
+        if not self._store.view.suspension(key):
+            yield key_named(CHANNEL, RotaSpec.model_validate(rota.body).on_call(now), namespace)
 
     async def _prune_discussions(self, discussions: list[Resource]) -> None:
         """Delete the least recently active discussions of runs and anomalies over the limit."""

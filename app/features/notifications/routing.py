@@ -247,7 +247,7 @@ def _on_call(view: View, rule: Rule, names: tuple[str, ...], now: Instant) -> li
         rota = view.resource(key)
         if rota is not None and rota.kind == "rota":
             name = RotaSpec.model_validate(rota.body).on_call(now)
-            channels += channel_keys((name,), rota.namespace)
+            channels += () if view.suspension(key) else channel_keys((name,), rota.namespace)
         else:
             channels.append(key)
     return channels

@@ -12,7 +12,6 @@ from engine.model.demo import COMPANY_NAMESPACES, is_demo_job, is_demo_resource
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
-from engine.model.kinds.rota import RotaSpec
 from engine.model.kinds.rule import RuleSpec, channel_keys, minute_of
 from engine.model.resource import key_of
 from engine.state.view import View
@@ -108,7 +107,7 @@ def rules_of(view: View) -> list[Rule]:
 def _recipients(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:
     for key in channel_keys(spec.channels, namespace):
         if (rota := view.resource(key)) and rota.kind == "rota":
-            yield from RotaSpec.model_validate(rota.body).named(rota.namespace)
+            yield from rota.refs
         else:
             yield key
 

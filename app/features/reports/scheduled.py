@@ -36,8 +36,7 @@ from engine.guard.need import Need
 from engine.history.storage.schema import AUDIT, RESOURCE_VERSIONS
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Job, ReportOrder
-from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
-from engine.model.resource import key_of
+from engine.model.references import report_channel_keys
 
 PERMISSIONS: Final = ("execution:read", "job:read")
 SUMMARY_MAX: Final = 500
@@ -174,12 +173,12 @@ def _check_editors(node: NodeContext, definition: Definition, scope: str) -> Non
 
 def _find_channel(node: NodeContext, job: Job, order: ReportOrder) -> str:
     """Return the key of a job's channel. A team's channel only receives that team's runs."""
-    namespaces = [job.namespace] * (job.namespace == order.scope) + [GLOBAL_CHANNEL_NAMESPACE]
-    for key in (key_of("channel", namespace, order.channel) for namespace in namespaces):
-        if node.view.resource(key):
-            return key
+    keys = report_channel_keys(job.spec)
+    if key := next(filter(node.view.resource, keys), None):
+        return key
+    namespaces = (key.split("/")[1] for key in keys)
     raise Undelivered(
-        f"there is no channel {order.channel} in {' or '.join(dict.fromkeys(namespaces))}; "
+        f"there is no channel {order.channel} in {' or '.join(namespaces)}; "
         "a team's channel only receives reports that are limited to that namespace",
         is_final=True,
     )

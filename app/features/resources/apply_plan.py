@@ -25,8 +25,8 @@ from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import WORKFLOW, Document, Job, JobSpec
 from engine.model.kinds import KINDS
+from engine.model.references import JOB_REFERENCES
 from engine.model.workflows.workflow_document import as_job, as_workflow
-from engine.state.rules.resources import JOB_REFERENCES
 
 JOB_KINDS: Final = ("job", WORKFLOW)
 """Document kinds that are stored as jobs."""

@@ -39,7 +39,7 @@ class SavedQueryWrites:
         is_moved = old is not None and document["namespace"] != old.namespace
         if old and is_moved:
             draft = Draft(kind=KIND, namespace=old.namespace, name=old.name, body=old.body)
-            self._gate.resources.check_no_report_uses(old, ApplyResources(save=(draft,)), actor)
+            self._gate.resources.check_unused(old, ApplyResources(save=(draft,)), actor)
         if old and (query := self._in_earlier_format(old, document)):
             command = SaveQuery(query=query, if_version=if_version)
             await self._gate.proposer.propose(command, actor, request_id)
@@ -74,7 +74,7 @@ class SavedQueryWrites:
         comment: str = "",
     ) -> None:
         _check_version(query, if_version)
-        self._gate.resources.check_no_report_uses(query, ApplyResources(delete=(query.key,)), actor)
+        self._gate.resources.check_unused(query, ApplyResources(delete=(query.key,)), actor)
         earlier = self._gate.view.saved_query(query.name)
         if earlier and earlier.namespace == query.namespace:
             command = DeleteQuery(name=query.name)

@@ -18,6 +18,7 @@ from engine.core.extensions import UnusableExtension, load
 from engine.core.registry import import_all
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Document
+from engine.model.references import Effect, keys_with_effect
 from engine.model.resource import Resource, document_of, key_of
 from engine.model.validation.checked import Checked, problems_of
 from engine.model.validation.reader import shown
@@ -70,9 +71,10 @@ class Spec(Checked):
         return ()
 
     def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the keys of the resources that this resource refers to.
+        """Return the keys of the resources that a resource of a third-party kind refers to.
 
-        They must exist, and cannot be deleted while the reference remains.
+        They must exist, and cannot be deleted while the reference remains. Built-in kinds declare
+        their references in `engine/model/references.py`.
         """
         return ()
 
@@ -175,13 +177,14 @@ class Kind(NamedTuple):
         explicit = spec.model_dump(mode="json", exclude_unset=True, exclude=set(hidden))
         explicit |= {name: HIDDEN for name in secrets if name in spec_fields}
         name = str(self.name_in(document))
+        required = keys_with_effect(Effect.REQUIRE, self.name, resource_namespace, body)
         return ValidatedResource(
             self.name,
             resource_namespace,
             name,
             body,
             secrets,
-            spec.named(resource_namespace),
+            required + spec.named(resource_namespace),
             explicit,
         )
 

@@ -10,7 +10,6 @@ from pydantic import Field, field_validator
 from engine.core.ids import JobId
 from engine.model.jobs.selectors import selects
 from engine.model.kinds import Spec, kind
-from engine.model.resource import key_of
 from engine.model.validation.checked import (
     Description,
     JobNames,
@@ -73,10 +72,6 @@ class BudgetSpec(Spec):
     def covers_all_jobs(self) -> bool:
         """Whether the budget has no filters, and so covers all jobs and idle machines."""
         return not (self.namespaces or self.teams or self.jobs or self.tags)
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the keys of the teams that the budget refers to."""
-        return tuple(key_of("team", "", name) for name in self.teams)
 
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces whose costs the budget exposes."""

@@ -8,7 +8,6 @@ from pydantic import Field, field_validator
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
-from engine.model.resource import CONNECTION
 from engine.model.validation.checked import Description, Duration
 
 Labels = Annotated[dict[str, str], Field(max_length=50)]
@@ -70,7 +69,3 @@ class ClusterSpec(Spec):
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespace of the cluster's connection."""
         return (self.connection.partition("/")[0],)
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the key of the cluster's connection."""
-        return (f"{CONNECTION}/{self.connection}",)

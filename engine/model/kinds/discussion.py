@@ -8,10 +8,15 @@ from pydantic import Field
 
 from engine.model.kinds import Spec, kind
 
+DISCUSSION: Final = "discussion"
 ABOUT: Final = ("job", "run", "finding")
+COMMENTS: Final = "comments"
+"""The key of the comments in a discussion's internal data."""
+AUTHOR_DELETED: Final = "author_deleted"
+"""Comment field that is set once the user or API key that wrote it is deleted."""
 
 
-@kind("discussion", plural="discussions")
+@kind(DISCUSSION, plural="discussions")
 class DiscussionSpec(Spec):
     """A comment thread on a job, a run or an anomaly, written with `chronosctl job comment`."""
 

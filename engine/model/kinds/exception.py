@@ -8,7 +8,7 @@ from pydantic import Field, field_validator
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.policy import instant_of
-from engine.model.resource import Resource, key_of
+from engine.model.resource import Resource
 
 APPROVED_BY: Final = "approved_by"
 
@@ -66,10 +66,6 @@ class ExceptionSpec(Spec):
     def _is_time(cls, text: str) -> str:
         instant_of(text)
         return text
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the key of the policy to which the exception applies."""
-        return (key_of("policy", "", self.policy),)
 
 
 def with_existing_approval(body: dict[str, Any], stored: Resource | None) -> dict[str, Any]:

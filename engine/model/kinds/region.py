@@ -8,7 +8,6 @@ from pydantic import AfterValidator, Field, model_validator
 
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
-from engine.model.resource import CONNECTION
 from engine.model.validation.checked import Description
 from engine.model.validation.countries import country_code
 
@@ -76,7 +75,3 @@ class RegionSpec(Spec):
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespace of the region's connection, if there is one."""
         return (self.connection.partition("/")[0],) if self.connection else ()
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the key of the region's connection, if there is one."""
-        return (f"{CONNECTION}/{self.connection}",) if self.connection else ()

@@ -12,7 +12,6 @@ from engine.model.credentials.redaction import redacted_url
 from engine.model.events.hooks import SenderName
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.connection import ConnectionName
-from engine.model.resource import CONNECTION
 from engine.model.validation.checked import Description, Duration
 
 EVERYWHERE: Final = "*"
@@ -190,7 +189,3 @@ class RepositorySpec(Spec):
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces of the repository's connections."""
         return tuple(connection.partition("/")[0] for connection in self.connections)
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the keys of the repository's connections."""
-        return tuple(f"{CONNECTION}/{connection}" for connection in self.connections)

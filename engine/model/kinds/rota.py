@@ -11,7 +11,6 @@ from engine.core.clock import from_datetime
 from engine.core.durations import parse_duration
 from engine.core.ids import Instant
 from engine.model.kinds import Spec, kind
-from engine.model.kinds.rule import channel_keys
 from engine.model.validation.checked import Duration, Names, TimeZone, reference_schema
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
@@ -75,10 +74,6 @@ class RotaSpec(Spec):
             except ValueError:
                 raise ValueError(f"{day[:40]!r} is not a date; write 2026-12-24") from None
         return given
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the keys of the channels in the on-call schedule."""
-        return channel_keys((*self.channels, *self.instead.values()), namespace)
 
     def on_call(self, at: Instant) -> str:
         """Return the name of the channel that is on call at an instant.

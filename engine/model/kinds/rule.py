@@ -14,7 +14,7 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import selects
 from engine.model.kinds import NAME, Spec, kind
-from engine.model.resource import key_of
+from engine.model.references import CHANNEL, key_named
 from engine.model.validation.checked import (
     Duration,
     JobNames,
@@ -169,10 +169,6 @@ class RuleSpec(Spec):
             raise ValueError("escalate_after and escalate_to must be set together")
         return self
 
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the keys of the channels that the alert rule notifies."""
-        return channel_keys((*self.channels, *self.escalate_to), namespace)
-
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces of the rule's jobs, or "" for all if it could match any job."""
         namespaces = {text.rpartition("/")[0] for text in self.jobs}
@@ -233,9 +229,4 @@ def is_within(minute: int, span: tuple[int, int]) -> bool:
 
 def channel_keys(names: tuple[str, ...], namespace: str) -> tuple[str, ...]:
     """Return the keys of channels and `@NAME` on-call schedules named from a namespace."""
-
-    def key(written: str) -> str:
-        prefix, _, name = written.removeprefix("@").rpartition("/")
-        return key_of("rota" if written.startswith("@") else "channel", prefix or namespace, name)
-
-    return tuple(map(key, names))
+    return tuple(key_named(CHANNEL, name, namespace) for name in names)

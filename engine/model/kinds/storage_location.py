@@ -8,7 +8,6 @@ from pydantic import Field, field_validator, model_validator
 
 from engine.model.kinds import Spec
 from engine.model.kinds.connection import ConnectionName
-from engine.model.resource import CONNECTION
 
 
 class Placed(Spec):
@@ -52,7 +51,3 @@ class Placed(Spec):
     def uses(self, namespace: str) -> tuple[str, ...]:
         """Return the namespace of the storage connection, if there is one."""
         return (self.connection.partition("/")[0],) if self.connection else ()
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the key of the storage connection, if there is one."""
-        return (f"{CONNECTION}/{self.connection}",) if self.connection else ()

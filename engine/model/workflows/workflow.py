@@ -211,11 +211,6 @@ def jobs_within(workflow: Job, step: str, find: Callable[[str], Job | None]) -> 
             yield job
 
 
-def semaphores_of(spec: JobSpec) -> list[str]:
-    """Return the semaphores that a job or its inline steps need, each as `namespace/name`."""
-    return [name for request in (spec, *spec.steps.values()) for name in request.semaphores]
-
-
 def is_inline_step(node: Node) -> bool:
     """Return whether a step defines its own request, rather than having a built-in type."""
     return node.type not in CONFIGS

@@ -12,6 +12,7 @@ from engine.guard.delegation import (
     action_needs,
     is_resource_takeover,
     only_disables,
+    read_need,
     resource_delegations,
 )
 from engine.guard.escalation import GrantedAccess, access_granted_by
@@ -68,7 +69,11 @@ class Draft(Record, frozen=True, kw_only=True):
 
 
 class ApplyResources(Command, frozen=True, kw_only=True):
-    """Save and delete resources atomically. A resource that others refer to is not deleted."""
+    """Save and delete resources atomically. A resource that others need is not deleted.
+
+    `outdated` lists references that earlier releases left behind, which a new resource must not
+    inherit: the key of each referrer, and the key that it names.
+    """
 
     LEVEL = 3
     FEATURE = "secrets and other resources"
@@ -76,6 +81,7 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     save: tuple[Draft, ...] = ()
     delete: tuple[str, ...] = ()
     comment: str = ""
+    outdated: tuple[tuple[str, str], ...] = ()
 
     def required_level(self) -> tuple[int, str]:
         """Return the required log format level. Some fields need a higher one than their kind."""
@@ -86,6 +92,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             return 5, "an alert rule for successes or approvals"
         if any(draft.previous_version for draft in self.save):
             return 5, "a resource that replaces a saved query"
+        if self.outdated:
+            return 5, "a user or role whose name a deleted one has left in other resources"
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body or name in draft.sealed:
@@ -123,13 +131,9 @@ class ApplyResources(Command, frozen=True, kw_only=True):
             if is_resource_takeover(resource, stored):
                 yield from resource_delegations(resource, known)
             for ref in draft.refs:
-                ref_kind, ref_namespace, _ = ref.split("/")
-                if ref_namespace not in ("", draft.namespace) and ref not in (
-                    stored.refs if stored else ()
-                ):
-                    known_kind = KINDS.get(ref_kind)
-                    read = known_kind.permission("read") if known_kind else f"{ref_kind}:read"
-                    yield Need(read, ref_namespace)
+                is_new = stored is None or ref not in stored.refs
+                if is_new and ref.split("/")[1] not in ("", draft.namespace):
+                    yield read_need(ref)
         for key in self.delete:
             name, namespace, _ = key.split("/")
             kind, stored = KINDS.get(name), known.resource(key)

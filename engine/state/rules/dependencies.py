@@ -11,7 +11,7 @@ from engine.model.jobs.job import Job, JobSpec
 from engine.state.dependencies import job_id_by_name
 from engine.state.messages import Rejected
 from engine.state.messages.jobs import NewJob
-from engine.state.referrers import starters_of
+from engine.state.referrers import reject_in_use
 from engine.state.rules.registry import Context
 from engine.state.state import State, full_name
 
@@ -47,9 +47,12 @@ def reject_broken_dependencies(
     waits = {name: spec.depends_on}
     if refusal := _reject_missing(state, waits):
         return refusal
-    circle = find_dependency_cycle(
-        waits, lambda job_name: state.jobs[job_id_by_name(state, job_name)].spec.depends_on
-    )
+
+    def existing(job_name: str) -> tuple[str, ...]:
+        upstream = state.jobs.get(job_id_by_name(state, job_name))  # a suspended job may lack one
+        return upstream.spec.depends_on if upstream else ()
+
+    circle = find_dependency_cycle(waits, existing)
     return _reject_cycle(circle) if circle else None
 
 
@@ -60,32 +63,9 @@ def reject_if_referenced(
 
     The steps of the workflows in `deleted_with` do not count.
     """
-    users = state.awaited.users.get(job.id)
-    if not users:
-        # Changes from other regions arrive in any order, and have to converge.
-        is_checked = context.level >= 4 and not context.is_replicated
-        return _reject_if_started_by_others(state, job, deleted_with) if is_checked else None
-    first = state.jobs[next(iter(users))]
-    more = f" and {len(users) - 1:,} more" if len(users) > 1 else ""
-    message = f"the job {full_name(first.namespace, first.name)}{more} waits for {job.name}"
-    return Rejected(
-        code="CONFLICT", message=message, field="name", hint="remove that dependency first"
-    )
-
-
-def _reject_if_started_by_others(
-    state: State, job: Job, ignored: Collection[JobId]
-) -> Rejected | None:
-    starter = next(starters_of(state, job, ignored), None)
-    if starter is None:
-        return None
-    kind = "workflow" if isinstance(starter, Job) else "trigger"
-    if starter.namespace == job.namespace:
-        message = f"the {kind} {full_name(starter.namespace, starter.name)} starts {job.name}"
-    else:  # the caller may not be allowed to read that namespace
-        message = f"a {kind} in the namespace {starter.namespace} starts {job.name}"
-    hint = f"change or delete that {kind} first"
-    return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
+    # Changes from other regions arrive in any order and have to converge, so for them only
+    # dependencies count, as they did at level 3.
+    return reject_in_use(state, job, 3 if context.is_replicated else context.level, deleted_with)
 
 
 def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:

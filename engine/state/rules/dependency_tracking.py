@@ -56,8 +56,17 @@ def remove_dependencies(state: State, job: Job) -> None:
         _unfollow(state, job.id, job_id_by_name(state, name))
 
 
+def release_dependents(state: State, job_id: JobId) -> None:
+    """Unregister the suspended jobs that still depend on a job that was deleted or renamed."""
+    if state.awaited.users.pop(job_id, None):
+        del state.awaited.fates[job_id]
+        recheck_dependents(state, job_id)
+
+
 def _unfollow(state: State, user: JobId, upstream_id: JobId) -> None:
-    users = state.awaited.users[upstream_id]
+    users = state.awaited.users.get(upstream_id, {})
+    if user not in users:  # see `release_dependents`
+        return
     del users[user]
     if not users:
         del state.awaited.users[upstream_id], state.awaited.fates[upstream_id]

@@ -27,7 +27,7 @@ from engine.state.messages.jobs import (
     UpdateJob,
 )
 from engine.state.pause_index import pauses_for, remove_pause
-from engine.state.referrers import index_steps, unindex_steps
+from engine.state.referrers import LEVEL, index_steps, unindex_steps
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
     reject_if_referenced,
@@ -37,6 +37,7 @@ from engine.state.rules.dependency_tracking import (
     follow,
     note_switch,
     recheck_dependents,
+    release_dependents,
     remove_dependencies,
 )
 from engine.state.rules.endings import (
@@ -49,10 +50,11 @@ from engine.state.rules.endings import (
     stop_now,
     supersede,
 )
-from engine.state.rules.owners import disown, own_job
+from engine.state.rules.owners import disown, note_lost_target, own_job
+from engine.state.rules.references import follow_job, release_job
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
-from engine.state.rules.resources import reject_missing_references, rename_in_alert_rules
+from engine.state.rules.resources import reject_missing_references
 from engine.state.rules.slots import reject_over_job_quota
 from engine.state.rules.worker_queue import requeue_waiting_runs
 from engine.state.spent import is_spent
@@ -76,6 +78,10 @@ def _name_taken(name: str, field: str) -> Rejected:
 def _id_with_name(state: State, spec: JobSpec) -> JobId | None:
     """Return the id of the job that has the spec's namespace and name, if any."""
     return state.by_name.get(spec.namespace, {}).get(spec.name)
+
+
+def _is_renamed(before: Job, job: Job) -> bool:
+    return (before.namespace, before.name) != (job.namespace, job.name)
 
 
 def _unindex(state: State, job: Job) -> None:
@@ -263,12 +269,15 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     next_us = next_us if command.enabled else None
     is_kept = command.canary is not None or (context.level >= 3 and is_version_in_use(state, job))
     former = job if is_kept else None
+    is_renamed = context.level >= LEVEL and _is_renamed(job, changed)
+    if is_renamed:
+        yield from note_lost_target(state, job)
     yield JobUpdated(
         job=changed, next_us=next_us, comment=command.comment, former=former, before=job
     )
     yield from own_job(state, changed, job, context)
-    if context.level >= 5 and changed.name != job.name and changed.namespace == job.namespace:
-        yield from rename_in_alert_rules(state, job, changed.name, context)
+    if is_renamed:
+        yield from follow_job(state, job, changed, context)
     if command.canary is not None:
         canary = Canary(
             base=job.version, version=changed.version, rule=command.canary, begun_us=(context.at,)
@@ -338,6 +347,9 @@ def updated(state: State, event: JobUpdated) -> None:
     _unindex(state, old)
     _store(state, job, event.next_us)
     requeue_waiting_runs(state, job, old)
+    state.deleted_approvers.pop(job.id, None)
+    if _is_renamed(old, job):
+        release_dependents(state, job.id)
     if job.spec.dependencies != old.spec.dependencies:
         follow(state, job, old)
 
@@ -438,8 +450,11 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         yield from stop_now(state, state.executions[execution_id], "the job was deleted", context)
     for backfill in running_backfills(state, job.id):
         yield backfill_cancellation(backfill, "the job was deleted", context.at)
+    if context.level >= LEVEL:
+        yield from note_lost_target(state, job)
     yield JobDeleted(job=job)
     yield from disown(state, job.id)
+    yield from release_job(state, job, context)
     return Accepted(value=job.id)
 
 
@@ -451,6 +466,8 @@ def deleted(state: State, event: JobDeleted) -> None:
     del state.jobs[job.id]
     _unindex(state, job)
     state.next_us.pop(job.id, None)
+    release_dependents(state, job.id)
+    state.deleted_approvers.pop(job.id, None)
     state.last_runs.pop(job.id, None)
     state.replicas.handoffs.pop(job.id, None)
     state.ran.pop(job.id, None)

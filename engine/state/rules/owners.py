@@ -6,11 +6,12 @@ from collections.abc import Iterator
 
 from msgspec import structs
 
-from engine.guard.caller import person_behind
+from engine.guard.caller import actor_name_of, person_behind
 from engine.guard.delegation import is_job_takeover, is_resource_takeover
 from engine.model.jobs.job import Job
 from engine.model.ownership import REPOSITORY_PREFIX, Ownership
 from engine.model.resource import REPOSITORY, Resource
+from engine.state import referrers
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.owners import (
     LEVEL,
@@ -28,14 +29,23 @@ def own_job(state: State, job: Job, before: Job | None, context: Context) -> Ite
     """Make the caller the owner of a job that they saved, if the change calls for it."""
     if context.level >= LEVEL and is_job_takeover(job.spec, before.spec if before else None):
         yield _takeover_event(state, job.id, context.actor)
+    yield from _forget_lost_targets(state, job)
 
 
 def own_resource(
     state: State, resource: Resource, before: Resource | None, context: Context
 ) -> Iterator[Event]:
     """Make the caller the owner of a resource that they saved, if the change calls for it."""
-    if context.level >= LEVEL and is_resource_takeover(resource, before):
+    is_current = context.level >= referrers.LEVEL
+    if context.level >= LEVEL and is_resource_takeover(
+        resource, before, counts_channels=is_current
+    ):
         yield _takeover_event(state, resource.key, context.actor)
+    yield from _forget_lost_targets(state, resource)
+    # An earlier release did not record that a previous owner of this name was deleted.
+    actor = actor_name_of(resource)
+    if is_current and before is None and actor and actor not in state.identities:
+        yield from note_deleted_owner(state, actor, only_suspended=True)
 
 
 def _takeover_event(state: State, key: str, actor: str) -> Event:
@@ -44,10 +54,48 @@ def _takeover_event(state: State, key: str, actor: str) -> Event:
     A suspension lasts until the leader's review, because open runs of older versions may need more
     permissions.
     """
-    previous = state.ownerships.get(key)
+    previous = state.ownerships.get(key) or Ownership(owner="")
     owner = person_behind(state.resources.get, actor) or actor
-    ownership = Ownership(owner=owner, missing=previous.missing if previous else "")
+    ownership = Ownership(owner=owner, missing=previous.missing, lost=previous.lost)
     return OwnershipChanged(key=key, ownership=ownership)
+
+
+def note_deleted_owner(
+    state: State, actor: str, *, only_suspended: bool = False
+) -> Iterator[Event]:
+    """Record that an owner was deleted, so that the next of that name does not become the owner."""
+    for key, ownership in list(state.ownerships.items()):
+        is_affected = not ownership.is_deleted and (ownership.missing or not only_suspended)
+        if is_affected and actor in (ownership.owner, ownership.by):
+            deleted = structs.replace(ownership, is_deleted=bool(ownership.owner), by="")
+            yield OwnershipChanged(key=key, ownership=deleted)
+
+
+def note_lost_target(state: State, target: Job | Resource) -> Iterator[Event]:
+    """Keep what refers to a job or resource suspended, before that is deleted or renamed."""
+    if not state.ownerships:
+        return
+    lost = referrers.key_in_references(target)
+    for referrer, _ in list(referrers.uses_of(state, target)):
+        key = referrers.identity_of(referrer)
+        ownership = state.ownerships.get(key)
+        if (
+            ownership
+            and lost not in ownership.lost
+            and referrers.gives_way(state, referrer, target)
+        ):
+            changed = structs.replace(ownership, lost=(*ownership.lost, lost))
+            yield OwnershipChanged(key=key, ownership=changed)
+
+
+def _forget_lost_targets(state: State, item: Job | Resource) -> Iterator[Event]:
+    """Drop the lost targets that an edited job or resource no longer refers to."""
+    key = referrers.identity_of(item)
+    if (ownership := state.ownerships.get(key)) and ownership.lost:
+        needed = referrers.keys_needed_by(state, item)
+        lost = tuple(target for target in ownership.lost if target in needed)
+        if lost != ownership.lost:
+            yield OwnershipChanged(key=key, ownership=structs.replace(ownership, lost=lost))
 
 
 def disown(state: State, key: str) -> Iterator[Event]:
@@ -62,7 +110,9 @@ def disown(state: State, key: str) -> Iterator[Event]:
     if kind == REPOSITORY:
         for owned_key, ownership in list(state.ownerships.items()):
             if ownership.owner == REPOSITORY_PREFIX + name:
-                inherited = structs.replace(ownership, owner=previous.owner)
+                inherited = structs.replace(
+                    ownership, owner=previous.owner, is_deleted=previous.is_deleted
+                )
                 yield OwnershipChanged(key=owned_key, ownership=inherited)
     yield OwnershipChanged(key=key, ownership=None)
 
@@ -111,5 +161,6 @@ def changed(state: State, event: OwnershipChanged) -> None:
 
 @evolves(OwnershipTransferred)
 def transferred(state: State, event: OwnershipTransferred) -> None:
-    """Store the new owner and end any suspension. The proposer has checked their permissions."""
-    state.ownerships[event.key] = Ownership(owner=event.owner)
+    """Store the new owner, whose permissions the proposer has checked."""
+    lost = state.ownerships[event.key].lost
+    state.ownerships[event.key] = Ownership(owner=event.owner, lost=lost)

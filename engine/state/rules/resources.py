@@ -5,15 +5,11 @@ A resource cannot be deleted while a job or another resource refers to it.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Iterator
-from itertools import chain
-from operator import attrgetter
-from typing import Final
-
-from msgspec import structs
+from collections.abc import Collection
 
 from engine.model.credentials.references import is_local, parse_vault_reference
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import JobSpec
+from engine.model.references import JOB_REFERENCES
 from engine.model.resource import (
     BACKUP,
     CONNECTION,
@@ -26,7 +22,6 @@ from engine.model.resource import (
     Resource,
     key_of,
 )
-from engine.model.workflows.workflow import semaphores_of
 from engine.state import caps
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.resources import (
@@ -35,23 +30,19 @@ from engine.state.messages.resources import (
     ResourceDeleted,
     ResourceSaved,
 )
+from engine.state.referrers import reject_in_use
 from engine.state.rules.callers import apply_user_edit, forget_identity
-from engine.state.rules.owners import disown, own_resource
+from engine.state.rules.owners import own_resource
+from engine.state.rules.references import (
+    delete_resource,
+    forget_name,
+    release_resource,
+    remove_references,
+)
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.slots import set_quotas
 from engine.state.rules.subscriptions import LISTENERS, follow
-from engine.state.state import State, full_name
-
-RULE_JOBS_MAX: Final = 1_000
-JOB_REFERENCES: Final[dict[str, Callable[[JobSpec], Iterable[str]]]] = {
-    SECRET: attrgetter("secrets"),
-    SEMAPHORE: semaphores_of,
-    CONNECTION: lambda spec: filter(None, (spec.connection,)),
-    VAULT: lambda spec: {
-        f"/{reference.vault}" for reference in map(parse_vault_reference, spec.secrets) if reference
-    },
-}
-"""For each resource kind, a function that lists a job's references as `namespace/name`."""
+from engine.state.state import State
 
 
 @decides(ApplyResources)
@@ -59,8 +50,11 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
     """Save and delete resources atomically, after validating all against the resulting state."""
     saved = {draft.key: draft for draft in command.save}
     remaining_keys = (state.resources.keys() | saved.keys()) - set(command.delete)
-    if refusal := _refusal(state, command, saved, remaining_keys):
+    if refusal := _refusal(state, command, saved, remaining_keys, context.level):
         return refusal
+    for referrer, key in command.outdated:
+        if key in saved and key not in state.resources:
+            yield from remove_references(state, key, (referrer,), context)
     versions = []
     for key, draft in saved.items():
         stored = state.resources.get(key)
@@ -80,14 +74,20 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
             yield from own_resource(state, resource, stored, context)
             stored = resource
         versions.append(stored.version)
-    for key in command.delete:
-        yield ResourceDeleted(resource=state.resources[key], comment=command.comment)
-        yield from disown(state, key)
+    gone = [state.resources[key] for key in command.delete]
+    for resource in gone:
+        yield from delete_resource(state, resource, command.comment, context)
+    for resource in gone:
+        yield from release_resource(state, resource, context)
     return Accepted(value=versions)
 
 
 def _refusal(
-    state: State, command: ApplyResources, saved: dict[str, Draft], remaining_keys: Collection[str]
+    state: State,
+    command: ApplyResources,
+    saved: dict[str, Draft],
+    remaining_keys: Collection[str],
+    level: int,
 ) -> Rejected | None:
     for key, draft in saved.items():
         stored = state.resources.get(key)
@@ -102,51 +102,10 @@ def _refusal(
     for key in command.delete:
         if key not in state.resources:
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
-        if user := next(_referrers(state, key, set(command.delete)), None):
-            return _conflict(f"{user} names {key}", "remove that reference first")
+        if refusal := reject_in_use(state, state.resources[key], level, command.delete):
+            return refusal
     growth = caps.resource_growth(state, saved, command.delete)
     return caps.reject_over_limit(state, caps.RESOURCES, growth, state.level) if saved else None
-
-
-def _referrers(state: State, key: str, going: Collection[str]) -> Iterator[str]:
-    """Yield the jobs and resources that refer to a resource and are not being deleted."""
-    for resource in state.resources.values():
-        if key in resource.refs and resource.key not in going:
-            yield resource.key
-    kind, _, name = key.partition("/")
-    if kind == NAMESPACE:
-        for job_name in state.by_name.get(name.removeprefix("/"), ()):
-            yield f"the job {full_name(name.removeprefix('/'), job_name)}"
-    elif kind in JOB_REFERENCES:
-        tried = (state.stable_version(state.jobs[key]) for key in state.canaries)
-        for job in chain(state.jobs.values(), tried):
-            if name in JOB_REFERENCES[kind](job.spec):
-                yield f"the job {full_name(job.namespace, job.name)}"
-
-
-def rename_in_alert_rules(
-    state: State, job: Job, name: str, context: Context
-) -> Iterator[ResourceSaved]:
-    """Update the alert rules that name a renamed job, or one of its steps, without a wildcard.
-
-    A name without a namespace also matches jobs elsewhere, so the new name is added beside it.
-    """
-    renamed: dict[str, list[str]] = {}
-    for suffix in ("", *(f".{step}" for step in job.spec.steps)):
-        old, new = job.name + suffix, full_name(job.namespace, name + suffix)
-        renamed |= {old: [old, new], full_name(job.namespace, old): [new]}
-    for rule in [resource for resource in state.resources.values() if resource.kind == "rule"]:
-        before = rule.body.get("jobs", ())
-        jobs = [*dict.fromkeys(new for old in before for new in renamed.get(old, [old]))]
-        if {*jobs} != {*before} and len(jobs) <= RULE_JOBS_MAX:
-            edited = structs.replace(
-                rule,
-                body=rule.body | {"jobs": jobs},
-                version=rule.version + 1,
-                updated_us=context.at,
-            )
-            comment = f"the job {job.name} was renamed to {name}"
-            yield ResourceSaved(resource=edited, fields=("jobs",), comment=comment, before=rule)
 
 
 def _next_version(stored: Resource | None, draft: Draft, context: Context) -> Resource:
@@ -202,6 +161,7 @@ def deleted(state: State, event: ResourceDeleted) -> None:
     """Remove a resource and the state that derives from it."""
     del state.resources[event.resource.key]
     state.last_uses.pop(event.resource.key, None)
+    forget_name(state, event.resource)
     if event.resource.kind == NAMESPACE:
         set_quotas(state, event.resource, gone=True)
     elif event.resource.kind in LISTENERS:
@@ -229,7 +189,7 @@ def reject_missing_references(state: State, spec: JobSpec) -> Rejected | None:
     if spec.connection and f"{CONNECTION}/{spec.connection}" not in state.resources:
         message = f"there is no connection {spec.connection}"
         return _conflict(message, f"chronosctl connection set {spec.connection} --url URL")
-    for name in semaphores_of(spec):
+    for name in JOB_REFERENCES[SEMAPHORE](spec):
         if f"{SEMAPHORE}/{name}" not in state.resources:
             return _conflict(f"there is no semaphore {name}", f"chronosctl semaphore set {name}")
     return None

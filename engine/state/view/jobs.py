@@ -11,7 +11,7 @@ from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.dependencies import check_dependencies
-from engine.state.referrers import is_referenced
+from engine.state.referrers import blocking_uses
 from engine.state.spent import is_spent
 from engine.state.view.position import BaseView
 from engine.timing.parse import is_reboot
@@ -137,4 +137,4 @@ class JobView(BaseView):
     def is_referenced(self, job: Job) -> bool:
         """Return whether a dependency, a workflow step or a trigger refers to a job."""
         with self._lock:
-            return is_referenced(self._state, job)
+            return any(blocking_uses(self._state, job))

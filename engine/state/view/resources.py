@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Mapping
 
 from engine.guard.delegation import job_delegations, resource_delegations
 from engine.guard.need import Need
 from engine.model.backup_progress import BackupProgress
 from engine.model.egress import EgressPolicy, egress_policy_of
+from engine.model.jobs.job import Job
 from engine.model.kinds.namespace import HISTORY_BYTES
 from engine.model.ownership import Ownership
 from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
+from engine.state.messages import Rejected
+from engine.state.referrers import LEVEL, gives_way, reject_in_use
 from engine.state.slots import (
     begun_this_minute,
     weight_of,
@@ -97,7 +100,7 @@ class ResourceView(ScheduleView, InsightView):
             owned = self._state.ownerships.copy().items()
             self._suspensions = (
                 changes,
-                {key: ownership.suspension for key, ownership in owned if ownership.missing},
+                {key: ownership.suspension for key, ownership in owned if ownership.suspension},
             )
         return self._suspensions[1]
 
@@ -105,6 +108,24 @@ class ResourceView(ScheduleView, InsightView):
         """Return why a job or resource is suspended, or "" if it is not."""
         ownership = self._state.ownerships.get(key)
         return ownership.suspension if ownership else ""
+
+    def gives_way(self, referrer: Job | Resource, target: Job | Resource) -> bool:
+        """Return whether a reference is suspended, and so does not block another team."""
+        return gives_way(self._state, referrer, target)
+
+    def why_in_use(
+        self,
+        target: Job | Resource,
+        is_visible: Callable[[Job | Resource], bool],
+        deleted_with: Collection[str] = (),
+    ) -> Rejected | None:
+        """Return why a job or resource cannot be deleted, naming only visible referrers."""
+        with self._lock:
+            return reject_in_use(self._state, target, LEVEL, deleted_with, is_visible)
+
+    def deleted_approvers(self, workflow: Job) -> tuple[str, ...]:
+        """Return the keys of a workflow's approvers that were deleted since its last edit."""
+        return self._state.deleted_approvers.get(workflow.id, ())
 
     def is_active(self, resource: Resource) -> bool:
         """Return whether a resource is active, that is, neither disabled nor suspended."""

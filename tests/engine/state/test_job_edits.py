@@ -119,7 +119,9 @@ def test_a_job_that_others_start_cannot_be_deleted(machine):
     assert (machine.state.run_by, machine.view.is_referenced(job)) == ({}, True)
     machine.ok(DeleteJob(id="job_flow"))
     machine.save("trigger/n/t", job="default/a")
-    assert machine.refused(deletion).message == "a trigger in the namespace n starts a"
+    assert (
+        machine.refused(deletion).message == "a is used by jobs or resources that you may not see"
+    )
     replicated = machine.do(deletion, origin=Origin(notes=ReplicationUpdate()))
     assert (replicated.result, replicated.origin.notes) == (Accepted(value="job_a"), None)
 
