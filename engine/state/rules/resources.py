@@ -162,14 +162,14 @@ def deleted(state: State, event: ResourceDeleted) -> None:
     del state.resources[event.resource.key]
     state.last_uses.pop(event.resource.key, None)
     forget_name(state, event.resource)
+    if event.resource.kind == "trigger" and state.level >= 5:
+        state.batches.discard_trigger(event.resource.key)
     if event.resource.kind == NAMESPACE:
         set_quotas(state, event.resource, gone=True)
     elif event.resource.kind in LISTENERS:
         follow(state, event.resource, gone=True)
     elif event.resource.kind == "user":
         forget_identity(state, event.resource.name)
-    elif event.resource.kind == "trigger" and state.level >= 5:
-        state.batches.discard_trigger(event.resource.key)
     elif event.resource.kind == REPOSITORY:
         state.repositories.pop(event.resource.name, None)
     elif event.resource.kind == BACKUP:
