@@ -18,10 +18,9 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS
+from engine.model.kinds.discussion import AUTHOR_DELETED, COMMENTS, DISCUSSION
 from engine.model.resource import Resource, key_of
 
-DISCUSSION: Final = "discussion"
-COMMENTS: Final = "comments"
 WAITING: Final = "waiting"
 """Comment field with the keys of the channels and on-call schedules still to notify."""
 CHARACTERS_MAX: Final = 100_000
@@ -89,7 +88,8 @@ class DiscussionWrites:
         if comment is None:
             raise Refused("NOT_FOUND", f"there is no comment {id[:60]!r} on {about.name}")
         may_delete_any = about.namespace in access_of(actor).namespaces_with(f"{DISCUSSION}:delete")
-        if comment["by"] != actor and not may_delete_any:
+        is_author = comment["by"] == actor and not comment.get(AUTHOR_DELETED)
+        if not is_author and not may_delete_any:
             raise Refused(
                 "FORBIDDEN", f"this comment belongs to {comment['by']}, so you cannot remove it"
             )

@@ -13,7 +13,7 @@ from typing import Final
 import structlog
 from msgspec import structs
 
-from app.features.collaboration.writes import COMMENTS, DISCUSSION, WAITING, comments_of
+from app.features.collaboration.writes import WAITING, comments_of
 from app.features.notifications.sending import (
     NotificationContent,
     Sender,
@@ -26,6 +26,7 @@ from engine.core.errors import ChronosError
 from engine.core.ids import Instant, new_request_id
 from engine.model.incident import NotificationReason
 from engine.model.jobs.job import Document
+from engine.model.kinds.discussion import COMMENTS, DISCUSSION
 from engine.model.kinds.rota import RotaSpec
 from engine.model.references import CHANNEL, key_named
 from engine.model.resource import Resource

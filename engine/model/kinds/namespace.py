@@ -9,7 +9,6 @@ from pydantic import Field, field_validator
 from engine.core import limits
 from engine.model.egress import read_rule
 from engine.model.kinds import Spec, kind
-from engine.model.resource import key_of
 from engine.model.validation.checked import Description
 
 Quota: TypeAlias = Literal[
@@ -94,7 +93,3 @@ class NamespaceSpec(Spec):
                     "to run nothing, pause the namespace"
                 )
         return quotas
-
-    def named(self, namespace: str) -> tuple[str, ...]:
-        """Return the key of the team that owns the namespace."""
-        return (key_of("team", "", self.owner),) if self.owner else ()

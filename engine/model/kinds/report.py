@@ -10,7 +10,6 @@ from engine.core import limits
 from engine.model.kinds import Spec, kind
 from engine.model.kinds.query import PERMISSIONS, Title
 from engine.model.parameter import Given
-from engine.model.resource import Resource, key_of
 from engine.model.validation.checked import Checked, Description
 
 
@@ -73,9 +72,3 @@ class ReportSpec(Spec):
         bool,
         Field(description="Whether the default period, and scheduled weeks, end at midnight."),
     ] = False
-
-
-def queries_of(resource: Resource) -> tuple[str, ...]:
-    """Return the keys of the queries that a resource lists, if it is a report."""
-    parts = resource.body["queries"] if resource.kind == "report" else ()
-    return tuple(key_of("query", resource.namespace, part["query"]) for part in parts)

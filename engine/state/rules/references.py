@@ -111,13 +111,13 @@ def release_job(state: State, job: Job, context: Context) -> Iterator[Event]:
 
 
 def may_select(resource: Resource, before: Job, job: Job) -> bool:
-    """Return whether a selector may follow a job. A move must not reveal another team's runs."""
+    """Return whether a selector may follow a job. It must not reach into another namespace."""
     if resource.kind == EXPERIMENT:
         return resource.namespace == before.namespace == job.namespace
-    if resource.namespace in ("", job.namespace) or before.namespace == job.namespace:
+    if not resource.namespace:
         return True
     readable = KINDS[resource.kind].spec.model_construct(**resource.body).reads(resource.namespace)
-    return "" in readable or job.namespace in readable
+    return "" in readable or {before.namespace, job.namespace}.issubset(readable)
 
 
 def _new_names(
