@@ -25,7 +25,7 @@ from types import UnionType
 from typing import TYPE_CHECKING, Any, Final, Literal, NamedTuple
 
 if TYPE_CHECKING:
-    from app.config.load import Config
+    from app.config.node import Config
     from app.node.context import NodeContext
 
 ENTRY_POINT_GROUP: Final = "chronos.features"

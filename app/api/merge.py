@@ -1,8 +1,8 @@
-"""Partial updates of stored documents with JSON merge patches (RFC 7396)."""
+"""Compares stored documents, and updates them with JSON merge patches (RFC 7396)."""
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from typing import Any, Final, TypeVar
 
 from app.writes.refused import Refused
@@ -10,6 +10,7 @@ from app.writes.refused import Refused
 T = TypeVar("T")
 
 MAX_EDIT_ATTEMPTS: Final = 5
+_SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
 
 
 def merged(target: Any, patch: Any) -> Any:
@@ -27,6 +28,24 @@ def merged(target: Any, patch: Any) -> Any:
         else:
             result[name] = merged(result.get(name), value)
     return result
+
+
+def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+    """Yield the dotted names of the fields in which two documents differ.
+
+    >>> before = {"a": 1, "b": {"c": 2, "d": 3}}
+    >>> list(differing_fields(before, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
+    ['b.c', 'e']
+    """
+    names: Iterable[str] = dict.fromkeys((*before, *after))
+    for name in names:
+        old, new = before.get(name), after.get(name)
+        if old == new or name in _SERVER_SET_FIELDS:
+            continue
+        if isinstance(old, Mapping) and isinstance(new, Mapping):
+            yield from (f"{name}.{nested}" for nested in differing_fields(old, new))
+        else:
+            yield name
 
 
 async def retry_on_version_conflict(

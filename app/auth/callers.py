@@ -14,7 +14,7 @@ from app.auth.last_use import LastUse
 from app.auth.oidc import OpenId
 from app.auth.oidc_failures import LOGIN_FAILURES
 from app.auth.sessions import PREFIX, Sessions, all_sessions_key, password_proof
-from app.config.load import AuthSettings
+from app.config.auth import AuthSettings
 from engine.core.clock import Clock
 from engine.core.ids import Instant
 from engine.guard.access import FULL_ACCESS

@@ -10,7 +10,7 @@ from app.auth.jwks import Issuer
 from app.auth.oidc_login import Login, pkce_challenge
 from app.auth.oidc_tokens import Principal, TokenVerifier
 from app.auth.sealed import SealedTokens
-from app.config.load import OidcSettings
+from app.config.auth import OidcSettings
 from app.node.keyring import Keyring
 from engine.core.clock import SECOND_US, Clock
 from engine.core.ids import Instant

@@ -17,7 +17,7 @@ from urllib.parse import quote_plus, urlencode
 from app.auth.jwks import Issuer, IssuerUnavailable, Json, Untrusted, fetch_json
 from app.auth.oidc_tokens import Principal, groups_in, person_of
 from app.auth.sealed import SealedTokens
-from app.config.load import OidcSettings
+from app.config.auth import OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.errors import ChronosError
 from engine.core.lazy_imports import httpx

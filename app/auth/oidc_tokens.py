@@ -8,7 +8,7 @@ from functools import reduce
 from typing import Any, Final, NamedTuple
 
 from app.auth.jwks import Issuer, Json, Untrusted
-from app.config.load import IssuerSettings, OidcSettings
+from app.config.auth import IssuerSettings, OidcSettings
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 from engine.core.lazy_imports import jwt

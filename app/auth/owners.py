@@ -7,7 +7,7 @@ from typing import Final
 
 from app.auth.callers import Callers
 from app.auth.keys import is_past
-from app.config.load import AuthSettings
+from app.config.auth import AuthSettings
 from engine.core.clock import Clock
 from engine.guard.access import FULL_ACCESS, Access
 from engine.guard.caller import ANONYMOUS, KEY_NAME_PREFIX

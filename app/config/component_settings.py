@@ -7,7 +7,7 @@ import hmac
 from pathlib import Path
 
 from analytics.reports.registry import kinds
-from app.config.load import Config
+from app.config.node import Config
 from engine.core.version import LEVEL, VERSION
 from engine.dispatch.commands.order import CommandSettings
 from engine.dispatch.commands.orphans import lock_file_in

@@ -12,10 +12,11 @@ import difflib
 import os
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
+from functools import cache
 from pathlib import Path
 from typing import Any, Final, TypeVar, cast, get_args
 
-from pydantic import BaseModel, ValidationError
+from pydantic import BaseModel, Field, ValidationError, create_model
 from pydantic.fields import FieldInfo
 from pydantic_settings import (
     BaseSettings,
@@ -35,7 +36,7 @@ from app.config.auth import (
 from app.config.checks import find_setting_conflicts, with_default_auth
 from app.config.environment import client_environment, has_node_url
 from app.config.generated import generated_settings, nested
-from app.config.node import PREFIX, Config, config_model
+from app.config.node import PREFIX, Config
 from app.config.section import Section, is_plain_list
 from app.config.sections import (
     AnalyticsSettings,
@@ -81,6 +82,7 @@ from app.config.values import (
     split_address,
     split_list,
 )
+from app.feature import features
 from app.formats.text import NotUnicode, decode, read_bytes
 from engine.core.errors import InvalidDocument, Problem
 
@@ -153,6 +155,27 @@ class _EnvironmentSource(EnvSettingsSource):
         if field is not None and is_plain_list(field) and value != "null":
             return split_list(value)
         return super().decode_complex_value(field_name, cast(FieldInfo, field), value)
+
+
+@cache
+def config_model() -> type[Config]:
+    """Return the model of all settings, including the sections that features declare.
+
+    If a third-party section cannot be imported, any content is accepted for it and ignored, so that
+    the node still starts. The node reports the failure as an alarm.
+    """
+    fields: dict[str, Any] = {}
+    for feature in features():
+        for name, ref in feature.settings:
+            with feature.isolate(f"settings {name}"):
+                if name in fields or hasattr(Config, name) or name in Config.model_fields:
+                    raise ValueError(f"the settings section {name} already exists")
+                fields[name] = dict[str, Any] | None, Field(None, exclude=True)
+                model = feature.resolve(ref)
+                if not issubclass(model, Section):
+                    raise TypeError(f"{ref} is not a Section")
+                fields[name] = model, model()
+    return create_model("Config", __base__=Config, **fields)
 
 
 def load_config(

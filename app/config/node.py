@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from functools import cache
 from pathlib import Path
-from typing import Any, Final, TypeVar
+from typing import Final, TypeVar
 
-from pydantic import Field, PrivateAttr, create_model
+from pydantic import PrivateAttr
 from pydantic_settings import BaseSettings, SettingsConfigDict
 
 from app.config.auth import AuthSettings
@@ -22,7 +21,6 @@ from app.config.sections import (
     SchedulerSettings,
     ServerSettings,
 )
-from app.feature import features
 
 PREFIX: Final = "CHRONOS_"
 SectionT = TypeVar("SectionT", bound=Section)
@@ -31,7 +29,7 @@ SectionT = TypeVar("SectionT", bound=Section)
 class Config(BaseSettings):
     """The settings of one node; see `docs/reference/configuration.md`.
 
-    This class has the shared sections. `config_model` adds the sections that features declare.
+    This class has the shared sections. `load.config_model` adds the sections that features declare.
     """
 
     model_config = SettingsConfigDict(
@@ -76,24 +74,3 @@ class Config(BaseSettings):
         config = self.model_copy()
         config._file = file
         return config
-
-
-@cache
-def config_model() -> type[Config]:
-    """Return the model of all settings, including the sections that features declare.
-
-    If a third-party section cannot be imported, any content is accepted for it and ignored, so that
-    the node still starts. The node reports the failure as an alarm.
-    """
-    fields: dict[str, Any] = {}
-    for feature in features():
-        for name, ref in feature.settings:
-            with feature.isolate(f"settings {name}"):
-                if name in fields or hasattr(Config, name) or name in Config.model_fields:
-                    raise ValueError(f"the settings section {name} already exists")
-                fields[name] = dict[str, Any] | None, Field(None, exclude=True)
-                model = feature.resolve(ref)
-                if not issubclass(model, Section):
-                    raise TypeError(f"{ref} is not a Section")
-                fields[name] = model, model()
-    return create_model("Config", __base__=Config, **fields)

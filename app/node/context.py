@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from app.auth.accounts import Accounts
     from app.auth.callers import Callers
     from app.auth.owners import Owners
-    from app.config.load import Config
+    from app.config.node import Config
     from app.node.dispatch import Dispatch
     from app.node.hooks import NodeHooks
     from app.node.keyring import Keyring

@@ -10,9 +10,13 @@ from app.writes.resources import CheckHolds, Confirm
 from engine.core.errors import Problem
 from engine.dispatch.dispatcher import MakeDispatcher
 from engine.dispatch.hooks import DispatchHooks, NoHooks
-from engine.model.jobs.job import Document, JobSpec
+from engine.history.readable import Readable
+from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import ValidatedResource
 from engine.model.resource import Resource
+from engine.state.view import View
+
+EstimateCosts = Callable[[View, Readable, Sequence[tuple[Job | None, Job]]], list[Document | None]]
 
 
 class NodeHooks:
@@ -25,6 +29,9 @@ class NodeHooks:
         hold_checks: find the legal holds that match nothing. They may block.
         resource_fields: by kind, returns additional API fields for each resource. It may block.
         status_fields: by field name, returns an additional value for the node's status.
+        estimate_costs: given a caller's view and history, and jobs before and after a change,
+            returns the cost of each change or None. It may block.
+        trace_url: given a run's API document and its outermost run, returns a link or "".
         after_dispatch_start: called before the node reads its log.
         before_api_stop: must end long requests, because the API waits for their responses.
         after_dispatch_stop: called in a thread, once no attempt is running.
@@ -38,6 +45,8 @@ class NodeHooks:
         self.hold_checks: list[CheckHolds] = []
         self.resource_fields: dict[str, Callable[[Sequence[Resource]], Iterable[Document]]] = {}
         self.status_fields: dict[str, Callable[[], Any]] = {}
+        self.estimate_costs: EstimateCosts = lambda _view, _history, changes: [None] * len(changes)
+        self.trace_url: Callable[[Mapping[str, Any], str], str] = lambda _run, _root: ""
         self.after_dispatch_start: list[Callable[[], None]] = []
         self.before_api_stop: list[Callable[[], None]] = []
         self.after_dispatch_stop: list[Callable[[], None]] = []

@@ -7,7 +7,7 @@ from functools import partial
 from typing import Final
 
 from app.config.component_settings import command_settings, http_settings
-from app.config.load import Config
+from app.config.node import Config
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import MakeDispatcher, dispatcher_with_options

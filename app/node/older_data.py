@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from app.config.load import Config
+from app.config.node import Config
 from app.node.ports import is_listening
 from engine.raft.membership import MembershipError
 from engine.raft.pysync.bootstrap import replay_log

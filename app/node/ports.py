@@ -8,7 +8,8 @@ import socket
 import time
 from typing import Final
 
-from app.config.load import Config, split_address
+from app.config.node import Config
+from app.config.values import split_address
 from engine.core.errors import ChronosError
 
 PORTS_SEARCHED_MAX: Final = 200

@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 from app.auth.audit_events import AccessAuditor, AccessEvent
 from app.config.component_settings import peer_tokens, raft_config, retention
-from app.config.load import Config
+from app.config.node import Config
 from app.node.datadir import KEYS
 from app.node.event_stream import LiveHub
 from app.node.history_feed import HistoryFeed

@@ -10,7 +10,7 @@ from app.auth.accounts import Accounts
 from app.auth.audit_events import AccessAuditor
 from app.auth.callers import Callers
 from app.auth.owners import Owners
-from app.config.load import Config
+from app.config.node import Config
 from app.node.context import NodeContext
 from app.node.event_stream import LiveHub
 from app.node.health import HealthProblem

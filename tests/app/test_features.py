@@ -51,6 +51,11 @@ def test_a_feature_imports_exactly_the_features_that_it_requires(name):
     assert set(imports) - {name} == set(FEATURES[name].requires)
 
 
+def test_jobs_require_only_features_without_which_no_job_can_be_operated():
+    essential = {"jobs", "executions", "pauses"}
+    assert {required for name in essential for required in FEATURES[name].requires} <= essential
+
+
 def test_features_do_not_require_each_other_in_a_cycle():
     graph = {name: feature.requires for name, feature in FEATURES.items()}
     assert set(TopologicalSorter(graph).static_order()) == set(FEATURES)

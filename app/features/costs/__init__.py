@@ -8,4 +8,5 @@ FEATURE = Feature(
     commands=(Command("insight cost", "cli:app", aliases=("cost",)),),
     pages=("costs",),
     services=(Service("budgets", "wiring:budget_monitor"),),
+    setup="wiring:setup",
 )

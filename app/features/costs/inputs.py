@@ -6,8 +6,10 @@ from starlette.requests import Request
 
 from app.api.deps import services_of
 from app.features.costs.breakdown import CostSource, node_cost_source
-from app.node.api_services import create_services
+from app.node.context import NodeContext
 from app.node.services import Services
+from engine.history.readable import Readable
+from engine.state.view import View
 
 
 def seen_by(request: Request, namespace: str = "") -> CostSource:
@@ -16,8 +18,10 @@ def seen_by(request: Request, namespace: str = "") -> CostSource:
 
 
 def cost_source(services: Services) -> CostSource:
-    unscoped = services.context.get(create_services)
-    everything = node_cost_source(unscoped.view, unscoped.history)
-    if services.view is unscoped.view:
-        return everything
-    return everything._replace(view=services.view, history=services.history, is_unrestricted=False)
+    return scoped_cost_source(services.context, services.view, services.history)
+
+
+def scoped_cost_source(node: NodeContext, view: View, history: Readable) -> CostSource:
+    """Return the runs of a caller's view and history, with all of the node's rates."""
+    everything = node_cost_source(node.view, node.history)
+    return everything._replace(view=view, history=history, is_unrestricted=view is node.view)

@@ -3,7 +3,6 @@
 from app.feature import Command, Feature, Heading, Routes
 
 FEATURE = Feature(
-    requires=("tracing",),
     routes=(
         Routes("api:router"),
         Routes(

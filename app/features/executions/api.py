@@ -52,8 +52,6 @@ from app.features.executions.schemas import (
     StepOf,
 )
 from app.features.executions.schemas import Execution as ExecutionShape
-from app.features.tracing.sampling import TraceLinks
-from app.features.tracing.settings import TracesSettings
 from app.writes.refused import Refused
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
@@ -267,7 +265,7 @@ async def _with_related_runs(services: Services, execution: ExecutionDetail) -> 
         request_changes = request_differences(services, execution, original)
     step_of = await _step_of(services, execution)
     root = await _root_run(services, step_of["run_id"]) if step_of else ""
-    trace = TraceLinks(services.config.section(TracesSettings)).url_if_sampled(execution, root)
+    trace = services.context.hooks.trace_url(execution, root)
     return execution | {
         "replays": replays[:REPLAYS_MAX],
         "differences": request_changes,

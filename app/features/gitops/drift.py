@@ -7,9 +7,9 @@ from functools import reduce
 from itertools import pairwise
 from typing import Any, Final, NamedTuple
 
+from app.api.merge import differing_fields
 from app.features.gitops.digests import enabled_in
 from app.features.gitops.plan import is_switched, live_resource
-from app.features.gitops.preview import differing_fields
 from engine.history.queries.history import Queries
 from engine.history.queries.resource_versions import resource_history
 from engine.history.readable import Readable

@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, Literal, NamedTuple
 
 from msgspec import structs
 
+from app.api.merge import differing_fields
 from app.features.costs.breakdown import node_cost_source
 from app.features.costs.planned_costs import PlannedJobChange, planned_costs
 from app.features.gitops.errors import describe_ignored, with_source_file
@@ -37,7 +38,6 @@ from engine.timing.effect import SPAN_US
 CREATED: Final = "created"
 UPDATED: Final = "updated"
 REMOVED: Final = "removed"
-_SERVER_SET_FIELDS: Final = frozenset({"id", "version", "created_at", "updated_at", "updated_by"})
 
 
 class Change(NamedTuple):
@@ -269,21 +269,3 @@ class _PreviewBuilder:
 def _fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[str, ...]:
     """Return the fields that differ between two versions. If none is visible, it is a secret."""
     return tuple(differing_fields(before, after)) or ("a secret",)
-
-
-def differing_fields(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the dotted names of the fields in which two documents differ.
-
-    >>> before = {"a": 1, "b": {"c": 2, "d": 3}}
-    >>> list(differing_fields(before, {"a": 1, "b": {"c": 4, "d": 3}, "e": 5}))
-    ['b.c', 'e']
-    """
-    names: Iterable[str] = dict.fromkeys((*before, *after))
-    for name in names:
-        old, new = before.get(name), after.get(name)
-        if old == new or name in _SERVER_SET_FIELDS:
-            continue
-        if isinstance(old, Mapping) and isinstance(new, Mapping):
-            yield from (f"{name}.{nested}" for nested in differing_fields(old, new))
-        else:
-            yield name

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Heading, Routes, Service
 
 FEATURE = Feature(
-    requires=("costs", "executions", "gitops", "pauses"),
+    requires=("executions", "pauses"),
     routes=(
         Routes("apply_api:router", under=("/api/v1/jobs/apply",)),
         Routes("groups_api:router", under=("/api/v1/groups",)),

@@ -16,8 +16,6 @@ from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
-from app.features.costs.inputs import seen_by
-from app.features.costs.planned_costs import PlannedJobChange, planned_costs
 from app.features.jobs.apply_schemas import (
     Applied,
     AppliedJob,
@@ -74,13 +72,13 @@ async def apply_jobs(
     ]
     if dry_run and detail:
         changed = [
-            (row, PlannedJobChange(before, after))
+            (row, (before, after))
             for row, before, after in zip(rows, live, resulting, strict=True)
             if row["result"] != "unchanged"
         ]
         plans = [plan for _, plan in changed]
         costs = await run_in_threadpool(
-            planned_costs, seen_by(request), plans, services.clock.now_us()
+            services.context.hooks.estimate_costs, services.view, services.history, plans
         )
         for (row, plan), cost in zip(changed, costs, strict=True):
             await run_in_threadpool(_add_change_details, services, row, *plan)

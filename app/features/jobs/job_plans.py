@@ -14,11 +14,7 @@ from starlette.requests import Request
 
 from app.api.deps import actor_of, services_of
 from app.api.fire_times import effect_document, timing_document
-from app.api.merge import merged
-from app.features.costs.breakdown import CostSource
-from app.features.costs.inputs import seen_by
-from app.features.costs.planned_costs import PlannedJobChange, planned_costs
-from app.features.gitops.preview import differing_fields
+from app.api.merge import differing_fields, merged
 from app.node.services import Services
 from app.writes.policies import REQUEST_WARNINGS, PolicyViolationError
 from app.writes.refused import Refused
@@ -68,9 +64,7 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
     }
     if after is None:
         return plan
-    return plan | await run_in_threadpool(
-        _predict_effects, services, seen_by(request), before, after
-    )
+    return plan | await run_in_threadpool(_predict_effects, services, before, after)
 
 
 async def _dry_run_write(
@@ -90,9 +84,7 @@ async def _dry_run_write(
     return await jobs.update(before.id, patched, **options, said=document)
 
 
-def _predict_effects(
-    services: Services, cost_data: CostSource, before: Job | None, after: Job
-) -> Document:
+def _predict_effects(services: Services, before: Job | None, after: Job) -> Document:
     """Predict a job's fire times and, for an update, the changes to its fields and cost."""
     now, view = services.clock.now_us(), services.view
     coming = view.fires(after)
@@ -100,7 +92,9 @@ def _predict_effects(
     if before is not None:
         old, new = (view.fires(version) if version.enabled else None for version in (before, after))
         outcome["effect"] = effect_document(effect_of(old, new, now))
-        (outcome["cost"],) = planned_costs(cost_data, [PlannedJobChange(before, after)], now)
+        (outcome["cost"],) = services.context.hooks.estimate_costs(
+            view, services.history, [(before, after)]
+        )
         outcome["differences"] = _differences(job_document(before), job_document(after))
     return outcome
 

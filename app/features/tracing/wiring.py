@@ -22,6 +22,7 @@ def setup(node: NodeContext) -> None:
     node.hooks.status_fields["traces"] = lambda: (
         exporter and {"to": exporter.url, "sent": exporter.sent, "dropped": exporter.dropped}
     )
+    node.hooks.trace_url = TraceLinks(node.config.section(TracesSettings)).url_if_sampled
     if exporter is not None:
         node.replication.replica.subscribe(exporter.ended.on_committed, contain_errors=True)
         node.dispatch.feed.is_chosen = sampler_for(node.config.section(TracesSettings))
