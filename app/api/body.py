@@ -57,7 +57,9 @@ def body_limit(request: Request) -> Limit:
     """Return the limit on the size of a request's body."""
     if (handler := request.scope.get("endpoint")) in _BODY_LIMITS:
         return _BODY_LIMITS[handler]
-    return limits.ANONYMOUS_BODY if is_open(request.scope["path"]) else limits.REQUEST_BODY
+    path = request.scope["path"]
+    is_anonymous = is_open(path) and not path.startswith("/internal/")  # peers send a token
+    return limits.ANONYMOUS_BODY if is_anonymous else limits.REQUEST_BODY
 
 
 def may_be_large(request: Request) -> bool:

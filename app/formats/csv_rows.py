@@ -13,10 +13,10 @@ from app.client.columns import GUESSES
 from app.client.outcomes import plain
 from app.client.titles import split_zone
 from app.formats.text import NotUnicode, describe_undecodable_line, is_text
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 LINE_MAX: Final = 4 << 20
-COLUMNS_MAX: Final = 2_000
 _DELIMITERS: Final = ",;\t|"
 _CELL_MAX: Final = 16 << 20
 _HEAD_LINES: Final = 40
@@ -68,8 +68,8 @@ class CsvRows:
         self._heading = _heading(head, names)
         self.delimiter = self._heading.delimiter
         self.columns = [name for name in self._heading.names if name]
-        if len(self.columns) > COLUMNS_MAX:
-            reason = f"has {len(self.columns)} columns, more than {COLUMNS_MAX}"
+        if len(self.columns) > limits.CSV_COLUMNS.maximum:
+            reason = f"has {len(self.columns)} columns, more than {limits.CSV_COLUMNS.maximum}"
             raise InvalidDocument(
                 [Problem("file", reason, "remove the columns that are not needed")]
             )

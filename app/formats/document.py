@@ -27,6 +27,7 @@ from app.formats.ambiguous_values import AmbiguousValue, ambiguous_values
 from app.formats.json_keys import reject_duplicate_keys
 from app.formats.text import format_size_limit, lines
 from app.formats.text_fields import keep_as_text
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
 try:
@@ -41,9 +42,6 @@ except ImportError:  # PyYAML without libyaml, which is ten times slower
             Scanner.__init__(self)
             Parser.__init__(self)
 
-
-ALIAS_EXPANSION_MAX: Final = 200_000
-"""Maximum total number of values that a document's aliases may expand to."""
 
 AMBIGUOUS_VALUES_REPORTED_MAX: Final = 20
 
@@ -159,8 +157,8 @@ class _Loader(Composer, CParser, SafeConstructor, Resolver):
         if id(node) not in self._sizes:
             raise _AmbiguousYamlError("the value of an alias contains itself", mark)
         self._copies += self._sizes[id(node)]
-        if self._copies > ALIAS_EXPANSION_MAX:
-            reason = f"an alias expands to more than {ALIAS_EXPANSION_MAX} values"
+        if self._copies > limits.YAML_ALIASES.maximum:
+            reason = f"an alias expands to more than {limits.YAML_ALIASES.maximum} values"
             raise _AmbiguousYamlError(reason, mark)
         return node
 

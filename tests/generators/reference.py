@@ -7,11 +7,14 @@ from __future__ import annotations
 
 import inspect
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import Any, Final
 
 from app.features.mcp.server import TOOLS
 from app.node.metrics import GAUGES
+from engine.core import limits
+from engine.core.limits.limit import Limit, Scope
 from engine.state.messages import COMMANDS
 from tests.generators import command_tables, field_tables, placement_table
 from tests.generators.markdown import table
@@ -39,6 +42,20 @@ def gauges() -> str:
     return table(("Metric", "Description"), rows)
 
 
+def limits_of(scope: Scope) -> str:
+    """Return the table of the limits of one scope."""
+    rows = (
+        (
+            limit.subject[0].upper() + limit.subject[1:],
+            limit.amount,
+            f"`{limit.code}`" if limit.code else "",
+        )
+        for limit in vars(limits).values()
+        if isinstance(limit, Limit) and limit.scope is scope
+    )
+    return table(("Applies to", "Limit", "Error code"), rows)
+
+
 def regions() -> str:
     """Return the table of where a job that is shared between regions runs."""
     return table(placement_table.HEAD, placement_table.rows())
@@ -64,6 +81,7 @@ TABLES: Final[dict[str, tuple[str, Callable[[], str]]]] = {
     "chronos": ("cli.md", command_tables.node_commands),
     "chronosctl": ("cli.md", command_tables.client_commands),
     "gauges": ("metrics.md", gauges),
+    **{f"{scope}-limits": ("limits.md", partial(limits_of, scope)) for scope in Scope},
     "tools": ("../integrations/mcp.md", tools),
     "placings": ("../operations/region-placement.md", regions),
 }

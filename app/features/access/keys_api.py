@@ -18,6 +18,7 @@ from app.api.routing import ApiRouter
 from app.auth.keys import HASHES, digest, is_past, new_key_secret, rotate_hashes
 from app.node.services import Services
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.guard.caller import access_of
 from engine.model.jobs.job import Document
@@ -27,7 +28,6 @@ from engine.model.resource import Resource
 router = ApiRouter(prefix="/api/v1/keys", needs="", tags=["keys"])
 
 KIND: Final = KINDS["key"]
-OVERLAP_MAX: Final = "90d"
 
 _SECRET: Final = Field(
     description=(
@@ -90,8 +90,7 @@ async def rotate_key(
     services = services_of(request)
     resource = find_resource(services, KIND, name)
     overlap_us = parse_duration(overlap, "overlap")
-    if overlap_us > parse_duration(OVERLAP_MAX):
-        raise invalid("overlap", f"{overlap!r} is too long", f"from 0s to {OVERLAP_MAX}")
+    limits.KEY_OVERLAP.check(overlap_us, "overlap")
     text, now = new_key_secret(), services.clock.now_us()
     hashes = rotate_hashes(resource.own.get(HASHES, {}), text, overlap_us, now)
     saved = await services.gate.resources.save_internal_data(

@@ -41,6 +41,7 @@ from app.features.audit.schemas import (
 )
 from app.features.audit.wiring import audit_tree, audit_verifier, legal_holds
 from app.features.audit.writes import AuditWrites
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import NotReady, Problem
 from engine.core.ids import sub_request_id
@@ -62,7 +63,6 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 PROOF: Final = "proof"
-REASON_MAX: Final = 2_000
 ERASURES_MAX: Final = 20
 """Maximum number of erasure commands that one request proposes for one name."""
 HISTORY_WAIT_S: Final = 60.0
@@ -227,10 +227,9 @@ async def resolve_audit_alarm(request: Request, key: Key) -> Reply[AuditVerdict]
     """Close the alarms about an altered audit log. Verification fails until it is repaired."""
     body = await read_model(request, ResolveAuditAlarm)
     reason, restart, accepts = body.reason, body.restart_signing, body.accept_old_erasures
-    if not reason.strip() or len(reason) > REASON_MAX:
-        raise invalid(
-            "reason", f"must have 1 to {REASON_MAX:,} characters", "describe what happened"
-        )
+    if not reason.strip():
+        raise invalid("reason", "is empty", "describe what happened")
+    limits.AUDIT_REASON.check(len(reason), "reason")
     services, actor = node_services(request), actor_of(request)
     verifier = node_of(request).get(audit_verifier)
     await verifier.verify()

@@ -28,7 +28,6 @@ from engine.state.view import View
 from engine.timing.parse import schedule_of
 from engine.timing.schedule import Schedule, Span
 
-TIME_RANGES_MAX: Final = 1_000
 _PREVIEW_FIRES: Final = 20
 
 
@@ -157,7 +156,7 @@ def _spans(
     ]
     apart = clip_spans(merge_spans(incomplete), request.since_us, request.until_us)
     spans = tuple(span for span in apart if schedule.count(span[0] - 1, span[1] - 1))
-    if len(spans) > TIME_RANGES_MAX:
-        reason = f"more than {TIME_RANGES_MAX:,} separate time ranges are {request.which}"
+    if len(spans) > limits.BACKFILL_RANGES.maximum:
+        reason = f"more than {limits.BACKFILL_RANGES.amount} are {request.which}"
         raise InvalidDocument([Problem("from", reason, "choose a later start, or set which: all")])
     return spans

@@ -27,12 +27,12 @@ from icalendar.timezone import tzp
 
 from app.features.calendars.recurrence import PER_DAY_MAX, can_match, per_day, rules_of, steps_of
 from app.formats.text import lines
+from engine.core import limits
 from engine.core.clock import DAY_US, from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, ClosedDay, ClosedSpan
 from engine.model.validation.reader import one_of
 
-ENTRIES_MAX: Final = 20_000
 STEPS_MAX: Final = 2_000_000
 """Limit on the work of expanding one calendar's events. A step is one period of a rule."""
 
@@ -220,8 +220,8 @@ def read_events(ics: str, first_year: int, last_year: int) -> Events:
                 events.days.add(closed)
                 if not is_recurring:
                     events.single_days.add(closed.last_day)
-            if len(events.days) + len(events.spans) > ENTRIES_MAX:
-                reason = f"closes more than {ENTRIES_MAX} times from {first_year} to {last_year}"
+            if len(events.days) + len(events.spans) > (most := limits.CALENDAR_CLOSURES.maximum):
+                reason = f"closes more than {most:,} times from {first_year} to {last_year}"
                 raise _ics_error(reason, "use fewer events, or events that repeat less often")
         if not closes:
             events.ignored[reason] += 1

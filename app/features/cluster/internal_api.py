@@ -14,11 +14,10 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import accepts, body_of, read_object
+from app.api.body import body_of, read_object
 from app.api.deps import node_services
 from app.api.internal import internal_router
 from app.api.problems import answer, invalid
-from engine.core import limits
 from engine.history.storage.transfer import RELEASED_SCHEMA
 
 router = internal_router()
@@ -50,7 +49,6 @@ async def keys(request: Request) -> Response:
 
 
 @router.post("/keys")
-@accepts(limits.REQUEST_BODY)
 async def take_keys(request: Request) -> Response:
     """Add the encryption keys sent by another node to this node's keyring."""
     node_services(request).keyring.import_keys(await body_of(request))

@@ -17,11 +17,10 @@ from urllib.parse import quote
 from app.features.collaboration.draft_file import DraftFile
 from app.features.collaboration.links import stay_connected
 from app.features.collaboration.room import Member, Room
+from engine.core import limits
 from engine.core.clock import Clock, SystemClock
 from engine.core.errors import ChronosError
 
-MEMBERS_MAX: Final = 1_000
-"""Maximum room connections per node, so that enough connections remain for API calls."""
 DRAFTS_MAX: Final = 10_000
 """Maximum number of stored drafts. The least recently edited ones are deleted first."""
 DRAFT_RETENTION_US: Final = 90 * 86_400_000_000
@@ -91,10 +90,8 @@ class Rooms:
             RoomsFull: this node has reached its connection limit.
             Unreadable: the member sent malformed or oversized data.
         """
-        if self.members >= MEMBERS_MAX:
-            raise RoomsFull(
-                f"this node already has the maximum of {MEMBERS_MAX:,} collaboration connections"
-            )
+        if self.members >= limits.EDITORS.maximum:
+            raise RoomsFull(f"this node has reached its limit of {limits.EDITORS.amount}")
         room = self._rooms.get(name)
         if room is None:
             self._delete_old_drafts()

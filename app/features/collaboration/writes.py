@@ -23,9 +23,6 @@ from engine.model.resource import Resource, key_of
 
 WAITING: Final = "waiting"
 """Comment field with the keys of the channels and on-call schedules still to notify."""
-CHARACTERS_MAX: Final = 100_000
-COMMENTS_PER_MINUTE_MAX: Final = 10
-"""Maximum number of comments per minute by one user on one subject."""
 MENTIONS_MAX: Final = 20
 _MENTION: Final = re.compile(r"(?<![\w@/.])@([A-Za-z0-9](?:[\w.-]*\w)?)")
 _FALLBACK_NAMESPACE: Final = "default"
@@ -146,14 +143,14 @@ def _check_limits(comments: list[Document], actor: str, text: str, now: int) -> 
         for comment in comments
         if comment["by"] == actor and comment["at_us"] > now - MINUTE_US
     ]
-    if len(latest) >= COMMENTS_PER_MINUTE_MAX:
+    if len(latest) >= limits.COMMENT_RATE.maximum:
         raise Refused(
             "RATE_LIMITED",
-            f"{actor} has reached the limit of {COMMENTS_PER_MINUTE_MAX} comments within a minute",
+            f"{actor} has reached the limit of {limits.COMMENT_RATE.amount} within a minute",
         )
     size = sum(len(comment["text"]) for comment in comments) + len(text)
-    if len(comments) >= limits.COMMENTS.maximum or size > CHARACTERS_MAX:
-        most = f"{limits.COMMENTS.amount} or {CHARACTERS_MAX:,} characters"
+    if len(comments) >= limits.COMMENTS.maximum or size > limits.COMMENTS_LENGTH.maximum:
+        most = f"{limits.COMMENTS.amount} or {limits.COMMENTS_LENGTH.amount}"
         problem = Problem(
             "about",
             f"the discussion is limited to {most}",

@@ -17,6 +17,7 @@ from app.features.forecasts.dependencies import upstream_jobs, waits_for, waits_
 from app.features.notifications.alerts import Alert, name_of, open_alerts
 from app.features.notifications.rules import Rule, deadlines
 from app.node.worker_tasks import BatchEnd, BatchForecastRequest, BatchPart
+from engine.core import limits
 from engine.core.clock import to_datetime
 from engine.core.containment import contained
 from engine.core.ids import Instant, JobId
@@ -27,7 +28,6 @@ from engine.state.view import View
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 
-JOBS_MAX: Final = 1_000
 RESOLVE_FACTOR: Final = 0.5
 """A forecast alert resolves at this fraction of the rule's probability, to avoid flapping."""
 
@@ -54,7 +54,7 @@ def active_batches(
     for rule in rules:
         with contained("alert rule", rule.key) as outcome:
             jobs = [job for job in view.jobs() if job.enabled and rule.covers(job)]
-            if len(jobs) > JOBS_MAX:
+            if len(jobs) > limits.FORECAST_JOBS.maximum:
                 refused.append(_too_many(rule, len(jobs), now))
                 continue
             before, last, following = deadlines(rule.spec, now)
@@ -144,8 +144,8 @@ def forecast_alert(view: View, watched_batch: WatchedBatch, end: BatchEnd) -> Al
 def _too_many(rule: Rule, count: int, now: Instant) -> Alert:
     title = f"There is no forecast for {_name(rule)}"
     cause = (
-        f"the rule covers {count:,} jobs, but at most {JOBS_MAX:,} can be forecast: narrow it "
-        "with tags"
+        f"the rule covers {count:,} jobs, but at most {limits.FORECAST_JOBS.maximum:,} can be "
+        "forecast: narrow it with tags"
     )
     return Alert(AlertKind.FORECAST, f"{AlertKind.FORECAST}:{rule.key}:", now, now, title, cause)
 

@@ -19,7 +19,6 @@ from engine.model.runs.finished_run import FinishedRun
 from engine.state.messages import Accepted
 from engine.state.messages.imports import ImportedJob, ImportedRun, ImportExecutions
 
-BYTES_MAX: Final = 4 << 20
 ROW_BYTES: Final = 200
 """Approximate size of an imported run in the Raft log, excluding its error text."""
 TRIES: Final = 5
@@ -148,8 +147,8 @@ def _check(label: str, runs: Sequence[FinishedRun]) -> None:
             ]
         )
     size = sum(len(run.error.encode("utf-8", "replace")) + ROW_BYTES for run in runs)
-    if size > BYTES_MAX:
-        hint = f"the limit is {BYTES_MAX} bytes per request: send several batches"
+    if size > limits.IMPORT_RUNS_SIZE.maximum:
+        hint = f"the limit is {limits.IMPORT_RUNS_SIZE.amount} per request: send several batches"
         raise InvalidDocument(
             [Problem("executions", f"the batch is too large, at about {size} bytes", hint)]
         )

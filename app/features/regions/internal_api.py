@@ -5,11 +5,12 @@ from __future__ import annotations
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import node_of
 from app.api.internal import internal_router
 from app.api.problems import answer
 from app.features.regions.wiring import coordinator
+from engine.core import limits
 
 router = internal_router()
 
@@ -21,6 +22,7 @@ async def regions(request: Request) -> Response:
 
 
 @router.post("/regions")
+@accepts(limits.BULK_BODY)
 async def region(request: Request) -> Response:
     """Handle a message from another region that a node of this cluster forwarded.
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Final, NotRequired
+from typing import NotRequired
 
 from pydantic import Field
 from starlette.requests import Request
@@ -15,6 +15,7 @@ from app.api.routing import ApiRouter
 from app.features.setup.protocol import Role
 from app.features.setup.tokens import DEFAULT_TTL, create_token, valid_tokens
 from app.writes.refused import forbidden
+from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.guard.caller import access_of
 from engine.guard.need import Need
@@ -22,14 +23,14 @@ from engine.model.resource import Resource
 
 router = ApiRouter(prefix="/api/v1/cluster/tokens", needs="admin:users", tags=["cluster"])
 
-TTL_MAX: Final = "365d"
-
 
 class JoinTokenRequest(ApiModel):
     """Options for a new join token."""
 
     role: Role = Field("node", description="What a machine becomes when it joins with the token.")
-    ttl: str = Field(DEFAULT_TTL, description=f"How long the token is valid, up to {TTL_MAX}.")
+    ttl: str = Field(
+        DEFAULT_TTL, description=f"How long the token is valid, up to {limits.JOIN_TOKEN.amount}."
+    )
 
 
 class JoinToken(ResponseModel):
@@ -64,8 +65,12 @@ async def create_join_token(request: Request) -> Reply[JoinToken]:
     if options.role == "node" and not access_of(actor).is_full:
         raise forbidden(actor, Need("*"), "create a node token")
     ttl_us = parse_duration(options.ttl, "ttl")
-    if not 0 < ttl_us <= parse_duration(TTL_MAX):
-        raise invalid("ttl", f"{options.ttl!r} is out of range", f"more than 0s, up to {TTL_MAX}")
+    if not 0 < ttl_us <= limits.JOIN_TOKEN.maximum:
+        raise invalid(
+            "ttl",
+            f"{options.ttl!r} is out of range",
+            f"more than 0s, up to {limits.JOIN_TOKEN.amount}",
+        )
     key, text = await create_token(node_of(request), options.role, ttl_us, actor)
     return answer({**_document(key), "token": text}, 201, {"Cache-Control": "no-store"})
 

@@ -9,7 +9,7 @@ from fastapi import APIRouter
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.body import body_of
+from app.api.body import accepts, body_of
 from app.api.deps import actor_of, node_of
 from app.api.problems import invalid
 from app.api.routing import TypedRoute
@@ -24,6 +24,7 @@ from app.features.setup.tokens import node_urls, open_token, valid_tokens
 from app.node.context import NodeContext
 from app.node.datadir import KEYS
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.ids import new_request_id
 from engine.guard.caller import KEY_NAME_PREFIX, Caller, address_of
@@ -44,6 +45,7 @@ async def read_ca_certificate(request: Request) -> Response:
 
 
 @router.post(PATH)
+@accepts(limits.ANONYMOUS_BODY)
 async def join_cluster(request: Request) -> Response:
     """Add a node or create a worker's API key, and return what the newcomer needs to start."""
     node, body = node_of(request), await body_of(request)

@@ -9,13 +9,13 @@ from typing import Final
 from pydantic import ValidationError
 
 from app.writes.gate import Gate
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.targets.command import Command
 from engine.model.validation.checked import problem_of
 from engine.state.messages.workers import RegisterWorker
 
-SLOTS_MAX: Final = 10_000
 _NAME: Final = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
@@ -48,8 +48,8 @@ class WorkerWrites:
             problems.append(Problem("name", f"{name[:70]!r} is not a valid worker name", hint))
         if not session or len(session) > 64:
             problems.append(Problem("session", "is missing or too long", "use a random string"))
-        if not 1 <= places <= SLOTS_MAX:
-            hint = f"use a number from 1 to {SLOTS_MAX:,}"
+        if not 1 <= places <= limits.WORKER_SLOTS.maximum:
+            hint = f"use a number from 1 to {limits.WORKER_SLOTS.maximum:,}"
             problems.append(
                 Problem("places", f"{places} is not a valid number of concurrency slots", hint)
             )

@@ -30,7 +30,7 @@ _cluster = partial(Limit, scope=Scope.CLUSTER)
 
 ANONYMOUS_BODY: Final = _body(16 * KIB, subject="a request that needs no API key, such as a login")
 REQUEST_BODY: Final = _body(4 * MIB, subject="a request body")
-WEBHOOK_BODY: Final = _body(MIB, subject="an incoming webhook or callback")
+WEBHOOK_BODY: Final = _body(MIB, subject="an incoming webhook, callback or AWS request")
 BULK_BODY: Final = _body(64 * MIB, subject="a request with jobs, workflows, events or imports")
 YAML_BODY: Final = _body(256 * KIB, subject="a request in YAML", hint="send it as JSON")
 JSON_VALUES: Final = _body(2_000_000, unit="values", subject="a request in JSON")
@@ -57,11 +57,15 @@ IMPORT_JOBS: Final = _request(5_000, "jobs", "one import")
 """All jobs of an import are created in one log entry."""
 IMPORT_LINES: Final = _request(100_000, "lines", "the crontabs of one import")
 IMPORT_RUNS: Final = _request(5_000, "runs", "one request to import history")
+IMPORT_RUNS_SIZE: Final = _request(4 * MIB, BYTES, "the runs in one request to import history")
+CSV_COLUMNS: Final = _request(2_000, "columns", "an imported CSV file")
+YAML_ALIASES: Final = _request(200_000, "values", "what the aliases in a YAML file expand to")
 SQL_LENGTH: Final = _request(100_000, BYTES, "a SQL query")
 SQL_ROWS: Final = _request(100_000, "rows", "a SQL result that is not streamed")
 SQL_RESULT: Final = _request(64 * MIB, BYTES, "a SQL result that is not streamed")
 REPORT_RANGE: Final = _request(366 * DAY_US, MICROSECONDS, "the time range of a report or timeline")
 BACKFILL_FIRES: Final = _request(1_000_000, "fire times", "one backfill")
+BACKFILL_RANGES: Final = _request(1_000, "separate time ranges", "one backfill")
 REDRIVE_RUNS: Final = _request(10_000, "runs", "one redrive")
 PAUSE_DURATION: Final = _request(5 * 366 * DAY_US, MICROSECONDS, "a pause with an end")
 TARGET_OVERRIDE: Final = _request(30 * DAY_US, MICROSECONDS, "opening or closing a circuit by hand")
@@ -69,6 +73,13 @@ NOTE: Final = _request(500, BYTES, "the note of a pause, backfill, redrive, cana
 CANARY_RUNS: Final = _request(1_000, "runs", "one step of a canary")
 CANARY_STEPS: Final = _request(10, "steps", "a canary")
 COMMENT: Final = _request(4_000, CHARACTERS, "a comment")
+COMMENT_RATE: Final = _request(
+    10, "comments", "one person on one job or resource in a minute", code="RATE_LIMITED"
+)
+AUDIT_REASON: Final = _request(2_000, CHARACTERS, "the reason for resolving an audit alarm")
+KEY_OVERLAP: Final = _request(90 * DAY_US, MICROSECONDS, "how long a rotated key stays valid")
+JOIN_TOKEN: Final = _request(365 * DAY_US, MICROSECONDS, "how long a join token is valid")
+WORKER_SLOTS: Final = _request(10_000, "slots", "one worker")
 PASSWORD: Final = _request(1_000, CHARACTERS, "a password")
 SEARCH_TEXT: Final = _request(200, CHARACTERS, "a search")
 ASSISTANT_QUESTION: Final = _request(500, CHARACTERS, "a question or schedule in words")
@@ -90,8 +101,9 @@ CATCH_UP_WINDOW: Final = _document(366 * DAY_US, MICROSECONDS, "a job's catch-up
 ATTEMPTS: Final = _document(200, "attempts", "a retry policy")
 CALL_TIMEOUT: Final = _document(DAY_US, MICROSECONDS, "the timeout of a call, and a retry interval")
 LONG_WAIT: Final = _document(
-    366 * DAY_US, MICROSECONDS, "waiting for a callback, a heartbeat or a workflow step"
+    366 * DAY_US, MICROSECONDS, "a command, container, callback, heartbeat or workflow step"
 )
+GRACE_PERIOD: Final = _document(HOUR_US, MICROSECONDS, "the grace period of a command")
 SEMAPHORES: Final = _document(20, "semaphores", "one job")
 DEPENDENCIES: Final = _document(100, "dependencies", "one job")
 DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
@@ -99,6 +111,8 @@ INPUTS: Final = _document(200, "inputs", "one job")
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
 )
+PAIRS: Final = _document(200, "entries", "tags, HTTP headers or similar pairs")
+PAIRS_SIZE: Final = _document(64 * KIB, BYTES, "tags, HTTP headers or similar pairs")
 MESSAGE_HEADERS: Final = _document(100, "headers", "a message")
 MESSAGE_HEADERS_SIZE: Final = _document(64 * KIB, BYTES, "the headers of a message")
 COMMAND_OUTPUT: Final = _document(64 * KIB, BYTES, "the output that a command's run keeps")
@@ -118,6 +132,7 @@ GRPC_DESCRIPTORS: Final = _document(512 * KIB, BYTES, "a connection's gRPC descr
 CHANNEL_ADDRESS: Final = _document(4_096, CHARACTERS, "a channel's address")
 CALENDAR_DATES: Final = _document(2_000, "dates", "a calendar")
 CALENDAR_FILE: Final = _document(256 * KIB, BYTES, "a calendar's iCalendar text")
+CALENDAR_CLOSURES: Final = _document(20_000, "closures", "the events of an iCalendar file")
 EGRESS_RULES: Final = _document(200, "hosts", "a namespace's allowed or denied hosts")
 POLICY_RULES: Final = _document(1_000, "rules", "a policy")
 POLICY_DEPTH: Final = _document(20, "levels", "the nesting of a policy's condition")
@@ -135,6 +150,9 @@ AUTOSCALED_WORKERS: Final = _document(100_000, "workers", "an autoscaler")
 TEMPLATE_VARIABLES: Final = _document(40, "variables", "a template")
 TEMPLATE_VALUE: Final = _document(4_096, CHARACTERS, "the value of a template's variable")
 COMMENTS: Final = _document(200, "comments", "one job or resource", code="CONFLICT")
+COMMENTS_LENGTH: Final = _document(
+    100_000, CHARACTERS, "all comments on one job or resource", code="CONFLICT"
+)
 """Each new comment writes all of them to the log."""
 
 # Runs and other work in the background
@@ -162,6 +180,7 @@ NESTED_WORKFLOWS: Final = _run(20, "levels", "workflows that run workflows")
 JOB_CHAIN: Final = _run(100, "runs", "a chain of jobs that trigger each other")
 PLUGIN_MESSAGE: Final = _run(4 * MIB, BYTES, "the input or output of a plugin")
 VAULT_VALUE: Final = _run(64 * KIB, BYTES, "a value from a secret store")
+FORECAST_JOBS: Final = _run(1_000, "jobs", "the forecast of an alert rule's deadline")
 WATCHED_FILES: Final = _run(250_000, "files", "a trigger that watches files")
 REPOSITORY_FILES: Final = _run(20_000, "files", "one Git sync")
 REPOSITORY_SIZE: Final = _run(64 * MIB, BYTES, "one Git sync")
@@ -171,7 +190,7 @@ REPOSITORY_SIZE: Final = _run(64 * MIB, BYTES, "one Git sync")
 _waiting_events = partial(
     _namespace,
     subject="events that wait to start a run",
-    hint="resume or delete the jobs that the events wait for, or group the events",
+    hint="resume the trigger's job, delete the trigger, or group its events",
     code="RATE_LIMITED",
 )
 WAITING_EVENT_RUNS: Final = _waiting_events(20_000, "runs")
@@ -186,13 +205,22 @@ REDRIVES: Final = _namespace(
 )
 TEMPLATES: Final = _namespace(200, "templates", "a namespace", hint="withdraw one")
 WORKERS: Final = _namespace(10_000, "workers", "a namespace", hint="delete those that are gone")
-STREAMED_EXPORTS: Final = _namespace(
-    2, "streamed exports", "a namespace on one node", hint="wait for one", code="RATE_LIMITED"
+_team_sql = partial(
+    _namespace, subject="a team on one node", hint="wait for one to end", code="RATE_LIMITED"
 )
+STREAMED_EXPORTS: Final = _team_sql(2, "streamed exports")
+WAITING_QUERIES: Final = _team_sql(100, "waiting queries")
 
 # Nodes and the cluster
 
+_node_sql = partial(_node, subject="one node", hint="try again in a moment", code="RATE_LIMITED")
+RUNNING_QUERIES: Final = _node_sql(2, "running queries")
+NODE_EXPORTS: Final = _node_sql(8, "streamed exports")
 EVENT_STREAMS: Final = _node(200, "event streams", "one node", code="RATE_LIMITED")
 CALLER_EVENT_STREAMS: Final = _node(100, "event streams", "one caller", code="RATE_LIMITED")
+EDITORS: Final = _node(1_000, "connections", "editing together on one node", code="RATE_LIMITED")
 LOG_ENTRY: Final = _cluster(16 * MIB, BYTES, "the changes of one request")
+CIRCUITS: Final = _cluster(1_000, "circuits", "opening or closing by hand", code="CONFLICT")
+ANOMALY_FEEDBACK: Final = _cluster(5_000, "anomalies", "feedback", code="CONFLICT")
+TRAININGS: Final = _cluster(100, "requests", "waiting to train models", code="CONFLICT")
 CALENDARS: Final = _cluster(200, "calendars", "the cluster", code="CONFLICT")

@@ -63,8 +63,6 @@ from engine.timing.interval import shortest_interval
 from engine.timing.parse import Timing, is_reboot, schedule_of
 from engine.timing.schedule import Schedule
 
-LONG_TIMEOUT_US_MAX = 366 * 24 * 3600 * 1_000_000
-"""Maximum timeout of a command or a workflow, in microseconds."""
 NO_RETRIES = RetryPolicy(max_attempts=1)
 FAILURES_MAX = 100_000
 MULTIPLIER_MAX = 10.0
@@ -511,4 +509,4 @@ def retry_policy_document(policy: RetryPolicy) -> Document:
 def timeout_us_max(target: Target | None) -> int:
     """Return the longest timeout that a job with this target may have."""
     is_long = target is not None and target.protocol in (WORKFLOW, *COMMAND_PROTOCOLS)
-    return LONG_TIMEOUT_US_MAX if is_long else limits.CALL_TIMEOUT.maximum
+    return limits.LONG_WAIT.maximum if is_long else limits.CALL_TIMEOUT.maximum

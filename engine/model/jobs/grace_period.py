@@ -9,7 +9,6 @@ from engine.core.durations import parse_duration
 from engine.model.jobs.job import JobSpec
 
 DEFAULT_GRACE: Final = "3s"
-GRACE_MAX: Final = "1h"
 
 
 def grace_us(options: Mapping[str, Any]) -> int:

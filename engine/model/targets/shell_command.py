@@ -12,7 +12,7 @@ from engine.core.durations import parse_duration
 from engine.model.connection import connection_of
 from engine.model.credentials.redaction import is_secret_reference, is_sensitive
 from engine.model.credentials.references import REFERENCE
-from engine.model.jobs.grace_period import DEFAULT_GRACE, GRACE_MAX
+from engine.model.jobs.grace_period import DEFAULT_GRACE
 from engine.model.targets import EVALUATED, Options
 from engine.model.validation.checked import Duration
 
@@ -43,8 +43,8 @@ OutputLimit: TypeAlias = Annotated[
 
 
 def _check_grace_period(text: str) -> str:
-    if not text or parse_duration(text) > parse_duration(GRACE_MAX):
-        raise ValueError(f"must be a duration up to {GRACE_MAX}, such as 30s")
+    if not text or parse_duration(text) > limits.GRACE_PERIOD.maximum:
+        raise ValueError(f"must be a duration up to {limits.GRACE_PERIOD.amount}, such as 30s")
     return text
 
 
@@ -54,7 +54,7 @@ GracePeriod: TypeAlias = Annotated[
     Field(
         description=(
             "How long the command has to clean up between SIGTERM and SIGKILL, when it times out "
-            f"or is cancelled. At most {GRACE_MAX}."
+            f"or is cancelled. At most {limits.GRACE_PERIOD.amount}."
         )
     ),
 ]

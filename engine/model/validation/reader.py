@@ -11,6 +11,7 @@ from types import MappingProxyType
 from typing import Any, Final, TypeVar
 from unicodedata import normalize
 
+from engine.core import limits
 from engine.core.clock import from_datetime
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import InvalidDocument, Problem
@@ -20,9 +21,6 @@ TEXT_MAX: Final = 2000
 UNKNOWN_FIELDS_REPORTED_MAX: Final = 20
 """The most unknown fields to report, each with the closest known field as a suggestion."""
 
-PAIRS_MAX: Final = 200
-PAIRS_BYTES_MAX: Final = 64 << 10
-"""The size limit of a string mapping, such as tags or headers."""
 MOMENT_FIRST: Final = 0
 MOMENT_END: Final = 32_503_680_000_000_000
 """Valid times range from 1970 to just before the year 3000, in microseconds UTC."""
@@ -190,11 +188,11 @@ class Reader:
         if not isinstance(value, Mapping):
             self.add_problem(key, f"{shown(value)} is not an object", 'write {"key": "text", ...}')
             return {}
-        count_max = max(PAIRS_MAX, len(stored))
+        count_max = max(limits.PAIRS.maximum, len(stored))
         if len(value) > count_max:
             self.add_problem(key, f"has {len(value)} entries", f"at most {count_max}")
             return {}
-        bytes_max = max(PAIRS_BYTES_MAX, _size(stored))
+        bytes_max = max(limits.PAIRS_SIZE.maximum, _size(stored))
         if _size(value) > bytes_max:
             self.add_problem(key, f"is longer than {bytes_max} bytes", "shorten it")
             return {}

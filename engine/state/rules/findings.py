@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import replace
 
+from engine.core import limits
 from engine.core.ids import Instant, JobId
 from engine.model.finding import Finding, FindingState
 from engine.state.messages import Accepted, Rejected
@@ -22,8 +23,6 @@ ANOMALY_RETENTION_US = 30 * 86_400_000_000
 """How long a resolved anomaly is stored after its last run, so it is not reported again."""
 
 FINDINGS_MAX = 10_000
-FEEDBACK_MAX = 5_000
-"""Anomalies with feedback do not expire, so they may take only part of `FINDINGS_MAX`."""
 WORSENING_FACTOR = 1.25
 UPDATE_INTERVAL_US = 3_600_000_000
 
@@ -120,10 +119,10 @@ def give_feedback(state: State, command: GiveFeedback, context: Context) -> Deci
     if finding is None:
         return _not_found(command.id)
     count = sum(stored.feedback is not None for stored in state.findings.values())
-    if finding.feedback is None and count >= FEEDBACK_MAX:
+    if finding.feedback is None and count >= (most := limits.ANOMALY_FEEDBACK.maximum):
         return Rejected(
             code="CONFLICT",
-            message=f"{FEEDBACK_MAX} anomalies have feedback, which is the limit",
+            message=f"{most} anomalies have feedback, which is the limit",
             field="finding",
             hint="reopen some to remove their feedback, or lower their jobs' anomaly_sensitivity",
         )

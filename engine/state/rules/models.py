@@ -7,6 +7,7 @@ from typing import Final
 
 import msgspec
 
+from engine.core import limits
 from engine.model.model_card import CARD_BYTES_MAX, ModelCard
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.models import ModelsTrained, RecordModels, TrainingRequested, TrainModels
@@ -19,7 +20,6 @@ VERSIONS_MAX: Final = 3
 Only the latest has its parameters; all of them have their metrics.
 """
 MODELS_MAX: Final = 1_000
-REQUESTS_MAX: Final = 100
 _encoder = msgspec.json.Encoder()
 
 
@@ -61,8 +61,8 @@ def request(state: State, command: TrainModels, context: Context) -> Decision:
     if command.job_id and command.job_id not in state.jobs:
         message = f"there is no job {command.job_id!r}"
         return Rejected(code="NOT_FOUND", message=message, field="job")
-    if command.job_id not in state.trainings and len(state.trainings) >= REQUESTS_MAX:
-        message = f"{REQUESTS_MAX} trainings are waiting, which is the most"
+    if command.job_id not in state.trainings and len(state.trainings) >= limits.TRAININGS.maximum:
+        message = f"{limits.TRAININGS.maximum} trainings are waiting, which is the most"
         return Rejected(
             code="CONFLICT",
             message=message,

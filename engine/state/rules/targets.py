@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from msgspec import structs
 
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.circuit import Circuit
@@ -27,15 +26,13 @@ from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.slots import update_slot_usage
 from engine.state.state import State
 
-CIRCUITS_MAX: Final = 1_000
-"""Maximum number of circuit breakers in the state. Only the leader knows any further ones."""
-
 
 @decides(SwitchTarget)
 def switch(state: State, command: SwitchTarget, context: Context) -> Decision:
     """Open or close a circuit breaker manually, overriding its detected state."""
-    if command.target not in state.circuits and len(state.circuits) >= CIRCUITS_MAX:
-        message = f"{CIRCUITS_MAX:,} targets are open or closed by hand, which is the most"
+    most = limits.CIRCUITS.maximum
+    if command.target not in state.circuits and len(state.circuits) >= most:
+        message = f"{most:,} targets are open or closed by hand, which is the most"
         return Rejected(code="CONFLICT", message=message, field="target", hint="end one")
     yield TargetsChanged(circuits=(command.circuit(context.at, context.actor),))
     return Accepted(value=command.target)
@@ -47,7 +44,7 @@ def record(state: State, command: RecordTargets, context: Context) -> Decision:
     if refusal := reject_stale_epoch(state, command.epoch):
         return refusal
     opened = [circuit for circuit in command.opened if circuit.target not in state.circuits]
-    capacity = CIRCUITS_MAX - len(state.circuits)
+    capacity = limits.CIRCUITS.maximum - len(state.circuits)
     circuits = [structs.replace(circuit, since_us=context.at) for circuit in opened[:capacity]]
     for circuit in command.opened:
         stored = state.circuits.get(circuit.target)

@@ -50,7 +50,7 @@ def limit(monkeypatch, set_limit):
 def test_finished_backfills_and_redrives_make_room_for_new_ones(
     machine, limit, kind, start, cancel
 ):
-    limit(f"{kind}.RUNNING_MAX", 2)
+    limit(kind.upper(), 2)
     limit(f"{kind}.KEPT_MAX", 3)
     machine.add()
     start(machine, "running")
@@ -69,20 +69,20 @@ def test_finished_backfills_and_redrives_make_room_for_new_ones(
             lambda key, day: SaveCalendar(calendar=parse_calendar({"name": key, "weekend": [day]})),
         ),
         (
-            "targets.CIRCUITS_MAX",
+            "CIRCUITS",
             lambda key, day: SwitchTarget(target=key, is_open=True, reason=day, until_us=DAY),
         ),
         (
-            "workers.WORKERS_MAX",
+            "WORKERS",
             lambda key, day: RegisterWorker(
                 worker=key, session=day, labels=(), version="", places=1
             ),
         ),
         (
-            "resources.RESOURCES_MAX",
+            "RESOURCES",
             lambda key, day: ApplyResources(save=(draft(f"other//{key}", day=day),)),
         ),
-        ("models.REQUESTS_MAX", lambda key, _: TrainModels(job_id=f"job_{key}")),
+        ("TRAININGS", lambda key, _: TrainModels(job_id=f"job_{key}")),
     ],
 )
 def test_a_limit_blocks_new_records_but_not_updates(machine, limit, name, save):
@@ -97,21 +97,22 @@ def test_a_limit_blocks_new_records_but_not_updates(machine, limit, name, save):
 def test_resources_can_be_deleted_above_the_limit(machine, limit):
     machine.save("other//a")
     machine.save("other//b")
-    limit("resources.RESOURCES_MAX", 0)
+    limit("RESOURCES", 0)
     machine.delete("other//a")
     assert len(machine.view.resources()) == 1
 
 
 def test_detected_circuits_are_stored_up_to_the_limit(machine, limit):
-    limit("targets.CIRCUITS_MAX", 2)
+    limit("CIRCUITS", 2)
     first, *others = (Circuit(target=name, is_open=True, reason="", until_us=DAY) for name in "abc")
     machine.lead(RecordTargets, opened=(first,))
     assert machine.lead(RecordTargets, opened=tuple(others), closed=("a",)) == 2
     assert [*machine.state.circuits] == ["b"]
 
 
-def test_a_pause_makes_room_forty_days_after_its_end(machine, limit):
-    limit("pauses.PAUSES_MAX", 1)
+def test_a_pause_makes_room_forty_days_after_its_end_below_level_5(limit):
+    limit("PAUSES", 1)
+    machine = Machine(4)
     machine.pause(until_us=NOW)
     second = PauseJobs(pause=replace(machine.view.pauses()[0], id="second"))
     machine.live(40 * DAY)
@@ -153,7 +154,7 @@ def test_a_trigger_needs_a_history_that_reaches_the_remembered_requests(limit):
 
 def test_anomalies_and_their_feedback_are_limited(machine, limit):
     limit("findings.FINDINGS_MAX", 2)
-    limit("findings.FEEDBACK_MAX", 1)
+    limit("ANOMALY_FEEDBACK", 1)
     findings = tuple(replace(make_finding(), id=key, detector=key, job_name="x") for key in "abc")
     assert machine.ok(RecordFindings(findings=findings)) == 2
     assert machine.ok(RecordFindings(findings=(replace(findings[0], runs=99),))) == 1

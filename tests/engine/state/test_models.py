@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from engine.core import limits
 from engine.model.model_card import CARD_BYTES_MAX, ModelCard, ModelKind, Verdict
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.models import ModelsTrained, RecordModels, TrainModels
-from engine.state.rules.models import MODELS_MAX, REQUESTS_MAX, VERSIONS_MAX
+from engine.state.rules.models import MODELS_MAX, VERSIONS_MAX
 from engine.state.snapshot import decode_state, encode_state
 from tests.kit.jobs import Log, new_job
 
@@ -74,7 +75,7 @@ def test_training_request_stays_pending_until_it_is_completed() -> None:
 def test_training_of_an_unknown_job_or_over_the_limit_is_rejected() -> None:
     machine = log()
     assert machine.refused(TrainModels(job_id="job_none")).code == "NOT_FOUND"
-    machine.state.trainings = {f"job_{number}": 1 for number in range(REQUESTS_MAX)}
+    machine.state.trainings = {f"job_{number}": 1 for number in range(limits.TRAININGS.maximum)}
     assert machine.refused(TrainModels(job_id="job_backup")).code == "CONFLICT"
 
 

@@ -7,7 +7,6 @@ from textwrap import indent
 
 import pytest
 
-from app.features.calendars import closures
 from app.features.calendars.closures import countries, read_events, resolve
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.calendar import Calendar, day_of
@@ -203,8 +202,8 @@ def test_country_and_event_errors_are_reported_together() -> None:
     assert [problem.field for problem in errors] == ["country", "ics"]
 
 
-def test_too_many_closures_are_rejected(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(closures, "ENTRIES_MAX", 100)
+def test_too_many_closures_are_rejected(set_limit) -> None:
+    set_limit("CALENDAR_CLOSURES", 100)
     daily = events("UID:1\nDTSTART;VALUE=DATE:20260101\nRRULE:FREQ=DAILY")
     assert "closes more than 100 times" in ics_error(daily)
 

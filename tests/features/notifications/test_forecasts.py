@@ -10,7 +10,7 @@ import duckdb
 import pytest
 from msgspec import structs
 
-from app.features.forecasts.batches import JOBS_MAX, active_batches, forecast_alert
+from app.features.forecasts.batches import active_batches, forecast_alert
 from app.features.forecasts.forecast_worker import foresee
 from app.features.forecasts.forecaster import Forecaster
 from app.features.notifications.alerts import Alert
@@ -148,9 +148,8 @@ async def test_the_forecaster_runs_in_a_subprocess(nights: NightlyBatchScenario)
 
 
 def test_a_rule_with_too_many_jobs_opens_an_incident(
-    nights: NightlyBatchScenario, monkeypatch: Any
+    nights: NightlyBatchScenario, set_limit: Any
 ) -> None:
-    assert JOBS_MAX > 2
-    monkeypatch.setattr("app.features.forecasts.batches.JOBS_MAX", 1)
+    set_limit("FORECAST_JOBS", 1)
     assert nights.look(NIGHT + 3 * HOUR) == OPENED
     assert "2 jobs" in nights.incident.cause

@@ -11,12 +11,13 @@ from starlette.requests import Request
 from starlette.responses import JSONResponse, Response
 from starlette.routing import Route
 
-from app.api.body import body_of, read_object
+from app.api.body import accepts, body_of, read_object
 from app.api.deps import actor_of, request_key, services_of
 from app.api.middleware.limit import rate_limited_response
 from app.api.problems import answer_error
 from app.features.eventbridge.operations.shapes import Shape
 from app.features.eventbridge.operations.signatures import region_of, signer_of
+from engine.core import limits
 from engine.core.errors import ChronosError, InvalidDocument, Problem
 from engine.core.ids import RequestId
 from engine.guard.caller import Caller
@@ -81,6 +82,7 @@ def operation(
     """Return a decorator that registers a handler as an EventBridge operation."""
 
     def declare(act: OperationHandler[T]) -> OperationHandler[T]:
+        @accepts(limits.WEBHOOK_BODY)
         async def answer(request: Request) -> Response:
             try:
                 caller = await signer_of(request)
@@ -109,11 +111,11 @@ async def _check_rate_limit(request: Request, caller: Caller) -> Response | None
 
     Callers that were authenticated earlier have already been checked.
     """
-    limits = request.app.state.limits
-    if limits.caller is None:
+    rates = request.app.state.limits
+    if rates.caller is None:
         return None
-    bucket, is_let_in = await limits.take(limits.caller, str(caller))
-    return None if is_let_in else rate_limited_response(limits.caller, bucket)
+    bucket, is_let_in = await rates.take(rates.caller, str(caller))
+    return None if is_let_in else rate_limited_response(rates.caller, bucket)
 
 
 async def _read_parameters(request: Request) -> AwsDocument:

@@ -25,7 +25,6 @@ from app.features.imports.importers.unsupported import UnsupportedItem, convert_
 from app.formats.document import parse_json
 from engine.core import limits
 from engine.model.credentials.references import escape
-from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
 from engine.model.jobs.job import Document
 from engine.timing.parse import MANUALLY
 
@@ -103,7 +102,7 @@ def _convert_event(name: str, row: Document, export: _Export, options: ImportOpt
     params = event.section("params")
     if plugin_id == "shellplug":
         work = _script(title, params, plugin, options, differs)
-        work["timeout"] = timeout_of(timeout_s, LONG_TIMEOUT_US_MAX, differs)
+        work["timeout"] = timeout_of(timeout_s, limits.LONG_WAIT.maximum, differs)
     elif plugin_id == "urlplug":
         work = _request(title, params, timeout_s, differs)
         plugin.accept("command", "bin/url-plugin.js")

@@ -30,7 +30,6 @@ from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.durations import format_duration
 from engine.model.credentials.references import unescape
-from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
 from engine.model.jobs.job import Document
 from engine.model.targets.kubernetes import containers_of
 from engine.model.targets.shell_command import holds_secret
@@ -196,7 +195,7 @@ def _time_limits(job: Document, starting_deadline_s: Any) -> tuple[Document, lis
     """Return a job's timeout and catch-up window, and how they differ from the CronJob's."""
     differs = []
     deadline_s = int(job.get("activeDeadlineSeconds") or 0)
-    timeout_s = min(deadline_s or _DAY_S, LONG_TIMEOUT_US_MAX // SECOND_US)
+    timeout_s = min(deadline_s or _DAY_S, limits.LONG_WAIT.maximum // SECOND_US)
     allowed_s = deadline_s or int(job["template"]["spec"].get("activeDeadlineSeconds") or 0)
     if allowed_s > timeout_s:
         differs.append(

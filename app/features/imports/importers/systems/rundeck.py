@@ -28,7 +28,7 @@ from app.features.imports.importers.rundeck.xml_export import is_job_list, read_
 from app.features.imports.importers.scripts import ENVIRONMENT_REMARK
 from app.features.imports.importers.source_fields import SourceFields
 from app.features.imports.importers.unsupported import UnsupportedItem, convert_supported
-from engine.model.jobs.document import LONG_TIMEOUT_US_MAX
+from engine.core import limits
 from engine.model.jobs.job import Document
 from engine.model.workflows.workflow_document import as_job
 from engine.timing.parse import MANUALLY
@@ -170,7 +170,7 @@ def _attempt_fields(
     if retries and step_count > 1:
         differs.append("a retry resumes at the failed step, whereas Rundeck repeats all steps")
     return {
-        "timeout": timeout_of(timeout_s, LONG_TIMEOUT_US_MAX, differs),
+        "timeout": timeout_of(timeout_s, limits.LONG_WAIT.maximum, differs),
         "retry_policy": retry_policy_of(retries, _seconds(context.setting(delay)), differs),
     }
 
