@@ -16,6 +16,7 @@ from app.node.health import (
     calendar_alarms,
     clock_alarms,
     find_health_problem,
+    limit_alarms,
     suspension_alarms,
     time_alarm,
 )
@@ -135,6 +136,7 @@ class Control:
             *time_alarm(self.clock.now_us(), self.view.now_us),
             *run_alarms.workers,
             *suspension_alarms(self.view),
+            *limit_alarms(self.view),
             *calendar_alarms(self.view, namespaces, self.clock.now_us()),
             *self.keyring.alarms(node_id),
             *run_alarms.waits,

@@ -290,6 +290,13 @@ def wait_alarms(
         )
 
 
+def limit_alarms(view: View) -> Iterator[Alarm]:
+    """Yield an alarm for each limit that a namespace has reached."""
+    for reached in view.reached_limits():
+        message = f"{reached}{';' if reached.cause else ':'} {reached.limit.hint}"
+        yield Alarm(AlarmCode.LIMIT_REACHED, message, reached.limit.unit, reached.namespace)
+
+
 class RunAlarms(NamedTuple):
     """The alarms about missing or silent workers, and about runs that wait too long."""
 

@@ -65,6 +65,7 @@ class AlarmCode(StrEnum):
     WORKER_SILENT = "worker_silent", f"{_HELP}#jobs-and-workers"
     JOB_NOT_SCHEDULED = "job_not_scheduled", f"{_HELP}#jobs-and-workers"
     CALENDAR_EXPIRING = "calendar_expiring", f"{_HELP}#jobs-and-workers"
+    LIMIT_REACHED = "limit_reached", f"{_HELP}#jobs-and-workers"
     EXPERIMENT_FAILED = "experiment_failed", f"{_HELP}#jobs-and-workers"
     FAULT_INJECTED = "fault_injected", f"{_HELP}#jobs-and-workers"
     # Security

@@ -31,6 +31,7 @@ from engine.scheduler.variables import Variables
 from engine.state.messages import Committed
 from engine.state.messages.events import EventsTaken, ReadyBatch, StartBatches
 from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.resources import ResourceDeleted
 from engine.state.messages.time import TimeSetBack
 from engine.state.view import View
 
@@ -68,7 +69,9 @@ class DueBatches:
     def _push(self, batch: EventBatch) -> None:
         self._number += 1
         entry = batch.due_us, self._number, batch.id
-        heappush(self._by_job.setdefault(batch.job_id, []), entry)
+        # The batches of a deleted trigger are only removed, so they do not wait for their job.
+        job_id = batch.job_id if self._view.resource(batch.trigger) else ""
+        heappush(self._by_job.setdefault(job_id, []), entry)
 
     def __bool__(self) -> bool:
         return bool(self._by_job)
@@ -137,7 +140,7 @@ class DueBatches:
                 self._tracked_ids.discard(identity)
             elif batch.due_us > now:  # more events arrived and postponed it
                 self._push(batch)
-                line = self._by_job[job_id]
+                line = self._by_job.get(job_id)
             else:
                 self._tracked_ids.discard(identity)
                 return batch
@@ -186,6 +189,13 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
     return ReadyBatch(batch.id, count, change)
 
 
+def _deletes_trigger(committed: Committed) -> bool:
+    return ResourceDeleted in committed.event_types and any(
+        type(event) is ResourceDeleted and event.resource.kind == "trigger"
+        for event in committed.events
+    )
+
+
 class EventRuns:
     """Starts the runs of due event batches while this node leads.
 
@@ -207,7 +217,7 @@ class EventRuns:
         """Handle a committed log entry. Called in the tick thread, and never blocks."""
         if self._loop is None:
             return
-        if TimeSetBack in committed.event_types:
+        if TimeSetBack in committed.event_types or (self._due and _deletes_trigger(committed)):
             self._loop.call_soon_threadsafe(self._due.rebuild)
             self._loop.call_soon_threadsafe(self._wake.set)
         if EventsTaken not in committed.event_types and not self._due:

@@ -2,6 +2,8 @@
 
 Cluster-wide records are counted together under the namespace "", and a record of several namespaces
 under the first of them. Below log format level 5, each limit applies to the whole cluster.
+
+Refusals are hashed into the audit log, so the amounts and subjects of these limits must not change.
 """
 
 from __future__ import annotations
@@ -21,11 +23,12 @@ from engine.state.messages import Rejected
 from engine.state.state import State
 
 
-@dataclass(slots=True, kw_only=True)
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Cap:
     """A limit, and how the state machine measures it.
 
     Attributes:
+        row: returns the limit from the table.
         field: the request field that a refusal names.
         total: returns the amount in the whole cluster, as it is counted below level 5.
         usage: returns the amount in each namespace. It is only called once `total` is high enough.
@@ -34,7 +37,7 @@ class Cap:
         shared_message: the refusal below level 5, which is part of the audit log.
     """
 
-    limit: Limit
+    row: Callable[[], Limit]
     field: str
     total: Callable[[State], int]
     usage: Callable[[State], Counter[str]]
@@ -42,6 +45,11 @@ class Cap:
     full_at: float = 1.0
     shared_message: str
     shared_hint: str
+
+    @property
+    def limit(self) -> Limit:
+        """The limit, as the table declares it."""
+        return self.row()
 
 
 class ReachedLimit(NamedTuple):
@@ -54,7 +62,7 @@ class ReachedLimit(NamedTuple):
     def __str__(self) -> str:
         owner = f"the namespace {self.namespace}" if self.namespace else "the cluster"
         text = f"{owner} has reached the limit of {self.limit.amount} for {self.limit.subject}"
-        return f"{text}; {self.cause}" if self.cause else text
+        return f"{text}: {self.cause}" if self.cause else text
 
 
 def reject_over_limit(
@@ -103,9 +111,8 @@ def surplus_ids(
 ) -> list[str]:
     """Return the oldest finished records that must go to make room for one more in a namespace.
 
-    Args:
-        records: the ID and namespace of each record, and whether it is finished; oldest first.
-        retained: how many records a namespace may have.
+    `records` has the ID and namespace of each record and whether it is finished, oldest first.
+    A namespace may have `retained` of them.
     """
     own = [
         (key, is_over) for key, owner, is_over in records if owner == namespace or state.level < 5
@@ -165,7 +172,7 @@ _EVENTS_HINT: Final = (
     "send the events again later, or group them with the trigger's debounce or batch setting"
 )
 WAITING_EVENT_RUNS: Final = Cap(
-    limit=limits.WAITING_EVENT_RUNS,
+    row=lambda: limits.WAITING_EVENT_RUNS,
     field="events",
     total=lambda state: len(state.batches.waiting),
     usage=lambda state: _by_namespace(state.batches.runs_by_trigger),
@@ -175,7 +182,7 @@ WAITING_EVENT_RUNS: Final = Cap(
     shared_hint=_EVENTS_HINT,
 )
 WAITING_EVENT_BYTES: Final = Cap(
-    limit=limits.WAITING_EVENT_BYTES,
+    row=lambda: limits.WAITING_EVENT_BYTES,
     field="events",
     total=lambda state: state.batches.size,
     usage=lambda state: _by_namespace(state.batches.size_by_trigger),
@@ -185,7 +192,7 @@ WAITING_EVENT_BYTES: Final = Cap(
     shared_hint=_EVENTS_HINT,
 )
 RESOURCES: Final = Cap(
-    limit=limits.RESOURCES,
+    row=lambda: limits.RESOURCES,
     field="name",
     total=lambda state: len(state.resources),
     usage=lambda state: Counter(resource.namespace for resource in state.resources.values()),
@@ -193,7 +200,7 @@ RESOURCES: Final = Cap(
     shared_hint="delete some",
 )
 PAUSES: Final = Cap(
-    limit=limits.PAUSES,
+    row=lambda: limits.PAUSES,
     field="scope",
     total=lambda state: len(manual_pauses(state)),
     usage=lambda state: Counter(
@@ -205,7 +212,7 @@ PAUSES: Final = Cap(
     shared_hint="end one",
 )
 BACKFILLS: Final = Cap(
-    limit=limits.BACKFILLS,
+    row=lambda: limits.BACKFILLS,
     field="from",
     total=lambda state: len(_running_backfills(state)),
     usage=lambda state: Counter(
@@ -215,7 +222,7 @@ BACKFILLS: Final = Cap(
     shared_hint="wait for a backfill to finish, or cancel one",
 )
 REDRIVES: Final = Cap(
-    limit=limits.REDRIVES,
+    row=lambda: limits.REDRIVES,
     field="runs",
     total=lambda state: len(_running_redrives(state)),
     usage=lambda state: Counter(map(redrive_namespace, _running_redrives(state))),
@@ -223,7 +230,7 @@ REDRIVES: Final = Cap(
     shared_hint="wait for a redrive to finish, or cancel one",
 )
 TEMPLATES: Final = Cap(
-    limit=limits.TEMPLATES,
+    row=lambda: limits.TEMPLATES,
     field="name",
     total=lambda state: len(state.templates),
     usage=lambda state: Counter(versions[0].namespace for versions in state.templates.values()),
@@ -231,7 +238,7 @@ TEMPLATES: Final = Cap(
     shared_hint="withdraw a template that is no longer used",
 )
 WORKERS: Final = Cap(
-    limit=limits.WORKERS,
+    row=lambda: limits.WORKERS,
     field="name",
     total=lambda state: len(state.workers.known),
     usage=lambda state: Counter(worker.namespace for worker in state.workers.known.values()),

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Final, TypeAlias
 
@@ -101,6 +103,18 @@ class EventBatches:
 def namespace_of(key: str) -> str:
     """Return the namespace in the key of a trigger or another resource."""
     return key.partition("/")[2].partition("/")[0]
+
+
+def surplus_keys(group_keys: Collection[str], level: int) -> list[str]:
+    """Return the grouping keys to drop when there are too many, given all of them, oldest first.
+
+    They are the oldest of the namespace that has the most. Counting takes a pass over all keys, so
+    a hundredth is dropped at once.
+    """
+    if level < 5:
+        return [next(iter(group_keys))]
+    ((largest, _),) = Counter(map(namespace_of, group_keys)).most_common(1)
+    return [key for key in group_keys if namespace_of(key) == largest][: len(group_keys) // 100 + 1]
 
 
 def _trigger_of(group_key: str) -> str:

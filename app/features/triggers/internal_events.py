@@ -1,18 +1,22 @@
 """Passes the cluster's own events, such as `chronos.job.succeeded`, to triggers.
 
 Events are read from the history, starting after the entry that an earlier leader reached. A change
-of leader therefore loses none, and events that are read again start nothing twice.
+of leader therefore loses none, and events that are read again start nothing twice. A namespace
+whose queue of events is full falls behind alone, and catches up from its own position.
 """
 
 from __future__ import annotations
 
 import asyncio
+from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from itertools import count
 from typing import Final
 
 import structlog
 
 from app.features.triggers.writes import EventWrites
+from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import SECOND_US
 from engine.core.containment import report_item_failure
@@ -34,6 +38,8 @@ from engine.state.subscriptions import END
 log = structlog.get_logger(__name__)
 
 POLL_INTERVAL_S: Final = 0.25
+CATCH_UP_POLLS: Final = 8
+"""Number of polls after which events are offered again to a namespace that had no room."""
 CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which the read position is recorded in the Raft log."""
 EDIT_LOOKBACK_US: Final = 5 * SECOND_US
@@ -55,16 +61,28 @@ class InternalEventReader:
         self._history = history
         self._events = events
         self._after = LogPosition(0, END)
+        self._behind: dict[str, LogPosition] = {}
         self._since_us: Instant | None = None
+
+    def restore_positions(self) -> None:
+        """Continue from the positions that the previous leader recorded."""
+        view = self._store.view
+        self._after = LogPosition(view.job_completions_index, END)
+        self._behind = {
+            namespace: LogPosition(entry, END)
+            for namespace, entry in view.held_completions().items()
+        }
 
     async def run(self) -> None:
         """Pass new internal events to triggers, until cancelled."""
-        self._after = LogPosition(self._store.view.job_completions_index, END)
-        while True:
+        self.restore_positions()
+        for poll in count():
             await asyncio.sleep(POLL_INTERVAL_S)
             try:
                 while await self.forward_events():
                     pass
+                if poll % CATCH_UP_POLLS == 0:
+                    await self.catch_up()
             except ChronosError as error:
                 log.warning("internal events not processed; retrying", error=str(error))
 
@@ -80,22 +98,56 @@ class InternalEventReader:
         entries, reached = await asyncio.to_thread(events_after, self._history, self._after)
         if reached == self._after:
             return False
-        named_entries = [
-            *self._with_job_details(entry for entry in entries if entry.at_us >= since_us)
-        ]
-        # A trigger only gets events of its own namespace: its author may have no access to others.
-        for namespace in dict.fromkeys(entry.namespace for entry in named_entries):
-            events = [
-                *_internal_events(
-                    entry.event for entry in named_entries if entry.namespace == namespace
-                )
-            ]
-            await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
-        view = self._store.view
-        if reached.entry - view.job_completions_index >= CHECKPOINT_ENTRIES:
-            await self._store.propose(HearJobs(upto=reached.entry - 1), actor=self._node)
+        for namespace, events in self._by_namespace(entries, since_us).items():
+            if namespace not in self._behind and not await self._offer(namespace, events):
+                self._behind[namespace] = self._after
         self._after = reached
+        if reached.entry - self._store.view.job_completions_index >= CHECKPOINT_ENTRIES:
+            await self._record_positions()
         return True
+
+    async def catch_up(self) -> None:
+        """Pass to each namespace that is behind as many of its events as it has room for."""
+        for namespace in tuple(self._behind):
+            while (after := self._behind[namespace]) < self._after:
+                entries, reached = await asyncio.to_thread(events_after, self._history, after)
+                events = self._by_namespace(entries, since_us=0).get(namespace)
+                if reached == after or (events and not await self._offer(namespace, events)):
+                    break
+                self._behind[namespace] = reached
+                await self.forward_events()  # a long backlog must not delay the other namespaces
+            else:
+                del self._behind[namespace]
+
+    async def _offer(self, namespace: str, events: list[Event]) -> bool:
+        """Pass events to the triggers of their namespace, and return whether it had room.
+
+        Other triggers do not get them, because their authors may have no access to the namespace.
+        """
+        try:
+            await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
+        except Refused as refusal:
+            if refusal.code != "RATE_LIMITED":
+                raise
+            if namespace not in self._behind:
+                log.warning("internal events postponed", namespace=namespace, error=str(refusal))
+            return False
+        return True
+
+    async def _record_positions(self) -> None:
+        """Record where the next leader continues. Older nodes know only one position."""
+        behind = tuple((name, after.entry - 1) for name, after in self._behind.items())
+        if not behind or self._store.view.level() >= 5:
+            command = HearJobs(upto=self._after.entry - 1, behind=behind)
+            await self._store.propose(command, actor=self._node)
+
+    def _by_namespace(
+        self, entries: Iterable[JournalEvent], since_us: Instant
+    ) -> dict[str, list[Event]]:
+        events = defaultdict(list)
+        for entry in self._with_job_details(entry for entry in entries if entry.at_us >= since_us):
+            events[entry.namespace].append(entry.event)
+        return {namespace: [*_internal_events(own)] for namespace, own in events.items()}
 
     def _with_job_details(self, entries: Iterable[JournalEvent]) -> Iterator[JournalEvent]:
         for entry in entries:

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from functools import cache
-from itertools import chain, repeat
+from itertools import chain, repeat, starmap
 from typing import Any, Final, NamedTuple
 
 import orjson
@@ -35,6 +36,7 @@ from engine.model.events.event_batch import Intake
 from engine.model.expressions.expression import CelUnavailable, ExpressionError, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
+from engine.state.event_batches import namespace_of
 from engine.state.messages import Accepted
 from engine.state.messages.events import LeftEvent, TakeEvents, TakenEvent
 from engine.state.rules.events import OWN_RUN_MARKER
@@ -43,13 +45,16 @@ from engine.state.view import View
 
 OnInvalidEvent = Callable[[Event, Exception], None]
 IN_FLIGHT_BYTES_MAX: Final = 8 << 20
-"""Maximum size of the events that a node has in flight. A single request may exceed it."""
+"""Maximum size of a namespace's events in flight on a node. A single request may exceed it."""
 CACHED_TYPES_MAX: Final = 10_000
 IGNORED_RECORD_INTERVAL_US: Final = SECOND_US
 """Minimum interval between recording two events that the same trigger ignored."""
 _TOO_FAST: Final = (
     "events are arriving faster than this node can process them; resend them after "
     "Retry-After, or send them to another node"
+)
+_PARTLY_ACCEPTED: Final = (
+    "the triggers of other namespaces accepted the events, so resend them with the same IDs"
 )
 _PART: Final = "the event was accepted as part of the trigger's sequence"
 _FILTERED: Final = "the filter is not true for it"
@@ -125,6 +130,13 @@ class _MatchedEvent(NamedTuple):
     sender: str
 
 
+_IgnoredEvent = tuple[Intake, str, str]
+"""A trigger's settings, an event that it does not accept, and the reason."""
+_Request = tuple[list[_MatchedEvent], list[_IgnoredEvent]]
+_Runs = list[tuple[ExecutionId, bool]]
+"""For each matched event, its run and whether the event is a duplicate."""
+
+
 class EventWrites:
     """Accepts events on any node, batching thousands of them into a few Raft log entries.
 
@@ -138,10 +150,13 @@ class EventWrites:
         self._clock = gate.clock
         self._find_taken = gate.find_taken
         self._found_upto = gate.found_upto
-        self._batcher = RequestBatcher(self._propose)
+        # A log entry is refused as a whole, so namespaces do not share entries.
+        self._batchers: defaultdict[str, RequestBatcher[_Request, _Runs]] = defaultdict(
+            lambda: RequestBatcher(self._propose)
+        )
         self._listeners = _Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
-        self._under_way = 0
+        self._in_flight_bytes = Counter[str]()
 
     async def take(
         self,
@@ -172,7 +187,8 @@ class EventWrites:
 
         Raises:
             Refused: an event is too large, too many events are waiting, or the events start
-                only jobs that may not run in this region.
+                only jobs that may not run in this region. If one namespace has no room, the
+                others still accept the events.
             ChronosError: there is no leader. Resending is safe, because each event starts a run
                 only once.
         """
@@ -189,15 +205,14 @@ class EventWrites:
                     raise Refused("CONFLICT", outcome.reason)
         if dry_run or not (passed or ignored):
             return fates
-        size = sum(len(match.event.event) for _, _, match in passed)
-        if self._under_way and self._under_way + size > IN_FLIGHT_BYTES_MAX:
-            raise Refused("RATE_LIMITED", _TOO_FAST)
-        self._under_way += size
-        try:
-            runs = await self._batcher.take(([match for _, _, match in passed], ignored))
-        finally:
-            self._under_way -= size
-        for (number, index, _), (run, repeated) in zip(passed, runs, strict=True):
+        requests: defaultdict[str, _Request] = defaultdict(lambda: ([], []))
+        for _, _, match in passed:
+            requests[namespace_of(match.intake.trigger)][0].append(match)
+        for entry in ignored:
+            requests[namespace_of(entry[0].trigger)][1].append(entry)
+        runs = await self._submit_all(requests)
+        for number, index, match in passed:
+            run, repeated = next(runs[namespace_of(match.intake.trigger)])
             name = fates[number][index].trigger
             is_part = run == PARTIAL_MATCH_MARKER
             fates[number][index] = TriggerOutcome(
@@ -213,7 +228,7 @@ class EventWrites:
         """
         intake = self._intake(_listener(trigger), self._clock.now_us())
         ignored = [(intake, orjson.dumps(event).decode(), reason) for event in events]
-        await self._batcher.take(([], ignored))
+        await self._submit(trigger.namespace, ([], ignored))
 
     # ---- matching events to triggers --------------------------------------------------------
 
@@ -240,7 +255,7 @@ class EventWrites:
     ) -> tuple[
         list[list[TriggerOutcome]],
         list[tuple[int, int, _MatchedEvent]],
-        list[tuple[Intake, str, str]],
+        list[_IgnoredEvent],
     ]:
         """Match events to triggers; return the outcomes, indexed matches and ignored events."""
         fates: list[list[TriggerOutcome]] = []
@@ -312,13 +327,38 @@ class EventWrites:
 
     # ---- writing to the Raft log ------------------------------------------------------------
 
-    async def _propose(
-        self, requests: list[tuple[list[_MatchedEvent], list[tuple[Intake, str, str]]]]
-    ) -> list[list[tuple[ExecutionId, bool]]]:
+    async def _submit_all(
+        self, requests: Mapping[str, _Request]
+    ) -> dict[str, Iterator[tuple[ExecutionId, bool]]]:
+        """Write each namespace's events, and raise the first error once all have been tried."""
+        results = await asyncio.gather(
+            *starmap(self._submit, requests.items()), return_exceptions=True
+        )
+        is_any_accepted = any(isinstance(result, list) and result for result in results)
+        runs = {}
+        for namespace, result in zip(requests, results, strict=True):
+            if isinstance(result, Refused) and is_any_accepted:
+                raise Refused(result.code, f"{result.message}; {_PARTLY_ACCEPTED}", result.problems)
+            if isinstance(result, BaseException):
+                raise result
+            runs[namespace] = iter(result)
+        return runs
+
+    async def _submit(self, namespace: str, request: _Request) -> _Runs:
+        size, in_flight = sum(len(match.event.event) for match in request[0]), self._in_flight_bytes
+        if size and in_flight[namespace] and in_flight[namespace] + size > IN_FLIGHT_BYTES_MAX:
+            raise Refused("RATE_LIMITED", _TOO_FAST)
+        in_flight[namespace] += size
+        try:
+            return await self._batchers[namespace].take(request)
+        finally:
+            in_flight[namespace] -= size
+
+    async def _propose(self, requests: list[_Request]) -> list[_Runs]:
         """Write several callers' events to the Raft log, and return each caller's results."""
         passed = [match for matches, _ in requests for match in matches]
         ignored = [entry for _, entries in requests for entry in entries]
-        runs: list[tuple[ExecutionId, bool]] = []
+        runs: _Runs = []
         while passed or ignored:
             count = _count_fitting_in_entry(passed)
             runs += await self._write(passed[:count], ignored)
@@ -327,8 +367,8 @@ class EventWrites:
         return [[next(results) for _ in matches] for matches, _ in requests]
 
     async def _write(
-        self, passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]]
-    ) -> list[tuple[ExecutionId, bool]]:
+        self, passed: Sequence[_MatchedEvent], ignored: Sequence[_IgnoredEvent]
+    ) -> _Runs:
         for number in range(DECIDE_TRIES):
             await asyncio.sleep(0.02 * number)
             taken, upto = await asyncio.to_thread(
@@ -439,7 +479,7 @@ def _count_fitting_in_entry(passed: Sequence[_MatchedEvent]) -> int:
 
 
 def _command(
-    passed: Sequence[_MatchedEvent], ignored: Sequence[tuple[Intake, str, str]], upto: int
+    passed: Sequence[_MatchedEvent], ignored: Sequence[_IgnoredEvent], upto: int
 ) -> TakeEvents:
     """Build the Raft command for matched events, listing each trigger once for each sender."""
     intakes = dict.fromkeys(

@@ -24,7 +24,13 @@ from engine.model.runs.context import first_context
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.trace_context import traceparent_of_events
 from engine.state import caps
-from engine.state.event_batches import PLACES_MAX, TAKEN_MAX, EventBatches, namespace_of
+from engine.state.event_batches import (
+    PLACES_MAX,
+    TAKEN_MAX,
+    EventBatches,
+    namespace_of,
+    surplus_keys,
+)
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.events import (
     BatchLeft,
@@ -193,7 +199,7 @@ def taken(state: State, event: EventsTaken) -> None:
     if event.next_us:
         batches.from_us.pop(batch.place, None)  # reinsert it, so that the latest is last
         batches.from_us[batch.place] = event.next_us
-        _prune_throttles(batches, state.now)
+        _prune_throttles(batches, state.now, state.level)
     _remember(batches, (incoming.mark for incoming in event.events), event.index)
 
 
@@ -206,13 +212,17 @@ def _remember(batches: EventBatches, marks: Iterable[int], index: int) -> None:
         batches.forgotten = batches.taken.pop(mark)
 
 
-def _prune_throttles(batches: EventBatches, at: Instant) -> None:
+def _prune_throttles(batches: EventBatches, at: Instant, level: int) -> None:
     """Drop triggers' throttle deadlines that have passed or are too many, oldest first."""
     while batches.from_us:
         oldest = next(iter(batches.from_us))
-        if batches.from_us[oldest] > at and len(batches.from_us) <= PLACES_MAX:
+        if batches.from_us[oldest] <= at:
+            del batches.from_us[oldest]
+        elif len(batches.from_us) > PLACES_MAX:
+            for group_key in surplus_keys(batches.from_us, level):
+                del batches.from_us[group_key]
+        else:
             return
-        del batches.from_us[oldest]
 
 
 @evolves(EventsLeft)

@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import Final
 
 from msgspec import structs
 
 from engine.core.ids import Instant
-from engine.model.incident import AlertKind, Incident
+from engine.model.incident import LAST_TEST, AlertKind, Incident
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.incidents import (
     AlertsRecorded,
     AnswerIncident,
+    ChannelTested,
     IncidentChanged,
     IncidentsForgotten,
+    RecordChannelTest,
     RecordIncidents,
 )
 from engine.state.rules.cluster import reject_stale_epoch
@@ -67,17 +70,26 @@ def _merged(stored: Incident, reported: Incident) -> Incident:
 
 
 def _expired_ids(state: State, before: Instant) -> tuple[str, ...]:
-    """Return the incidents resolved before `before`, plus the oldest beyond the limit."""
-    over = sorted(
-        (not _is_sent_success(incident), incident.resolved_us, incident.id)
-        for incident in state.incidents.values()
-        if not incident.is_open
+    """Return the incidents resolved before `before`, plus the oldest beyond the limit.
+
+    The limit is shared, so those of the namespace with the most resolved incidents go first.
+    """
+    resolved = sorted(
+        (incident for incident in state.incidents.values() if not incident.is_open),
+        key=lambda incident: (not _is_sent_success(incident), incident.resolved_us, incident.id),
     )
     surplus = len(state.incidents) - INCIDENTS_MAX
+    if surplus > 0 and state.level >= 5:
+        remaining = Counter(incident.namespace for incident in resolved)
+        ranks = {}
+        for incident in resolved:
+            ranks[incident.id] = not _is_sent_success(incident), -remaining[incident.namespace]
+            remaining[incident.namespace] -= 1
+        resolved.sort(key=lambda incident: ranks[incident.id])
     return tuple(
-        identity
-        for position, (_, ended, identity) in enumerate(over)
-        if position < surplus or ended < before
+        incident.id
+        for position, incident in enumerate(resolved)
+        if position < surplus or incident.resolved_us < before
     )
 
 
@@ -107,6 +119,15 @@ def answer(state: State, command: AnswerIncident, context: Context) -> Decision:
     return Accepted(value=incident.id)
 
 
+@decides(RecordChannelTest)
+def record_channel_test(state: State, command: RecordChannelTest, context: Context) -> Decision:
+    """Record a test of the channel's current version."""
+    channel = state.resources.get(command.channel)
+    if channel is not None and channel.version == command.version:
+        yield ChannelTested(channel=channel.key, at=context.at, is_delivered=command.is_delivered)
+    return Accepted()
+
+
 def _change(
     state: State, context: Context, incident: Incident, before: Incident | None, by: str = ""
 ) -> IncidentChanged:
@@ -124,6 +145,14 @@ def _change(
 def changed(state: State, event: IncidentChanged) -> None:
     """Store a new or updated incident."""
     state.incidents[event.incident.id] = event.incident
+
+
+@evolves(ChannelTested)
+def channel_tested(state: State, event: ChannelTested) -> None:
+    """Store the result with the channel, so that it follows a rename. This is not an edit."""
+    channel = state.resources[event.channel]
+    result = {"at": event.at, "is_delivered": event.is_delivered}
+    state.resources[event.channel] = structs.replace(channel, own=channel.own | {LAST_TEST: result})
 
 
 @evolves(IncidentsForgotten)

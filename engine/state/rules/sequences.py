@@ -19,7 +19,7 @@ from engine.model.events.event_batch import (
     distinct_senders,
 )
 from engine.model.jobs.job import Job
-from engine.state.event_batches import PLACES_MAX, EventBatches
+from engine.state.event_batches import PLACES_MAX, EventBatches, surplus_keys
 from engine.state.messages import Event
 from engine.state.messages.events import (
     BatchLeft,
@@ -171,6 +171,10 @@ def moved(state: State, event: SequenceMoved) -> None:
             batches.senders[event.place] = SequenceSenders(sent_by=event.sent_by)
     while batches.begun:
         oldest = next(iter(batches.begun))
-        if batches.begun[oldest][0] > state.now and len(batches.begun) <= PLACES_MAX:
+        if batches.begun[oldest][0] <= state.now:
+            batches.remove_sequence(oldest)
+        elif len(batches.begun) > PLACES_MAX:
+            for group_key in surplus_keys(batches.begun, state.level):
+                batches.remove_sequence(group_key)
+        else:
             return
-        batches.remove_sequence(oldest)

@@ -1,7 +1,9 @@
 """The messages of rejected commands are hashed into the audit tree, so they must never change."""
 
 import ast
+import re
 
+from engine.state.caps import CAPS
 from tests.kit.cluster import ROOT
 
 RECORDED = ROOT / "tests" / "data" / "rejection_messages.txt"
@@ -29,7 +31,7 @@ def current_messages():
         template(expression)
         for path in (ROOT / "engine" / "state" / "rules").glob("*.py")
         for expression in message_expressions(ast.parse(path.read_text()))
-    }
+    } | {re.sub(r"\d[\d,]*", "{}", cap.shared_message) for cap in CAPS}
 
 
 def test_no_rejection_message_is_reworded():

@@ -8,7 +8,6 @@ from engine.state.features import level_needed_by
 from engine.state.messages.executions import FiresSkipped, RecordExecutions
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.pauses import ResumeJobs
-from engine.state.rules import pauses
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import HEARTBEAT, HTTP, ONCE
 from tests.kit.jobs import SECOND, spec
@@ -58,8 +57,8 @@ def test_a_workflow_is_paused(machine):
     assert [pause.scope.value for pause in machine.view.pauses()] == ["job_flow"]
 
 
-def test_automatic_pauses_leave_the_limit_to_users(machine, monkeypatch):
-    monkeypatch.setattr(pauses, "PAUSES_MAX", 1)
+def test_automatic_pauses_leave_the_limit_to_users(machine, set_limit):
+    set_limit("PAUSES", 1)
     machine.add(pause_after_failures=1, **ONCE)
     assert pause_after(machine, "failed")
     machine.pause()

@@ -43,14 +43,14 @@ def test_a_duplicate_is_recognized_until_its_fingerprint_is_evicted(machine, bat
         machine.ok(TakeEvents(intakes=(), events=(), known_upto=known_upto))
 
 
-@pytest.mark.parametrize(("limit", "value"), [("WAITING_MAX", 2), ("WAITING_BYTES_MAX", 4)])
-def test_events_are_refused_while_too_many_wait(machine, batches, monkeypatch, limit, value):
-    monkeypatch.setattr(events, limit, value)
+@pytest.mark.parametrize(("cap", "value"), [("WAITING_EVENT_RUNS", 2), ("WAITING_EVENT_BYTES", 4)])
+def test_events_are_refused_while_too_many_wait(machine, batches, set_limit, cap, value):
+    set_limit(cap, value)
     machine.take(1, 2)
     assert machine.take(3).code == "RATE_LIMITED"
     start(machine)
     assert machine.take(3).value == [["+", 1]]
-    monkeypatch.setattr(events, limit, 0)
+    set_limit(cap, 0)
     assert machine.take().value == []
 
 

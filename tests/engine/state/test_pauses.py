@@ -6,12 +6,13 @@ import threading
 
 import pytest
 
+from engine.core import limits
 from engine.core.ids import Instant
 from engine.model.pause import Pause
 from engine.model.pause_document import parse_scope
 from engine.state.messages.jobs import DeleteJob
 from engine.state.messages.pauses import PauseJobs, ResumeJobs
-from engine.state.rules.pauses import PAUSE_RETENTION_US, PAUSES_MAX
+from engine.state.rules.pauses import PAUSE_RETENTION_US
 from engine.state.view import View
 from tests.kit.jobs import SECOND, Log, new_job
 
@@ -81,7 +82,7 @@ def test_job_pause_requires_the_job_and_is_deleted_with_it(log: Log) -> None:
 
 
 def test_expired_pauses_do_not_count_towards_the_limit(log: Log) -> None:
-    for number in range(PAUSES_MAX):
+    for number in range(limits.PAUSES.maximum):
         log.ok(pause(f"pau_{number}", until=SECOND))
     assert log.refused(pause("one_more")).code == "CONFLICT"
     log.live(PAUSE_RETENTION_US + 2 * SECOND)

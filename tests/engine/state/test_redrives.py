@@ -130,7 +130,7 @@ def test_redrive_survives_a_snapshot() -> None:
 @pytest.mark.parametrize("count", [20])
 def test_number_of_concurrent_redrives_is_limited(count: int) -> None:
     log = log_of()
-    for number in range(2, count + 1):
-        redrive = Redrive(id=f"rdr_{number}", runs=RUNS, namespaces=(), total=4, every_us=1)
+    for number in range(2, count + 2):
+        redrive = Redrive(id=f"rdr_{number}", runs=RUNS, namespaces=("b",), total=4, every_us=1)
         log.ok(StartRedrive(redrive=redrive))
-    assert "is the most" in log.refused(StartRedrive(redrive=redrive)).message
+    assert "20 running redrives" in log.refused(StartRedrive(redrive=redrive)).message

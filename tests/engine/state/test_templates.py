@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from engine.core import limits
 from engine.raft.replica import Replica
 from engine.state.entry import Entry, encode
 from engine.state.messages.templates import PublishTemplate, WithdrawTemplate
-from engine.state.rules.templates import TEMPLATES_MAX, VERSIONS_MAX
+from engine.state.rules.templates import VERSIONS_MAX
 from engine.state.snapshot import decode_state, encode_state
 from engine.state.state import State
 from tests.kit.jobs import Log
@@ -48,7 +49,7 @@ def test_only_the_latest_versions_are_kept() -> None:
 
 def test_number_of_templates_is_limited() -> None:
     log = Log()
-    for number in range(TEMPLATES_MAX):
+    for number in range(limits.TEMPLATES.maximum):
         log.ok(publish(identity=f"default/backup/t{number}"))
     assert log.refused(publish(identity="default/backup/more")).code == "CONFLICT"
     log.ok(publish("2.0.0", "default/backup/t0"))
