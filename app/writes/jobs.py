@@ -13,7 +13,9 @@ from app.writes.fire_times import FireTimes
 from app.writes.level import ClusterLevel
 from app.writes.policies import Policies, warn
 from app.writes.proposer import Proposer
+from app.writes.references import warn_about_selectors
 from app.writes.refused import Refused, known_job
+from app.writes.selectors import scoped_job
 from engine.core import limits
 from engine.core.clock import Clock
 from engine.core.errors import InvalidDocument, Problem
@@ -158,7 +160,7 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
-        spec, enabled = self._parse(document, job)
+        spec, enabled = self._parse(document, actor, job)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
@@ -182,6 +184,9 @@ class Jobs:
             present = known_job(self._view, job.id)
             if not dry_run:
                 self._warn_about_missing_jobs([spec])
+            if (spec.namespace, spec.name) != (present.namespace, present.name):
+                renamed = structs.replace(present, spec=spec)
+                warn_about_selectors(self._view, present, renamed, actor)
             keeps = spec.has_same_fire_times(present.spec) and enabled
             if enabled and not (keeps and present.enabled):
                 self._fires.warn_if_passed(spec)
@@ -311,10 +316,11 @@ class Jobs:
         return job
 
     def _parse(
-        self, document: Mapping[str, Any], stored: Job | None = None
+        self, document: Mapping[str, Any], actor: str, stored: Job | None = None
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
+        spec = scoped_job(spec, stored.spec if stored else None, actor)
         for declared in () if spec.inputs else spec.declared_inputs:
             if looks_like_declaration(declared.default):
                 reason = f"the input {declared.name} has a default that looks like a declaration"
@@ -389,7 +395,7 @@ class Jobs:
         news, problems = [], []
         for position, document in enumerate(documents):
             try:
-                spec, enabled = self._parse(document)
+                spec, enabled = self._parse(document, actor)
                 if shared:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)

@@ -22,6 +22,7 @@ from app.writes.references import (
     warn_about_approvals,
 )
 from app.writes.refused import Refused, refused
+from app.writes.selectors import scoped_rule
 from engine.core.errors import InvalidDocument, Problem
 from engine.dispatch.secrets.substitution import Secret
 from engine.model.connection import Connection
@@ -88,7 +89,7 @@ class Resources:
             Refused: the stored version is not the expected one, or a policy denies the change.
             NotReady: too few nodes have received the encryption key for secrets.
         """
-        written = kind.read(document)
+        written = self._read(kind, document, actor)
         self._check_permissions([written], actor)
         self._check_policies([written], request_id, is_one=True)
         if unmatched := await self._unmatched_holds([written]):
@@ -171,7 +172,7 @@ class Resources:
         written, problems = [], []
         for index, (kind, document) in enumerate(documents):
             try:
-                written.append(kind.read(document))
+                written.append(self._read(kind, document, actor))
             except InvalidDocument as error:
                 problems += [
                     replace(problem, field=f"[{index}].{problem.field}")
@@ -213,6 +214,13 @@ class Resources:
             command = ApplyResources(save=drafts, outdated=outdated)
             await self._proposer.propose(command, actor, request_id)
         return results
+
+    def _read(self, kind: Kind, document: Mapping[str, Any], actor: str) -> ValidatedResource:
+        written = kind.read(document)
+        if kind.name != "rule":
+            return written
+        stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
+        return scoped_rule(written, stored, actor)
 
     async def _unmatched_holds(
         self, written: Sequence[ValidatedResource], jobs: Collection[str] = ()

@@ -45,7 +45,7 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
     """Parse and validate a user's request for a pause.
 
     Args:
-        document: has `scope`, and optionally `from`, `until` or `for`, and `note`.
+        document: has `scope`, and optionally `namespace`, `from`, `until` or `for`, and `note`.
         identity: the ID to give the pause.
         by: the user who requests it.
         now_us: the start of the pause unless `from` is given, in microseconds UTC.
@@ -63,6 +63,10 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
             scope = parse_scope(text)
         except InvalidDocument as error:
             problems += error.problems
+    if namespace := reader.text("namespace", most=128):
+        if scope.kind is not ScopeKind.TAG:
+            reader.add_problem("namespace", "is only for the pause of a tag", "leave it out")
+        scope = Scope(scope.kind, scope.value, namespace)
     start, until = reader.moment("from"), reader.moment("until")
     from_us = now_us if start is None else start
     length = reader.duration("for", 0, low=1_000_000, high=limits.PAUSE_DURATION.maximum)
@@ -86,11 +90,13 @@ def parse_pause(document: Mapping[str, Any], identity: str, by: str, now_us: Ins
 
 def pause_document(pause: Pause, now_us: Instant, job_name: str = "") -> Document:
     """Return a pause's API document; `job_name` names the job if the scope is one job."""
-    is_over = pause.until_us is not None and pause.until_us <= now_us
-    state = "over" if is_over else "active" if pause.from_us <= now_us else "planned"
+    state = (
+        "over" if pause.has_ended(now_us) else "active" if pause.from_us <= now_us else "planned"
+    )
     return {
         "id": pause.id,
         "scope": str(pause.scope),
+        "namespace": pause.scope.covered_namespace or job_name.partition("/")[0],
         "job_name": job_name,
         "from": rfc3339(pause.from_us),
         "until": rfc3339(pause.until_us),

@@ -71,6 +71,7 @@ def _rule_form(form: ResourceForm) -> None:
 
 def _summary(rule: types.Rule) -> str:
     jobs = ", ".join([*rule["jobs"], *rule["tags"]]) or "All jobs"
+    jobs += f" in {', '.join(rule['namespaces'])}" if rule["namespaces"] else ""
     parts = (
         "" if rule["enabled"] else "Disabled",
         f"{jobs} → {', '.join(rule['channels']) or 'all channels'}",

@@ -59,9 +59,7 @@ def render(console: Console) -> None:
 
 def _can_affect(pause: types.Pause, namespace: str) -> bool:
     """Return whether a pause can apply to jobs in a namespace, or in any if that is ""."""
-    kind, _, value = pause["scope"].partition(":")
-    paused = {"namespace": value, "job": pause["job_name"].partition("/")[0]}.get(kind)
-    return not namespace or paused in (None, namespace)
+    return not namespace or pause["namespace"] in ("", namespace)
 
 
 def _table(console: Console, *, past: bool) -> None:
@@ -117,6 +115,9 @@ def _form(console: Console) -> None:
         start = moment_field("From", console.zone, key="pause_from")
         document = length_and_note("pause")
         document |= {"from": start} if start else {}
+        if kind == "tag" and console.namespace:
+            document["namespace"] = console.namespace
+            st.caption(f"Only jobs in the namespace `{console.namespace}` are paused.")
         if st.button(
             "Pause", type="primary", icon=":material/pause:", disabled=start is None or not value
         ):

@@ -25,7 +25,7 @@ from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.model.model_card import ModelCard
 from engine.model.ownership import Ownership
-from engine.model.pause import Pause, ScopeKind
+from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import (
     BACKUP,
@@ -142,17 +142,13 @@ class VisibleView(View):
         return batch if batch is not None and self._can_see_runs(batch.job_id) else None
 
     def pauses(self) -> list[Pause]:
-        """Return the pauses that the caller may see. Global and tag pauses are visible to all."""
-        return [
-            pause
-            for pause in self._unscoped.pauses()
-            if pause.scope.kind in (ScopeKind.ALL, ScopeKind.TAG)
-            or (pause.scope.kind is ScopeKind.JOB and self._can_see_job(pause.scope.value))
-            or (
-                pause.scope.kind is ScopeKind.NAMESPACE
-                and pause.scope.value in self._visibility.jobs
-            )
-        ]
+        """Return the pauses that the caller may see. Cluster-wide ones are visible to all."""
+        return [pause for pause in self._unscoped.pauses() if self._can_see_scope(pause.scope)]
+
+    def _can_see_scope(self, scope: Scope) -> bool:
+        if scope.kind is ScopeKind.JOB:
+            return self._can_see_job(scope.value)
+        return not scope.covered_namespace or scope.covered_namespace in self._visibility.jobs
 
     def pause_at(self, job: Job, instant: Instant) -> Pause | None:
         return self._unscoped.pause_at(job, instant)

@@ -47,6 +47,7 @@ def describe_pause_scope(pause: Mapping[str, Any]) -> str:
     kind, _, value = pause["scope"].partition(":")
     if kind == "tag":
         value = value.replace("=", ":", 1)
+        value += f" in {pause['namespace']}" if pause.get("namespace") else ""
     return pause["job_name"] or (f"{kind} {value}" if value else "all jobs")
 
 

@@ -12,15 +12,10 @@ from engine.model.demo import COMPANY_NAMESPACES, is_demo_job, is_demo_resource
 from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
-from engine.model.kinds.rule import RuleSpec, channel_keys, minute_of
-from engine.model.resource import key_of
+from engine.model.kinds.rule import DEFAULT_RULE, RuleSpec, channel_keys, minute_of
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
-
-DEFAULT: Final = key_of("rule", "default", "default")
-"""Key of the default alert rule. Unless a user defines it, it covers all jobs and channels."""
-
 
 _MINUTE_US: Final = 60_000_000
 
@@ -48,7 +43,7 @@ class Rule(NamedTuple):
         and the cluster only if it sets `on`. Any other rule says explicitly what it wants.
         """
         is_teams = channel.split("/")[1] == self.namespace != GLOBAL_CHANNEL_NAMESPACE
-        if not is_teams or self.spec.jobs or self.spec.tags:
+        if not is_teams or self.spec.jobs or self.spec.tags or self.spec.namespaces:
             return True
         return namespace == self.namespace if namespace else not self.spec.has_default_alerts
 
@@ -97,11 +92,13 @@ def rules_of(view: View) -> list[Rule]:
                 Rule(rule.key, rule.namespace, spec, is_demo=is_demo, recipients=recipients)
             )
     enabled = [rule for rule in written if rule.spec.enabled]
-    if all(rule.key != DEFAULT for rule in written):
-        return [*enabled, Rule(DEFAULT, "default", RuleSpec())]
-    others = (rule for rule in enabled if rule.key != DEFAULT)
+    if all(rule.key != DEFAULT_RULE for rule in written):
+        return [*enabled, Rule(DEFAULT_RULE, "default", RuleSpec())]
+    others = (rule for rule in enabled if rule.key != DEFAULT_RULE)
     specific = tuple(rule for rule in others if rule.spec.jobs or rule.spec.tags)
-    return [rule._replace(overrides=specific) if rule.key == DEFAULT else rule for rule in enabled]
+    return [
+        rule._replace(overrides=specific) if rule.key == DEFAULT_RULE else rule for rule in enabled
+    ]
 
 
 def _recipients(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:

@@ -15,7 +15,7 @@ from app.cli.times import TIME
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note")
+COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note", "namespace")
 _SCOPE_PREFIXES: Final = ("job:", "tag:", "namespace:", "all")
 
 
@@ -36,6 +36,7 @@ def pause(
         str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
+    namespace: Annotated[str, typer.Option(help="Pause a tag only in this namespace.")] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Pause jobs. Their fire times during the pause are recorded as skipped."""
@@ -46,6 +47,8 @@ def pause(
         "for": length or None,
         "note": note,
     }
+    if namespace:
+        document["namespace"] = namespace
     with connected(context) as client:
         data = client.pauses.create(document)
     show(data, output, rows([data], COLUMNS))
@@ -98,8 +101,8 @@ def why(
 
 
 def _may_apply_to(pause: Mapping[str, Any], namespace: str) -> bool:
-    """Return whether a pause can affect a namespace. One by tag or of all jobs always can."""
+    """Return whether a pause can affect a namespace. Older nodes do not report that of a pause."""
     kind, _, name = str(pause["scope"]).partition(":")
     if kind == "job":
         return str(pause["job_name"]).startswith(f"{namespace}/")
-    return kind != "namespace" or name == namespace
+    return (name if kind == "namespace" else pause.get("namespace")) in (None, "", namespace)

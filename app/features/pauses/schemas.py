@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Annotated, Literal
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -15,6 +15,13 @@ class PauseRequest(ApiModel):
 
     scope: str = Field(
         description="The jobs to pause: job:NAMESPACE/NAME, tag:KEY:VALUE, namespace:NAME or all."
+    )
+    namespace: str | None = Field(
+        None,
+        description=(
+            "Limits the pause of a tag to this namespace. If you may pause jobs in only one, that "
+            "is the default."
+        ),
     )
     note: str = ""
     from_: str | None = Field(
@@ -32,6 +39,7 @@ class Pause(ResponseModel, _PauseFrom):
 
     id: str
     scope: str
+    namespace: Annotated[str, Field(description="The paused jobs' namespace, or empty for all.")]
     job_name: str
     until: str | None
     note: str

@@ -9,6 +9,7 @@ from typing import Any
 from app.writes.gate import Gate
 from app.writes.policies import add_warning
 from app.writes.refused import Refused, known_job
+from app.writes.selectors import scoped_pause
 from engine.core.ids import pause_id
 from engine.model.pause import Pause, Scope, ScopeKind
 from engine.model.pause_document import parse_pause
@@ -37,6 +38,7 @@ class PauseWrites:
 
         def pause() -> PauseJobs:
             requested = parse_pause(document, identity, actor, self._clock.now_us())
+            requested = replace(requested, scope=scoped_pause(requested.scope, actor))
             if requested.scope.kind is ScopeKind.JOB:
                 job = known_job(self._store.view, requested.scope.value, actor)
                 requested = replace(requested, scope=Scope(ScopeKind.JOB, job.id))

@@ -4829,7 +4829,7 @@ class JoinTokenRequest(TypedDict):
     role: NotRequired[Literal["node", "worker"]]
     """What a machine becomes when it joins with the token."""
     ttl: NotRequired[str]
-    """How long the token is valid, up to 365d."""
+    """How long the token is valid, up to 365 days."""
 
 
 class JoinTokens(TypedDict):
@@ -5942,6 +5942,7 @@ Pause = TypedDict(
         "from": "str",
         "id": "str",
         "scope": "str",
+        "namespace": "str",
         "job_name": "str",
         "until": "str | None",
         "note": "str",
@@ -5956,6 +5957,7 @@ PauseRequest = TypedDict(
     "PauseRequest",
     {
         "scope": "str",
+        "namespace": "NotRequired[str | None]",
         "note": "NotRequired[str]",
         "from": "NotRequired[str | None]",
         "until": "NotRequired[str | None]",
@@ -8273,6 +8275,10 @@ class Rule(TypedDict):
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
+    namespaces: NotRequired[list[str]]
+    """Limits the rule to these namespaces. If you may not read all runs of the cluster, the
+    default is the rule's own namespace.
+    """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
     done_by: NotRequired[str]
@@ -8352,6 +8358,10 @@ class RuleRequest(TypedDict):
     """Job name patterns such as etl/*. A pattern without a / matches in any namespace."""
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
+    namespaces: NotRequired[list[str]]
+    """Limits the rule to these namespaces. If you may not read all runs of the cluster, the
+    default is the rule's own namespace.
+    """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
     done_by: NotRequired[str]
@@ -8409,6 +8419,7 @@ class RuleRequestPatch(TypedDict):
     ]
     jobs: NotRequired[list[str] | None]
     tags: NotRequired[list[str] | None]
+    namespaces: NotRequired[list[str] | None]
     after: NotRequired[int | None]
     done_by: NotRequired[str | None]
     probability: NotRequired[float | None]

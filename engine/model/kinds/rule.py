@@ -15,6 +15,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import selects
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.references import CHANNEL, key_named
+from engine.model.resource import key_of
 from engine.model.validation.checked import (
     Duration,
     JobNames,
@@ -26,6 +27,8 @@ from engine.model.validation.checked import (
 from engine.timing.local_days import wall_at
 from engine.timing.zones import find_zone
 
+DEFAULT_RULE: Final = key_of("rule", "default", "default")
+"""Key of the default alert rule. Unless a user defines it, it covers all jobs and channels."""
 _TIME: Final = re.compile(r"\s*([01]?\d|2[0-3]):([0-5]\d)\s*")
 _OPT_IN_ALERTS: Final = (
     AlertKind.FINDING,
@@ -57,6 +60,16 @@ class RuleSpec(Spec):
     ] = _DEFAULT_ALERTS
     jobs: JobNames = ()
     tags: JobTags = ()
+    namespaces: Annotated[
+        Names,
+        Field(
+            description=(
+                "Limits the rule to these namespaces. If you may not read all runs of the "
+                "cluster, the default is the rule's own namespace."
+            ),
+            json_schema_extra=reference_schema("namespace"),
+        ),
+    ] = ()
     after: Annotated[
         int,
         Field(
@@ -169,15 +182,31 @@ class RuleSpec(Spec):
             raise ValueError("escalate_after and escalate_to must be set together")
         return self
 
+    @model_validator(mode="after")
+    def _check_namespaces(self) -> RuleSpec:
+        if not all(map(NAME.fullmatch, self.namespaces)):
+            raise ValueError("namespaces must list names, without wildcards")
+        missing = sorted(filter(NAME.fullmatch, self.named_namespaces.difference(self.namespaces)))
+        if self.namespaces and missing:
+            raise ValueError(f"jobs names the namespace {missing[0]}; add it to namespaces")
+        return self
+
     def reads(self, namespace: str) -> tuple[str, ...]:
         """Return the namespaces of the rule's jobs, or "" for all if it could match any job."""
-        namespaces = {text.rpartition("/")[0] for text in self.jobs}
-        is_open = (
-            self.tags
-            or not namespaces
-            or any(not NAME.fullmatch(job_namespace) for job_namespace in namespaces)
-        )
-        return ("",) if is_open else tuple(sorted(namespaces))
+        if self.is_cluster_wide:
+            return ("",)
+        return tuple(sorted(self.namespaces or self.named_namespaces))
+
+    @property
+    def named_namespaces(self) -> set[str]:
+        """The namespaces, or patterns for them, that are written in `jobs`."""
+        return {text.rpartition("/")[0] for text in self.jobs if "/" in text}
+
+    @property
+    def is_cluster_wide(self) -> bool:
+        """Whether the alert rule could match a job of any namespace."""
+        is_explicit = all(NAME.fullmatch(text.rpartition("/")[0]) for text in self.jobs)
+        return not (self.namespaces or (self.jobs and is_explicit and not self.tags))
 
     @property
     def has_default_alerts(self) -> bool:
@@ -186,6 +215,8 @@ class RuleSpec(Spec):
 
     def covers(self, job: Job) -> bool:
         """Return whether the alert rule applies to a job."""
+        if self.namespaces and job.namespace not in self.namespaces:
+            return False
         return selects(self.jobs, self.tags, job.id, f"{job.namespace}/{job.name}", job.spec.tags)
 
     def is_quiet(self, at: Instant) -> bool:

@@ -23,6 +23,11 @@ class PauseJobs(Command, frozen=True, kw_only=True):
 
     pause: Pause
 
+    def required_level(self) -> tuple[int, str]:
+        if self.pause.scope.namespace:
+            return 5, "the pause of a tag in one namespace"
+        return self.LEVEL, self.FEATURE
+
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `pause:create` in the namespace that the pause applies to."""
         return _scope_permissions("pause:create", self.pause.scope, known)
@@ -48,7 +53,7 @@ class ResumeJobs(Command, frozen=True, kw_only=True):
 def _scope_permissions(permission: str, scope: Scope, known: StateLookup) -> list[Need]:
     if scope.kind is ScopeKind.JOB:
         return needs_on_job(permission, known.job(scope.value))
-    return [Need(permission, scope.value if scope.kind is ScopeKind.NAMESPACE else "")]
+    return [Need(permission, scope.covered_namespace)]
 
 
 class JobsPaused(Event, frozen=True, kw_only=True):
@@ -84,7 +89,7 @@ class JobsResumed(Event, frozen=True, kw_only=True):
 
 
 def _scope_fields(pause: Pause, reading: EventContext) -> Document:
-    if pause.scope.kind is ScopeKind.NAMESPACE:
-        return {"namespace": pause.scope.value}
+    if namespace := pause.scope.covered_namespace:
+        return {"namespace": namespace}
     job = reading.find_job(pause.scope.value) if pause.scope.kind is ScopeKind.JOB else None
     return job_identity(job) if job else {}

@@ -90,6 +90,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         }
         if alerts & {AlertKind.SUCCEEDED, AlertKind.APPROVAL}:
             return 5, "an alert rule for successes or approvals"
+        if any(draft.kind == "rule" and "namespaces" in draft.body for draft in self.save):
+            return 5, "an alert rule that is limited to namespaces"
         if any(draft.previous_version for draft in self.save):
             return 5, "a resource that replaces a saved query"
         if self.outdated:

@@ -50,6 +50,16 @@ def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team
     assert (incident.namespace, [*needs]) == ("a", [Need("incident:update", "a")])
 
 
+def test_a_rule_that_is_limited_to_a_namespace_reports_no_other_alarms():
+    story = NotifierScenario()
+    story.define("rule", "default", enabled=False)
+    story.define("channel", "pager", "a")
+    story.define("rule", "own", "a", namespaces=["a"], channels=["pager"])
+    alarms = [Alarm(AlarmCode.LIMIT_REACHED, "full", "runs", team) for team in ("", "b", "a")]
+    assert notify(story, *alarms[:2]) == []
+    assert notify(story, *alarms) == [("pager", "opened")]
+
+
 def test_a_rule_that_selects_a_teams_jobs_reports_its_alarms_but_not_the_clusters():
     story = NotifierScenario()
     story.define("rule", "default", enabled=False)
