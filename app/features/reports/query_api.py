@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Final
 
 from msgspec import structs
@@ -23,6 +24,7 @@ from app.features.sql.freshness import wait_for_export
 from app.features.sql.report_limits import REPORT_ROWS_MAX
 from app.features.sql.schemas import SqlReportRequest
 from app.features.sql.sql_query import notice_of, parse_sql_query
+from app.features.sql.streaming import run_in_own_thread
 from engine.core.clock import rfc3339
 from engine.model.saved_query import distinct_columns
 
@@ -60,7 +62,7 @@ async def export_sql_report(request: Request) -> Response:
         {"sql": body.sql, "limit": limit, "parameters": body.parameters, "id": body.id}
     )
     await wait_for_export(request)
-    result = await run_in_threadpool(
+    run = partial(
         services.sandbox.query,
         query.sql,
         limit,
@@ -68,6 +70,7 @@ async def export_sql_report(request: Request) -> Response:
         query_id=query.id,
         context=query_context(services, query.parameters),
     )
+    result = await run_in_own_thread(run)
     if result.truncated and body.limit is None:
         reason = (
             f"has more than the {result.row_count:,} rows that fit in this {body.format} report"

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
-from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.deps import services_of
@@ -14,7 +14,7 @@ from app.api.problems import Reply, answer
 from app.features.sql.computed import query_context
 from app.features.sql.freshness import wait_for_export
 from app.features.sql.schemas import SqlRows
-from app.features.sql.streaming import NOTICE_HEADER, StreamedResult
+from app.features.sql.streaming import NOTICE_HEADER, StreamedResult, run_in_own_thread
 from app.node.services import Services
 from app.sdk.chronos_client import frames
 from engine.core import limits
@@ -115,7 +115,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
             question.id,
             window_notice(services.history),
         )
-    result = await run_in_threadpool(
+    query = partial(
         sandbox.query,
         question.sql,
         question.limit or LIMIT_DEFAULT,
@@ -125,6 +125,7 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
         query_id=question.id,
         context=context,
     )
+    result = await run_in_own_thread(query)
     as_of = rfc3339(result.as_of_us or None)
     if form != "json":
         headers = {

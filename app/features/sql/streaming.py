@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from typing import Final
+from collections.abc import Callable
+from typing import Final, TypeVar
 
+import anyio
 from starlette.concurrency import run_in_threadpool
 from starlette.types import Receive, Scope, Send
 
@@ -16,6 +18,8 @@ from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument
 from engine.history.sandbox.pool import SqlStream
 
+T = TypeVar("T")
+
 NOTICE_HEADER: Final = "X-Chronos-Notice"
 UNFINISHED_RECORD: Final = {
     "text/csv": b'"',
@@ -25,6 +29,14 @@ UNFINISHED_RECORD: Final = {
 
 Without it, the saved part of such a file would be valid. A Parquet file lacks its footer anyway.
 """
+
+
+async def run_in_own_thread(query: Callable[[], T]) -> T:
+    """Run a call that may wait for a SQL worker, without taking one of the API's shared threads.
+
+    Otherwise, the waiting queries of one team would hold up the requests of all others.
+    """
+    return await anyio.to_thread.run_sync(query, limiter=anyio.CapacityLimiter(1))
 
 
 class StreamedResult(Reply[SqlRows]):
@@ -60,7 +72,7 @@ class StreamedResult(Reply[SqlRows]):
         async def send_body(body: bytes, *, is_last: bool = False) -> None:
             await send({"type": "http.response.body", "body": body, "more_body": not is_last})
 
-        chunk = await run_in_threadpool(self._stream.read)
+        chunk = await run_in_own_thread(self._stream.read)
         self.headers["X-Chronos-As-Of"] = rfc3339(self._stream.as_of_us or None) or ""
         await send({"type": "http.response.start", "status": 200, "headers": self.raw_headers})
         try:

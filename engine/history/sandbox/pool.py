@@ -11,7 +11,7 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
-from contextlib import closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final, Protocol
@@ -21,6 +21,7 @@ import orjson
 from msgspec.structs import replace
 
 import engine
+from engine.core import limits
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady, Problem
 from engine.core.ids import Instant, new_query_id
@@ -36,11 +37,12 @@ from engine.history.sandbox.protocol import (
     read_frame,
     write_frame,
 )
+from engine.history.sandbox.slots import FairSlots
 from engine.history.storage.memory_limits import QUERY_MB
 from engine.history.storage.schema import JOBS, STORED
 from engine.model.jobs.job import Document
 
-WORKERS_MAX: Final = 2
+IDLE_WORKERS_MAX: Final = 2
 STREAM_SECONDS_MAX: Final = 3600.0
 """Time limit of a streamed query, including the time that its client takes to read it."""
 KILL_EXTRA_S: Final = 3.0
@@ -149,9 +151,7 @@ class _WorkerGroup:
     seconds_max: float
     total_seconds_max: float
     queue_seconds_max: float = 0.0
-    slots: threading.Semaphore = field(
-        default_factory=lambda: threading.BoundedSemaphore(WORKERS_MAX)
-    )
+    slots: FairSlots = field(default_factory=lambda: FairSlots(limits.RUNNING_QUERIES))
     idle: list[subprocess.Popen[bytes]] = field(default_factory=list)
 
 
@@ -225,7 +225,11 @@ class SqlSandbox:
         self._rows_max = rows_max
         self._memory_mb = memory_mb
         self._query_workers = _WorkerGroup(seconds_max, seconds_max)
-        self._stream_workers = _WorkerGroup(chunk_seconds_max, STREAM_SECONDS_MAX)
+        self._stream_workers = _WorkerGroup(
+            chunk_seconds_max,
+            STREAM_SECONDS_MAX,
+            slots=FairSlots(limits.NODE_EXPORTS, limits.STREAMED_EXPORTS),
+        )
         self._report_workers = _WorkerGroup(chunk_seconds_max, chunk_seconds_max, chunk_seconds_max)
         self._lock = threading.Lock()
         self._alive: set[subprocess.Popen[bytes]] = set()
@@ -271,6 +275,7 @@ class SqlSandbox:
         Raises:
             InvalidDocument: the SQL was rejected, failed, timed out or was cancelled; the reason
                 says which.
+            LimitExceeded: the node was too busy to start it.
             NotReady: a file of the export is being rebuilt.
         """
         running = RunningQuery(query_id or new_query_id(), sql, SystemClock().now_us(), sight)
@@ -285,7 +290,7 @@ class SqlSandbox:
         workers = self._report_workers if context.is_report else self._query_workers
 
         def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
-            with self._slot(workers):
+            with self._slot(workers, sight):
                 as_of = export_progress(self._export_dir)[1]
                 ((header, payload),) = self._responses(workers, running, request)
             return header, payload, as_of
@@ -335,7 +340,7 @@ class SqlSandbox:
         self, running: RunningQuery, request: QueryRequest, context: QueryContext
     ) -> Generator[bytes, None, None]:
         workers = self._stream_workers
-        with self._registered(running), self._slot(workers):
+        with self._registered(running), self._slot(workers, running.visibility):
             ((header, _),) = self._responses(workers, running, request)
             with (
                 snapshot(self._export_dir, header["needs"]["files"]) as files,
@@ -359,15 +364,9 @@ class SqlSandbox:
         with self._cold_files(needs["days"], sight) as older:
             yield replace(request, older=older, computed=computed)
 
-    @contextmanager
-    def _slot(self, workers: _WorkerGroup) -> Iterator[None]:
+    def _slot(self, workers: _WorkerGroup, sight: Visibility) -> AbstractContextManager[None]:
         patience_s = workers.queue_seconds_max or self._query_workers.seconds_max
-        if not workers.slots.acquire(timeout=patience_s + KILL_EXTRA_S):
-            raise _problem("was not run: other queries are running", "try again in a moment")
-        try:
-            yield
-        finally:
-            workers.slots.release()
+        return workers.slots.hold(sight.runs, patience_s + KILL_EXTRA_S)
 
     @contextmanager
     def _cold_files(self, day_names: list[str], sight: Visibility) -> Iterator[list[str]]:
@@ -442,7 +441,8 @@ class SqlSandbox:
         finally:
             with self._lock:
                 running.process = None  # cancelling this query must no longer kill it
-                is_reusable = has_finished and self._open and not running.cancelled
+                is_needed = self._open and len(workers.idle) < IDLE_WORKERS_MAX
+                is_reusable = has_finished and is_needed and not running.cancelled
                 if is_reusable:
                     workers.idle.append(process)
             if not is_reusable:

@@ -1,0 +1,214 @@
+"""Tests that a team's selectors mean its own namespace, and that its limits affect no other."""
+
+from __future__ import annotations
+
+import asyncio
+from contextlib import contextmanager
+
+import anyio
+import pytest
+
+from app.features.notifications.rules import rules_of
+from app.features.triggers.internal_events import InternalEventReader
+from app.features.triggers.writes import EventWrites
+from engine.core import limits
+from engine.core.limits.limit import Limit, Scope
+from engine.guard.namespace_set import NamespaceSet
+from tests.engine.state.test_caps import CASES as STATE_CASES
+from tests.features.triggers.test_api import start_due_batches
+from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
+from tests.kit.cluster import wait_for
+from tests.kit.door import scratch_door
+
+TAGS = {"team": "data"}
+JOB = {"schedule": "@yearly", "concurrency": "allow", "webhook": {"url": "http://127.0.0.1:9"}}
+
+
+class Teams:
+    """The namespaces `a` and `b` each have an operator, and a job called `backup`."""
+
+    def __init__(self, door, client):
+        self.door, self.client, self.view = door, client, door.store.view
+        self.keys = {"root": bearer(ADMIN)}
+
+    async def call(self, by, path, body=None, method="POST"):
+        headers = self.keys[by]
+        return await self.client.request(method, f"/api/v1/{path}", json=body, headers=headers)
+
+    async def ok(self, by, path, body=None, method="POST"):
+        response = await self.call(by, path, body, method)
+        assert response.is_success, response.text
+        return response.json()["data"]
+
+    async def select(self, by, accept="application/json"):
+        headers = self.keys[by] | {"Accept": accept}
+        return await self.client.post("/api/v1/sql", json={"sql": "SELECT 4242"}, headers=headers)
+
+    def covered(self, name):
+        """Return the namespaces whose job an alert rule covers."""
+        (rule,) = [rule for rule in rules_of(self.view) if rule.key == f"rule/{name}"]
+        return "".join(team for team in "ab" if rule.covers(self.view.job(f"{team}/backup")))
+
+    def waiting(self):
+        return sorted(batch.trigger.split("/")[1] for batch in self.view.event_batches())
+
+
+@pytest.fixture
+async def teams(tmp_path):
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path))) as (door, client):
+        teams = Teams(door, client)
+        for name in ("a", "b", "ab"):
+            teams.keys[name] = await issue_key(client, name, ["operator"], *name)
+        for team in "ab":
+            await teams.ok(team, "jobs", JOB | {"name": "backup", "namespace": team, "tags": TAGS})
+        yield teams
+
+
+async def test_alert_rules_cover_the_namespace_of_a_team_and_all_for_an_administrator(teams):
+    for number, selectors in enumerate(({"jobs": ["backup"]}, {"tags": ["team:data"]}, {})):
+        own = {"kind": "rule", "name": f"own{number}", "namespace": "b"} | selectors
+        assert (await teams.ok("b", "rules", own))["namespaces"] == ["b"]
+        await teams.ok("root", f"rules/b/own{number}", own, "PUT")
+        assert teams.covered(f"b/own{number}") == "b"
+        shared = own | {"name": f"all{number}"}
+        await teams.ok("root", "rules", shared)
+        await teams.ok("root", f"rules/b/all{number}", shared, "PUT")
+        assert (await teams.call("b", f"rules/b/all{number}", shared, "PUT")).status_code == 403
+        assert teams.covered(f"b/all{number}") == "ab"
+    await teams.ok("root", "rules/b/own2", own | {"namespaces": []}, "PUT")
+    assert teams.covered("b/own2") == "ab"
+    for selectors in ({"jobs": ["backup", "a/*"]}, {"jobs": ["*/backup"]}, {"namespaces": ["a"]}):
+        response = await teams.call("b", "rules", {"name": "x", "namespace": "b"} | selectors)
+        assert response.status_code == 403
+
+
+async def test_report_jobs_and_tag_pauses_cover_the_namespace_of_a_team(teams):
+    for by, filters, scope in (("b", {}, "b"), ("b", {"tags": TAGS}, "b"), ("root", {}, "")):
+        dispatch = {"type": "report", "report": {"kind": "weekly"} | filters}
+        name = f"{by}{len(filters)}"
+        job = {"name": name, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
+        await teams.ok(by, "jobs", job)
+        assert (await teams.ok(by, f"jobs/b/{name}", job, "PUT"))["version"] == 1
+        assert teams.view.job(f"b/{name}").spec.report.scope == scope
+
+    tag = {"scope": "tag:team:data"}
+    pause = await teams.ok("b", "pauses", tag)
+    paused = [
+        (await teams.ok(team, f"jobs/{team}/backup", method="GET"))["paused"] for team in "ab"
+    ]
+    assert (pause["namespace"], paused) == ("b", [None, pause])
+    assert (await teams.ok("a", "pauses", method="GET"))["pauses"] == []
+    assert (await teams.call("a", f"pauses/{pause['id']}", method="DELETE")).status_code == 403
+    await teams.ok("b", f"pauses/{pause['id']}", method="DELETE")
+    assert (await teams.call("b", "pauses", tag | {"namespace": "a"})).status_code == 403
+    assert (await teams.call("ab", "pauses", tag)).status_code == 400
+    assert (await teams.ok("ab", "pauses", tag | {"namespace": "a"}))["namespace"] == "a"
+    assert (await teams.ok("root", "pauses", tag))["namespace"] == ""
+
+
+async def test_a_full_backlog_refuses_only_the_events_of_its_namespace(teams, set_limit):
+    set_limit("WAITING_EVENT_RUNS", 3)
+    for team in "ab":
+        await teams.ok(team, "triggers", {"name": "orders", "namespace": team, "job": "backup"})
+
+    def send(by, *ids):
+        return teams.call(by, "events", [{"id": id_, "source": "/", "type": "x"} for id_ in ids])
+
+    await send("b", "1", "2", "3")
+    own, other, both = await asyncio.gather(send("b", "4"), send("a", "5"), send("ab", "6"))
+    assert [response.status_code for response in (own, other, both)] == [429, 202, 429]
+    assert "b/orders" in own.text
+    assert "other namespaces accepted" in both.text
+    assert teams.waiting() == [*"aabbb"]
+    start_due_batches(teams.door)
+    assert (await send("ab", "6")).status_code == 202
+    assert teams.waiting() == ["b"]
+
+
+async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader(
+    teams, monkeypatch, set_limit
+):
+    monkeypatch.setattr("app.features.triggers.internal_events.CHECKPOINT_ENTRIES", 1)
+    set_limit("WAITING_EVENT_RUNS", 1)
+    door, types = teams.door, ["chronos.job.succeeded"]
+    for team in "ab":
+        trigger = {"name": "next", "namespace": team, "job": "backup", "event_types": types}
+        await teams.ok(team, "triggers", trigger)
+
+    def new_leader():
+        return InternalEventReader("n", door.store, door.history, door.gate.writer(EventWrites))
+
+    reader = new_leader()
+    for team in "bba":
+        await teams.ok(team, f"jobs/{team}/backup/trigger")
+        (run,) = teams.view.open_executions()
+        door.begin(run.id)
+        door.finish(run.id)
+        assert door.history.wait_for(door.store.index, 60)
+        await reader.forward_events()
+    await reader.catch_up()
+    assert teams.waiting() == ["a", "b"]
+    start_due_batches(door)
+    reader = new_leader()
+    reader.restore_positions()
+    await reader.catch_up()
+    assert teams.waiting() == ["b"]
+
+
+async def test_teams_can_save_queries_under_the_same_name(teams):
+    for team in "ab":
+        query = {"name": "q", "namespace": team, "sql": f"SELECT '{team}'"}
+        await teams.ok(team, "queries", query)
+    for team in "ab":
+        assert (await teams.ok(team, "queries/q", method="GET"))["sql"] == f"SELECT '{team}'"
+
+
+@contextmanager
+def two_slots_of_b(workers):
+    team = NamespaceSet(frozenset("b"))
+    with workers.slots.hold(team, 0), workers.slots.hold(team, 0):
+        yield
+
+
+async def exceed_streamed_exports(teams, monkeypatch, set_limit):
+    workers = teams.door.services.sandbox._stream_workers
+    monkeypatch.setattr(workers, "queue_seconds_max", -60)
+    with two_slots_of_b(workers):
+        return await teams.select("b", "text/csv"), await teams.select("a", "text/csv")
+
+
+async def exceed_waiting_queries(teams, monkeypatch, set_limit):
+    set_limit("WAITING_QUERIES", 1)
+    anyio.to_thread.current_default_thread_limiter().total_tokens = 1
+    workers = teams.door.services.sandbox._query_workers
+    with two_slots_of_b(workers):
+        waiting = asyncio.gather(teams.select("b"), teams.select("a"))
+        await asyncio.to_thread(wait_for, lambda: len(workers.slots._waiting) == 2)
+        refused = await teams.select("b")
+    own, other = await waiting
+    assert own.is_success
+    return refused, other
+
+
+SQL_CASES = {"STREAMED_EXPORTS": exceed_streamed_exports, "WAITING_QUERIES": exceed_waiting_queries}
+
+
+@pytest.mark.parametrize("name", SQL_CASES)
+async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_limit, name):
+    own, other = await SQL_CASES[name](teams, monkeypatch, set_limit)
+    assert (own.status_code, own.headers["Retry-After"]) == (429, "1")
+    assert getattr(limits, name).reason in own.text
+    assert other.is_success
+    assert "4242" in other.text
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        name
+        for name, row in vars(limits).items()
+        if isinstance(row, Limit) and row.scope is Scope.NAMESPACE
+    ],
+)
+def test_a_case_exceeds_each_limit_of_a_namespace(name):
+    assert name in {*SQL_CASES, *(case[0] for case in STATE_CASES)}
