@@ -126,6 +126,8 @@ async def test_response_reports_the_remaining_rate_limit(
     assert refused.headers["RateLimit"].endswith('"caller";r=0;t=1')
     for path in ("/health", "/live"):
         assert "RateLimit" not in (await client.get(path)).headers
+    # Only reading the stream of events is exempt.
+    assert (await client.post("/api/v1/events", json={}, headers=bearer(ADMIN))).status_code == 429
 
 
 @pytest.mark.parametrize(

@@ -66,7 +66,7 @@ def test_access_to_the_host_counts_as_a_login(options: dict[str, Any], takes_log
         ({"volumes": ["./data:/data"]}, "write name:/path"),
         ({"volumes": ["data:/data:exec"]}, "write name:/path"),
         ({"network": "container:db"}, "network"),
-        ({"input": "\u20ac" * 22_000}, "longer than 65,536 bytes"),
+        ({"input": "\u20ac" * 22_000}, "longer than 64 KiB"),
         ({"directory": "srv"}, "not an absolute path"),
         ({"user": "ann; rm"}, "user"),
         ({"memory": 4}, "memory"),
