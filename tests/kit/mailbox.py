@@ -20,6 +20,8 @@ class Mailbox:
         self._options = options
         (self.port,) = free_ports(1)
         self.mails: list[tuple[list[str], Message]] = []
+        self.contents: list[bytes] = []
+        """The same mails, as they were transmitted."""
         self.attempts: list[str] = []
         """Every recipient that a client named."""
         self.replies: dict[str, str] = {}
@@ -36,6 +38,7 @@ class Mailbox:
     async def handle_DATA(self, _server: Any, _session: Any, envelope: Any) -> str:  # noqa: N802
         if "DATA" in self.replies:
             return self.replies["DATA"]
+        self.contents.append(envelope.content)
         self.mails.append((envelope.rcpt_tos, message_from_bytes(envelope.content)))
         return "250 OK"
 

@@ -119,6 +119,8 @@ def check_apprise():
     assert not MENTION_OR_URL.search(message["title"] + message["body"])
     assert message["body"].replace("\u200b", "") == NOTE.text
     assert LINK in message["body"]
+    encoded_word = NOTE._replace(title="=?utf-8?q?Hi?=")
+    assert "=?" not in escaped_message("mailto://host", encoded_word)["title"]
 
 
 def check_smtp():

@@ -10,6 +10,7 @@ password is never sent without TLS. All emails about one incident form one threa
 
 from __future__ import annotations
 
+import email.utils
 import smtplib
 import socket
 import ssl
@@ -18,10 +19,15 @@ from collections import OrderedDict, defaultdict
 from collections.abc import Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from email.message import EmailMessage
-from email.utils import formatdate
 from typing import Any, Final, NamedTuple
 from urllib.parse import unquote, urlsplit
 
+from app.features.notifications.channels.mail_headers import (
+    POLICY,
+    encode_addresses,
+    encode_attachment,
+    encode_text,
+)
 from app.features.notifications.sending import (
     CHANNEL_BACKENDS,
     NotificationContent,
@@ -38,6 +44,10 @@ from engine.model.kinds.channel import mail_parameter, mail_tls_mode
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
 UNFINISHED_MAX: Final = 10_000
+_LENIENT: Final[dict[str, Any]] = (
+    {"strict": False} if hasattr(email.utils, "supports_strict_parsing") else {}
+)
+"""Options for `getaddresses`. In strict mode, one stray character discards all recipients."""
 
 
 class _Reply(NamedTuple):
@@ -105,11 +115,24 @@ class _SmtpOverTls(_Smtp, smtplib.SMTP_SSL):
 @CHANNEL_BACKENDS.register("smtps")
 def send(address: str, note: NotificationContent) -> None:
     """Send a notification as an email, to the recipients who may still be waiting for it."""
-    mail = _build_mail(address, note)
-    recipients = [recipient.addr_spec for recipient in mail["To"].addresses]
+    host, to = urlsplit(address).hostname, _mailboxes(address, "to")
+    if not host or not to:
+        raise Undelivered(
+            "the email channel's address has no server or no recipient: use smtp://host?to=...",
+            is_final=True,
+        )
+    login = unquote(urlsplit(address).username or "")
+    sender = next(
+        iter(_mailboxes(address, "from")), ("", login if "@" in login else f"chronos@{host}")
+    )
+    try:
+        mail = _build_mail(note, host, sender, to)
+    except ValueError as error:
+        raise Undelivered(str(error), is_final=True) from None
+    recipients = [recipient for _, recipient in to]
     replies = _unfinished.pop((address, note.id), {})
     waiting = [name for name in recipients if name not in replies or replies[name].is_temporary]
-    replies |= _transmit(address, mail, waiting)
+    replies |= _transmit(address, mail, sender[1], waiting)
     failures = {name: reply for name, reply in replies.items() if reply != _ACCEPTED}
     if not failures:
         return
@@ -123,20 +146,20 @@ def send(address: str, note: NotificationContent) -> None:
     )
 
 
-def _build_mail(address: str, note: NotificationContent) -> EmailMessage:
-    host, mail = urlsplit(address).hostname, EmailMessage()
-    entries = (entry.strip() for text in mail_parameter(address, "to") for entry in text.split(","))
-    mail["To"] = ", ".join(filter(None, entries))
-    if not host or not mail["To"].addresses:
-        raise Undelivered(
-            "the email channel's address has no server or no recipient: use smtp://host?to=...",
-            is_final=True,
-        )
-    mail["Subject"] = " ".join(note.title.split())
-    login = unquote(urlsplit(address).username or "")
-    default_sender = login if "@" in login else f"chronos@{host}"
-    mail["From"] = next(iter(mail_parameter(address, "from")), default_sender)
-    mail["Date"] = formatdate(localtime=False)
+def _mailboxes(address: str, parameter: str) -> list[tuple[str, str]]:
+    """Return the display names and email addresses in a parameter of a channel's address."""
+    lists = [" ".join(text.split()) for text in mail_parameter(address, parameter)]
+    return [pair for pair in email.utils.getaddresses(lists, **_LENIENT) if pair[1]]
+
+
+def _build_mail(
+    note: NotificationContent, host: str, sender: tuple[str, str], to: list[tuple[str, str]]
+) -> EmailMessage:
+    mail = EmailMessage(POLICY)
+    mail.set_raw("To", encode_addresses(to))
+    mail.set_raw("Subject", encode_text(note.title))
+    mail.set_raw("From", encode_addresses([sender]))
+    mail["Date"] = email.utils.formatdate(localtime=False)
     mail["Message-ID"] = f"<{note.id}@{host}>"
     mail["References"] = f"<{note.thread}@{host}>"
     mail["Auto-Submitted"] = "auto-generated"
@@ -144,17 +167,22 @@ def _build_mail(address: str, note: NotificationContent) -> EmailMessage:
     mail.set_content(note.text)
     for file in note.attachments:
         main_type, _, subtype = file.media_type.partition("/")
-        mail.add_attachment(file.data, maintype=main_type, subtype=subtype, filename=file.name)
+        mail.add_attachment(file.data, maintype=main_type, subtype=subtype)
+        *_, part = mail.iter_parts()
+        del part["Content-Disposition"]
+        part.set_raw("Content-Disposition", encode_attachment(file.name))
     return mail
 
 
-def _transmit(address: str, mail: EmailMessage, recipients: list[str]) -> dict[str, _Reply]:
+def _transmit(
+    address: str, mail: EmailMessage, sender: str, recipients: list[str]
+) -> dict[str, _Reply]:
     """Send an email in one SMTP session, and return the outcome for each recipient."""
     refusals: dict[str, _Reply] = {}
     try:
         with _session(address) as server:
             refusals = server.refusals
-            server.send_message(mail, to_addrs=recipients)
+            server.send_message(mail, sender, recipients)
         outcome = _ACCEPTED
     except smtplib.SMTPResponseException as error:
         outcome = _Reply.of(error.smtp_code, error.smtp_error)
