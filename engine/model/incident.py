@@ -21,6 +21,8 @@ TRACKING_LEVEL: Final = 4
 """The log format level that added `affected`, `namespace`, `job_name`, updates and reminders."""
 OUTCOME_LEVEL: Final = 5
 """The log format level from which incidents follow `LastRun.loss`."""
+LAST_TEST: Final = "last_test"
+"""The key in a channel's `own` data that holds the result of its latest test message."""
 
 
 class AlertKind(StrEnum):

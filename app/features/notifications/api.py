@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Annotated, Final, Literal
 
+import structlog
 from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
@@ -21,11 +22,15 @@ from app.features.notifications.sending import Sender, Undelivered, incident_doc
 from app.features.notifications.unsaved_channel import UnsavedChannelSender
 from app.features.notifications.wiring import sender
 from app.features.notifications.writes import IncidentWrites
+from app.node.services import Services
 from engine.core.clock import rfc3339
+from engine.core.errors import ChronosError
 from engine.core.ids import new_request_id
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.incident import AlertKind, Incident, Message
 from engine.model.kinds import KINDS
+from engine.model.resource import Resource
+from engine.state.messages.incidents import RecordChannelTest
 from engine.state.view import View
 
 router = ApiRouter(
@@ -36,6 +41,7 @@ router = ApiRouter(
 )
 
 JOBS_SHOWN: Final = 100
+log = structlog.get_logger(__name__)
 
 
 @router.get("/incidents", responses=errors(400))
@@ -116,7 +122,9 @@ async def test_channel(request: Request, ref: str) -> Reply[Sent]:
     if (channel := services.view.resource(key)) is None:
         raise not_found("channel", ref, "use a name listed by GET /api/v1/channels")
     check(request, "channel:update", channel.namespace)
-    return await _send_test(request, services.context.get(sender), channel.namespace, ref)
+    error = await _send_test(request, services.context.get(sender), channel.namespace, ref)
+    await _record_test(node_services(request), channel, is_delivered=error is None)
+    return _test_response(ref, error)
 
 
 @router.post(
@@ -140,18 +148,35 @@ async def test_unsaved_channel(request: Request) -> Reply[Sent]:
     )
     unsaved = UnsavedChannelSender(services.context, channel.namespace, address)
     ref = f"{channel.namespace}/{channel.name}"
-    return await _send_test(request, unsaved, channel.namespace, ref)
+    return _test_response(ref, await _send_test(request, unsaved, channel.namespace, ref))
 
 
-async def _send_test(request: Request, via: Sender, namespace: str, ref: str) -> Reply[Sent]:
+async def _send_test(request: Request, via: Sender, namespace: str, ref: str) -> Undelivered | None:
+    """Send a test message, and return the error if it was not delivered."""
     await count_test_request(request, namespace)
     key, now = KINDS["channel"].key(ref), services_of(request).clock.now_us()
     try:
         await run_in_threadpool(via.test, key, actor_of(request), now)
     except Undelivered as error:
-        raise Refusal(
-            "CONFLICT", f"the test message could not be delivered to {ref}: {error}"
-        ) from error
+        return error
+    return None
+
+
+async def _record_test(services: Services, channel: Resource, *, is_delivered: bool) -> None:
+    """Store a test's result for compliance reports. Tests also work while that is impossible."""
+    command = RecordChannelTest(
+        channel=channel.key, version=channel.version, is_delivered=is_delivered
+    )
+    if services.node.leader() and services.gate.proposer.is_supported(command):
+        try:
+            await services.gate.proposer.propose(command, services.config.cluster.node_id, "")
+        except ChronosError as error:
+            log.warning("channel test not recorded", channel=channel.key, error=str(error))
+
+
+def _test_response(ref: str, error: Undelivered | None) -> Reply[Sent]:
+    if error is not None:
+        raise Refusal("CONFLICT", f"the test message could not be delivered to {ref}: {error}")
     return answer({"channel": ref, "delivered": True})
 
 

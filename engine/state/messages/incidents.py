@@ -6,6 +6,7 @@ from collections.abc import Iterable
 
 from msgspec import UNSET, UnsetType
 
+from engine.core.ids import Instant
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.incident import Incident
 from engine.model.jobs.job import Document
@@ -50,6 +51,26 @@ class AnswerIncident(Command, frozen=True, kw_only=True):
             yield Need("incident:update", incident.namespace)
         for job in incident.jobs if incident else ():
             yield from needs_on_job("incident:update", known.job(job))
+
+
+class RecordChannelTest(Command, frozen=True, kw_only=True):
+    """Record the result of a channel's test message, unless the channel was edited meanwhile."""
+
+    LEVEL = 5
+    FEATURE = "results of channel tests"
+    IS_AUTOMATIC = True
+
+    channel: str
+    version: int
+    is_delivered: bool
+
+
+class ChannelTested(Event, frozen=True, kw_only=True):
+    """A test message was sent to the channel with this key."""
+
+    channel: str
+    at: Instant
+    is_delivered: bool
 
 
 class IncidentChanged(Event, frozen=True, kw_only=True):

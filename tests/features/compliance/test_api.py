@@ -31,6 +31,7 @@ from tests.kit.compliance import (
     node,
 )
 from tests.kit.door import Door
+from tests.kit.mailbox import mailbox
 from tests.kit.sizes import sampled
 
 CONTROLS = {
@@ -148,6 +149,32 @@ async def test_alerts_that_may_not_arrive_need_manual_evidence(cluster: Cluster)
     cluster.save("rule", "default", "default", channels=["new"])
     result = await control(cluster.client, "soc2", "CC7.2")
     assert (result["needs_manual_evidence"], "default/new" in result["evidence"]) == (True, True)
+
+
+async def test_channel_tests_and_egress_rules_decide_whether_alerts_arrive(
+    cluster: Cluster,
+) -> None:
+    async def status() -> str:
+        return (await control(cluster.client, "soc2", "CC7.2"))["status"]
+
+    async def press_test() -> tuple[int, str]:
+        response = await cluster.client.post("/api/v1/channels/mail/-/test")
+        return response.status_code, await status()
+
+    cluster.delete("channel/default/ops")
+    with mailbox() as box:
+        address = f"smtp://127.0.0.1:{box.port}?to=ops@example.com"
+        await cluster.create("channels", name="mail", address=address)
+        assert await status() == "unknown"
+        assert await press_test() == (200, "passed")
+        cluster.save("namespace", "default", allowed_hosts=["server.test"])
+        assert await status() == "unknown"
+        assert await press_test() == (409, "failed")
+        cluster.save("namespace", "default", allowed_hosts=["server.test", "127.0.0.1"])
+        assert await status() == "failed"
+        assert await press_test() == (200, "passed")
+    assert len(box.mails) == 2
+    assert (await cluster.client.get("/api/v1/channels/mail")).json()["data"]["version"] == 1
 
 
 async def test_an_error_makes_only_its_own_check_unknown(cluster: Cluster) -> None:

@@ -2,14 +2,25 @@
 
 from __future__ import annotations
 
+from typing import NamedTuple
+
 from app.features.compliance.checks import check
 from app.features.compliance.findings import Findings
 from app.features.compliance.inventory import full_name, jobs_and_steps
 from app.features.notifications.routing import Router
 from app.features.notifications.rules import rules_of
 from app.node.services import Services
-from engine.model.incident import AlertKind, Message
+from engine.core.ids import Instant
+from engine.model.incident import LAST_TEST, AlertKind
+from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.state.view import View
+
+
+class _Attempt(NamedTuple):
+    """The result of sending a notification or a test message to a channel."""
+
+    at: Instant
+    is_delivered: bool
 
 
 @check(
@@ -21,7 +32,7 @@ def failures_reported(services: Services, findings: Findings) -> None:
     view = services.view
     router = Router(view, rules_of(view), services.clock.now_us())
     latest = _latest_attempts(view)
-    broken = {key for key, message in latest.items() if not message.delivered_us}
+    broken = {key for key, attempt in latest.items() if not attempt.is_delivered}
     usable = {channel.key for channel in view.resources("channel") if view.is_active(channel)}
     usable -= broken
     if not usable:
@@ -40,7 +51,9 @@ def failures_reported(services: Services, findings: Findings) -> None:
                 elif not prompt:
                     findings.manual("Quiet hours or a threshold can hide failures of", name)
                 elif prompt.isdisjoint(latest):
-                    text = "No delivery is on record for these channels; test them"
+                    text = (
+                        "Test these channels, which have no delivery under their current settings"
+                    )
                     findings.manual(text, *(key.partition("/")[2] for key in prompt))
                 else:
                     findings.passed(
@@ -48,16 +61,32 @@ def failures_reported(services: Services, findings: Findings) -> None:
                     )
 
 
-def _latest_attempts(view: View) -> dict[str, Message]:
-    """Return the last message attempted on each channel since the channel was edited."""
-    edited = {channel.key: channel.updated_us for channel in view.resources("channel")}
-    messages = [
-        message
+def _latest_attempts(view: View) -> dict[str, _Attempt]:
+    """Return the last attempt on each channel, if it still shows whether the channel works.
+
+    An attempt counts until the channel is edited. A delivery also stops counting when a namespace
+    with egress rules is edited, because the rules may now block the channel.
+    """
+    attempts = [
+        (message.channel, _Attempt(max(message.made_us, at), is_delivered=bool(at)))
         for incident in view.incidents()
         for message in incident.messages
-        if (message.delivered_us or message.error)
-        and message.channel in edited
-        and max(message.made_us, message.delivered_us) >= edited[message.channel]
+        if (at := message.delivered_us) or message.error
     ]
-    messages.sort(key=lambda message: max(message.made_us, message.delivered_us))
-    return {message.channel: message for message in messages}
+    channels = {channel.key: channel for channel in view.resources("channel")}
+    for key, channel in channels.items():
+        if LAST_TEST in channel.own:
+            attempts.append((key, _Attempt(**channel.own[LAST_TEST])))
+    latest = dict(sorted(attempts, key=lambda pair: pair[1].at))
+    return {
+        key: attempt
+        for key, attempt in latest.items()
+        if key in channels and attempt.at >= _valid_from(view, channels[key], attempt)
+    }
+
+
+def _valid_from(view: View, channel: Resource, attempt: _Attempt) -> Instant:
+    namespace = view.resource(key_of(NAMESPACE, "", channel.namespace))
+    if attempt.is_delivered and namespace and view.reach(channel.namespace):
+        return max(channel.updated_us, namespace.updated_us)
+    return channel.updated_us
