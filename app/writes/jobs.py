@@ -321,6 +321,10 @@ class Jobs:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
         spec = scoped_job(spec, stored.spec if stored else None, actor)
+        if spec.inputs or spec.is_workflow:
+            from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
+
+            check_new_values(spec, stored.spec if stored else None)
         for declared in () if spec.inputs else spec.declared_inputs:
             if looks_like_declaration(declared.default):
                 reason = f"the input {declared.name} has a default that looks like a declaration"

@@ -1,0 +1,118 @@
+"""Tests that a new user or role inherits nothing, and that references do not bind another team."""
+
+from __future__ import annotations
+
+import pytest
+
+from app.features.notifications.rules import rules_of
+from engine.state.entry import Entry, encode
+from engine.state.messages.resources import ApplyResources
+from tests.features.access.test_owners_api import JOB, PAYROLL, URL, teams
+from tests.kit.access import bearer
+
+__all__ = ["teams"]
+WARNINGS = "X-Chronos-Warnings"
+RULE = {"name": "spy", "namespace": "beta", "jobs": ["beta/*"], "channels": ["alpha/pager"]}
+ROTA = {"name": "spy", "namespace": "beta", "channels": ["alpha/pager"], "since": "2026-01-01"}
+
+
+async def create_user(teams, name, **fields):
+    response = await teams.call("POST", "users", {"name": name, **fields})
+    key = await teams.post("keys", {"name": f"{name}-new", "owner": name})
+    teams.keys[name] = bearer(key["secret"])
+    return response
+
+
+async def may_run_payroll(teams, user):
+    return (await teams.call("POST", "jobs/alpha/payroll/trigger", {}, by=user)).is_success
+
+
+def delete_as_earlier_release(teams, *keys):
+    store = teams.door.store
+    store.index += 1
+    command = ApplyResources(delete=keys)
+    entry = Entry(at=store.now_us(), actor="root", request_id="", command=command, level=4)
+    teams.door.replica.apply(store.index, encode(entry))
+    assert teams.door.history.wait_for(store.index, 60)
+
+
+async def test_a_new_user_inherits_nothing_from_a_deleted_one(teams):
+    await teams.post("jobs", JOB | {"dependencies": ["alpha/payroll"]}, by="ann")
+    posted = await teams.post("comments", {"about": "job/beta/x", "text": "Mine."}, by="ann")
+    await teams.ok("DELETE", "users/ann")
+    await create_user(teams, "ann", roles=["viewer"], namespaces=["beta"])
+    assert not await may_run_payroll(teams, "ann")
+
+    await teams.ok("PATCH", "users/ann", {"roles": ["developer"], "namespaces": []})
+    await teams.monitor.review()
+    assert "ann, who was deleted," in await teams.reason("jobs/beta/x")
+    path = f"comments/{posted['comments'][0]['id']}?about=job/beta/x"
+    assert (await teams.call("DELETE", path, by="ann")).status_code == 403
+
+
+async def test_members_that_an_earlier_release_left_behind_are_not_inherited(teams):
+    await teams.set_role("cy", "operator")
+    delete_as_earlier_release(teams, "user//ann", "key//ann-laptop")
+    assert "does not take its place" in (await create_user(teams, "ann")).headers[WARNINGS]
+    assert not await may_run_payroll(teams, "ann")
+
+    await create_user(teams, "cy")
+    assert await may_run_payroll(teams, "cy"), "a team may be created before its members"
+    await teams.ok("DELETE", "users/cy")
+    await teams.set_role("cy", "operator")
+    await create_user(teams, "cy")
+    assert await may_run_payroll(teams, "cy"), "also if the name was used before"
+
+
+async def test_comments_move_with_their_job(teams):
+    await teams.post("comments", {"about": "job/alpha/payroll", "text": "Careful."}, by="ann")
+    await teams.post("rules", {"name": "r", "namespace": "alpha", "jobs": ["alpha/payroll"]})
+    moved = await teams.call("PUT", "jobs/alpha/payroll", PAYROLL | {"namespace": "beta"})
+    assert "the rule alpha/r names alpha/payroll, and no longer" in moved.headers[WARNINGS]
+    listed = await teams.ok("GET", "comments?about=job/beta/payroll", by="dev")
+    assert [comment["text"] for comment in listed["comments"]] == ["Careful."]
+
+
+@pytest.mark.parametrize(("plural", "document"), [("rules", RULE), ("rotas", ROTA)])
+async def test_a_suspended_reference_neither_blocks_nor_is_named(teams, plural, document):
+    await teams.post("channels", {"name": "pager", "namespace": "alpha", "address": URL})
+    await teams.post(plural, document, by="ann")
+    await teams.post("jobs", JOB | {"name": "spy", "dependencies": ["alpha/payroll"]}, by="ann")
+    await teams.set_role("bob", None, team="beta")
+    paths = ("channels/alpha/pager", "jobs/alpha/payroll")
+    for path in paths:
+        refused = await teams.call("DELETE", path, by="bob")
+        assert refused.status_code == 409
+        assert "spy" not in refused.text
+        assert "beta" not in refused.text
+        assert "beta/spy" in (await teams.call("DELETE", path)).text
+    key = f"{plural[:-1]}/beta/spy"
+    assert (await teams.ok("GET", paths[0]))["used_by"] == [key]
+
+    await teams.set_role("ann", None)
+    assert "no longer has channel:read in the namespace alpha" in teams.view.suspension(key)
+    assert await teams.owners() == {key: "ann", "job/beta/spy": "ann"}
+    assert key not in {rule.key for rule in rules_of(teams.view)}
+    assert (await teams.ok("GET", paths[0]))["used_by"] == []
+    for path in paths:
+        await teams.ok("DELETE", path, by="bob")
+    await teams.set_role("ann", "operator")
+    assert "alpha/pager was deleted" in await teams.reason(f"{plural}/beta/spy")
+    assert "alpha/payroll was deleted" in await teams.reason("jobs/beta/spy")
+
+
+async def test_a_misspelled_role_is_refused_and_a_later_one_is_accepted(teams):
+    for plural, fields, meant in (
+        ("teams", {"members": {"ann": "veiwer"}}, "viewer"),
+        ("keys", {"roles": ["opperator"]}, "operator"),
+    ):
+        refused = await teams.call("POST", plural, {"name": "typo", **fields})
+        assert (refused.status_code, f"did you mean {meant}?" in refused.text) == (400, True)
+    early = await teams.call("POST", "users", {"name": "cy", "roles": ["reviewer"]})
+    assert (early.status_code, "no role reviewer" in early.headers[WARNINGS]) == (201, True)
+    documents = [
+        {"kind": "team", "name": "t", "members": {"dan": "veiwer"}},
+        {"kind": "user", "name": "dan"},
+        {"kind": "role", "name": "veiwer"},
+    ]
+    await teams.post("apply", {"documents": documents})
