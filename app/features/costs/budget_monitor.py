@@ -69,7 +69,8 @@ class BudgetMonitor:
         rules = [
             rule
             for rule in rules_of(self._view)
-            if AlertKind.BUDGET in rule.spec.on and not (rule.spec.jobs or rule.spec.tags)
+            if AlertKind.BUDGET in rule.spec.on
+            and not (rule.spec.jobs or rule.spec.tags or rule.spec.namespaces)
         ]
         budgets = self._view.resources("budget")
         if not (rules and budgets):

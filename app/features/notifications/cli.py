@@ -26,7 +26,7 @@ channels = commands_of(
 rules = commands_of(
     "rule",
     "rules",
-    ("on", "jobs", "tags", "channels", "enabled"),
+    ("on", "jobs", "tags", "channels", "enabled", "namespaces"),
     "Manage alert rules, which decide who is notified of what.",
 )
 rotas = commands_of(

@@ -36,6 +36,17 @@ def test_forecast_overrun_is_reported_once_across_a_leader_change() -> None:
     assert story.round(HOUR) == RESOLVED
 
 
+def test_a_rule_that_is_limited_to_a_namespace_reports_no_budget() -> None:
+    story = NotifierScenario("a", schedule="0 0 * * *")
+    story.define("rate", "all", "", call=1)
+    story.define("budget", "cluster", "", amount=5)
+    story.define("rule", "own", "b", namespaces=["b"])
+    past = PaidRuns([Run("a", day * DAY + HOUR) for day in range(20)])
+    monitor = BudgetMonitor(story.view, past, SimpleNamespace(now_us=lambda: story.log.now))
+    (alert,) = monitor.current_alerts()
+    assert alert.key.startswith("budget:rule/default/default:")
+
+
 def test_the_demo_companys_budget_is_not_reported_to_a_users_channel() -> None:
     story = NotifierScenario("a", schedule="0 0 * * *")
     story.define("rate", "all", "", call=1)
