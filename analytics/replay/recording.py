@@ -16,11 +16,12 @@ from typing import Any, Final
 from analytics.replay.state import EMPTY, State, Step, evolve
 from engine.model.credentials.redaction import (
     HIDDEN,
+    is_secret_reference,
     is_sensitive,
     redacted_body,
-    redacted_headers,
     redacted_url,
 )
+from engine.model.runs.masking import Path, map_credentials
 
 KINDS: Final = (
     *("schedule", "prepare", "auth", "request", "response"),
@@ -205,23 +206,13 @@ def redact_detail(detail: Mapping[str, Any]) -> dict[str, Any]:
     >>> redact_detail({"url": "http://h/?token=a", "headers": {"Cookie": "b"}, "password": "c"})
     {'url': 'http://h/?token=***', 'headers': {'Cookie': '***'}, 'password': '***'}
     """
-    return {key: _redact_value(key, value) for key, value in detail.items()}
+    return dict(map_credentials(detail, _redact_part, covers_objects=False))
 
 
-def _redact_value(key: str, value: Any) -> Any:
-    if isinstance(value, str):
-        if key == "url":
-            return redacted_url(value)
-        return HIDDEN if value and is_sensitive(key) else redact_recorded_text(value)
-    if isinstance(value, dict):
-        if key == "headers" and all(isinstance(inner, str) for inner in value.values()):
-            return redacted_headers(value)
-        return redact_detail(value)
-    if isinstance(value, list):
-        return [_redact_value(key, inner) for inner in value]
-    if isinstance(value, int | float) and not isinstance(value, bool) and is_sensitive(key):
-        return HIDDEN
-    return value
+def _redact_part(path: Path, part: Any, is_whole: bool) -> Any:
+    if is_whole or is_sensitive(str(path[-1])):  # in a recording, also a plain `key`
+        return part if is_secret_reference(part) else HIDDEN
+    return redacted_url(part) if path[-1] == "url" else redact_recorded_text(part)
 
 
 def redact_recorded_text(text: str) -> str:

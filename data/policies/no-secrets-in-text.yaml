@@ -14,7 +14,11 @@ rules:
   - name: url
     condition: {field: webhook.url, operator: not_contains, value: "***"}
     message: "The URL must not contain secrets in plain text; use ${secret:NAME}"
+  - name: anywhere
+    condition: {field: literal_secrets, operator: not_exists}
+    message: "Bodies, inputs and variables must not contain secrets in plain text; use ${secret:NAME} in the request"
 tests:
+  - {document: {webhook: {url: "https://example.org/", body: '{"login": {"password": "abc"}}'}}, denied: true}
   - {document: {webhook: {url: "https://example.org/", auth: {type: bearer, token: abc}}}, denied: true}
   - {document: {webhook: {url: "https://example.org/?token=abc"}}, denied: true}
   - {document: {webhook: {url: "https://example.org/", headers: {X-Api-Key: abc}}}, denied: true}

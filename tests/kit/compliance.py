@@ -291,6 +291,10 @@ violates("secrets_apart", "credential in a header", "default/bad",
          lambda c: c.job(webhook=SECURE | {"headers": {"Authorization": "Bearer hunter2"}}))
 violates("secrets_apart", "credential in a step", "default/flow.bad",
          lambda c: c.step(method="POST", body='{"password": "hunter2"}', **SECURE))
+violates("secrets_apart", "credential in a variable", "default/flow", lambda c: c.create(
+    "workflows", name="flow", variables={"db_password": "hunter2"}, nodes={"a": {"type": "join"}}))
+violates("secrets_apart", "credential in the inputs of a step", "default/flow",
+         lambda c: c.step("job", job="good", inputs={"api_token": "hunter2"}))
 violates("secrets_apart", "credential in a SQL parameter", "default/bad", lambda c: c.job(
     dispatch={"type": "sql", "sql": {"url": "postgresql://127.0.0.1/a", "statement": "CALL a(:pw)",
                                      "parameters": {"pw": "hunter2"}}}))

@@ -13,14 +13,11 @@ from msgspec import structs
 from engine.core.errors import ChronosError, InvalidDocument
 from engine.federation.region_choice import EffectivePlacement, Placements, choose_regions
 from engine.model.calendar import Calendar
-from engine.model.credentials.literal_secrets import with_placeholders
-from engine.model.credentials.redaction import redacted_body
+from engine.model.credentials.literal_secrets import request_literal_secrets
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
 from engine.model.resource import CONNECTION, PLACEMENT, SECRET, Resource, as_written
-from engine.model.runs.public_request import redacted_options
-from engine.model.validation.texts import map_texts
 from engine.state.replicas import CALENDAR, JOB, SHARED, ReplicatedDocument
 from engine.state.view import View
 
@@ -176,16 +173,10 @@ def _check_secrets(job: Job, document: Document) -> None:
             "the job is not replicated to other regions because its URL or headers contain a secret"
         )
     for part in job.spec.parts:
-        body = with_placeholders("body", part.webhook.body)
-        if redacted_body(body) != body:
+        if fields := request_literal_secrets(part):
             raise HoldsSecret(
-                "the job is not replicated to other regions because its body contains a secret"
-            )
-        options = map_texts(part.target.options, with_placeholders, "") if part.target else {}
-        if redacted_options(options) != options:
-            raise HoldsSecret(
-                "the job is not replicated to other regions because "
-                f"its {part.protocol} options contain a secret"
+                "the job is not replicated to other regions because it contains a secret: "
+                f"{fields[0]}"
             )
 
 

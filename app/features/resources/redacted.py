@@ -9,12 +9,8 @@ from typing import Any, NamedTuple
 from app.cli.files import read_text
 from app.formats.document import parse
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.credentials.redaction import (
-    HIDDEN,
-    is_secret_reference,
-    map_body_secrets,
-    redacted_url,
-)
+from engine.model.credentials.literal_secrets import literal_secrets
+from engine.model.credentials.redaction import HIDDEN, is_sensitive
 
 
 class TextField(NamedTuple):
@@ -27,16 +23,16 @@ class TextField(NamedTuple):
 
 def redacted_fields(document: dict[str, Any]) -> Iterator[TextField]:
     """Yield the fields of a document that are redacted, or are URLs with a redacted part."""
-    for field in _fields(document):
+    for field in _texts_below(_label(document), document):
         text = field.container[field.key]
         if text == HIDDEN or (field.key == "url" and HIDDEN in text):
             yield field
 
 
-def _fields(document: dict[str, Any]) -> Iterator[TextField]:
+def _label(document: dict[str, Any]) -> str:
     name = document.get("id") or document.get("name")
     parts = (document.get("kind", "job"), document.get("namespace"), name)
-    return _texts_below("/".join(str(part) for part in parts if part), document)
+    return "/".join(str(part) for part in parts if part)
 
 
 def _texts_below(label: str, container: Any) -> Iterator[TextField]:
@@ -48,16 +44,15 @@ def _texts_below(label: str, container: Any) -> Iterator[TextField]:
 
 
 def exposed_fields(document: dict[str, Any]) -> Iterator[str]:
-    """Yield the labels of the bodies and URLs that seem to contain a secret in plain text."""
-    for field in _fields(document):
-        text = field.container[field.key]
-        is_body = field.key == "body" and map_body_secrets(text, _hidden) != text
-        if is_body or (field.key == "url" and redacted_url(text) != text):
-            yield field.label
-
-
-def _hidden(_name: str, value: str) -> str:
-    return value if not value or is_secret_reference(value) else HIDDEN
+    """Yield the labels of the fields that seem to contain a secret in plain text."""
+    # A kind's own secrets are never exported, and its fields such as `auth` only name a method.
+    parts = {
+        name: value
+        for name, value in document.items()
+        if isinstance(value, dict | list) or not is_sensitive(name)
+    }
+    for field in literal_secrets(parts, covers_objects=False):
+        yield f"{_label(document)}.{field}"
 
 
 def fill_secrets(documents: Iterable[dict[str, Any]], file: Path) -> None:

@@ -102,6 +102,7 @@ def unknown_fields(spec: PolicySpec) -> list[Document]:
             *ALWAYS_SHOWN_FIELDS,
             "webhook",
             "dispatch",
+            "literal_secrets",
             *(field.parts[0] for field in FIELDS),
         }
     else:

@@ -21,6 +21,7 @@ from engine.guard.policy.requests import (
     workflow_part,
 )
 from engine.guard.policy.times import PolicySchedule
+from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.expressions.pattern import PatternInputTooLong
 from engine.model.jobs.explicit_fields import as_written
 from engine.model.jobs.job import Document, JobSpec
@@ -54,8 +55,14 @@ class Subject(NamedTuple):
 
 def job_subject(spec: JobSpec, enabled: bool) -> Subject:
     """Return a job as the subject of a policy check at the time it is saved."""
-    document = partial(as_written, spec, enabled)
+    document = partial(_checked_document, spec, enabled)
     return Subject(JOB, spec.namespace, spec.name, document, spec.tags, (), spec.connection)
+
+
+def _checked_document(spec: JobSpec, enabled: bool) -> Document:
+    """Return a job as it was written, and the fields with a literal secret if it has any."""
+    fields = job_literal_secrets(spec)
+    return as_written(spec, enabled) | ({"literal_secrets": fields} if fields else {})
 
 
 def run_subject(spec: JobSpec) -> Subject:
@@ -67,7 +74,7 @@ def step_subjects(spec: JobSpec, enabled: bool = True, type_: str = JOB) -> dict
     """Return a workflow's steps by node id, as subjects that policies check like jobs."""
     if not spec.steps:
         return {}
-    parent = cache(partial(as_written, spec, enabled))
+    parent = cache(partial(_checked_document, spec, enabled))
     return {
         node: job_subject(step, enabled)._replace(type=type_, workflows=(spec.name,), parent=parent)
         for node in spec.steps

@@ -1,8 +1,8 @@
-"""Redacts parts of JSON values, and finds the texts that a redacted copy conceals."""
+"""Finds and redacts credentials in JSON values, and finds what a redacted copy conceals."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Any, TypeAlias
 
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
@@ -23,29 +23,63 @@ def paths_below(paths: Collection[Path], *keys: str | int) -> set[Path]:
     return {*paths}
 
 
+def map_credentials(
+    value: Any,
+    change: Callable[[Path, Any, bool], Any],
+    paths: Collection[Path] = (),
+    *,
+    covers_objects: bool = True,
+) -> Any:
+    """Copy a value, replacing each part that is or may contain a credential, at any depth.
+
+    Args:
+        value: any JSON value.
+        change: returns the replacement for a part, given its path, its value, and whether all of it
+            is a credential. Otherwise the part is a text, which may still contain one.
+        paths: the parts that are credentials whatever their names are.
+        covers_objects: whether an object is a credential if it has the name of one. That suits a
+            user's data, but not settings such as `imagePullSecrets: [{name: registry}]`.
+    """
+
+    def visit(part: Any, path: Path, below: Collection[Path]) -> Any:
+        if part is None or isinstance(part, bool) or part in ("", [], {}):
+            return part
+        if () in below and covers_objects:
+            return change(path, part, True)
+        if isinstance(part, Mapping):
+            below = [rest for rest in below if rest]
+            return {
+                key: visit(
+                    item, (*path, key), [()] if is_credential_name(key) else paths_below(below, key)
+                )
+                for key, item in part.items()
+            }
+        if isinstance(part, list | tuple):
+            return type(part)(
+                visit(item, (*path, index), paths_below(below, index))
+                for index, item in enumerate(part)
+            )
+        # A path that leads into a text covers all of it, because the text is parsed later.
+        return change(path, part, bool(below)) if below or isinstance(part, str) else part
+
+    return visit(value, (), paths)
+
+
+def redacted_text(text: str) -> str:
+    """Redact the credentials in a text that is a URL, JSON or a form."""
+    is_url = text.partition("://")[0].replace("+", "").isalnum()
+    return redacted_url(text) if is_url else redacted_body(text)
+
+
 def redacted_value(value: Any, paths: Collection[Path] = ()) -> Any:
     """Redact the parts of a value that are at some paths or have the name of a credential.
 
     >>> redacted_value({"id": 7, "db": {"password": "p", "host": "h"}}, [("id",)])
     {'id': '***', 'db': {'password': '***', 'host': 'h'}}
     """
-    if value is None or isinstance(value, bool) or value in ("", [], {}):
-        return value
-    if () in paths:
-        return HIDDEN
-    if isinstance(value, dict):
-        return {
-            key: redacted_value(part, [()] if is_credential_name(key) else paths_below(paths, key))
-            for key, part in value.items()
-        }
-    if isinstance(value, list):
-        return [redacted_value(part, paths_below(paths, index)) for index, part in enumerate(value)]
-    if paths:  # such as the text of an object, which is parsed later
-        return HIDDEN
-    if isinstance(value, str):
-        is_url = value.partition("://")[0].replace("+", "").isalnum()
-        return redacted_url(value) if is_url else redacted_body(value)
-    return value
+    return map_credentials(
+        value, lambda _, part, is_whole: HIDDEN if is_whole else redacted_text(part), paths
+    )
 
 
 def aligned(value: Any, shown: Any) -> Any:

@@ -8,6 +8,7 @@ from typing import Final
 
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
+from engine.model.credentials.literal_secrets import job_literal_secrets
 from engine.model.jobs.job import Guarantee, JobSpec
 from engine.model.targets import options_of
 from engine.model.targets.workflow import Node, WorkflowSteps
@@ -27,7 +28,15 @@ def workflow_warnings(spec: JobSpec) -> list[Problem]:
         *_bypassed_conditions(graph),
         *_guarantee_not_inherited(spec, graph),
         *_cleanup_without_undoes(graph),
+        *_literal_secrets(spec),
     ]
+
+
+def _literal_secrets(spec: JobSpec) -> Iterator[Problem]:
+    """Warn about the first secret in plain text."""
+    for field in job_literal_secrets(spec)[:1]:
+        reason = f"{field} seems to contain a secret in plain text, which viewers can read"
+        yield Problem(field, reason, "write ${secret:NAME} in the request that needs it")
 
 
 def _cleanup_without_undoes(graph: Graph) -> Iterator[Problem]:

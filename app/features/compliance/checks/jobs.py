@@ -13,12 +13,9 @@ from engine.core.ids import Instant
 from engine.guard.policy.analysis import always_holds
 from engine.guard.policy.cache import PolicyCache
 from engine.guard.policy.rules import Policies, Policy, Subject, job_subject, step_subjects
-from engine.model.credentials.literal_secrets import secret_fields
-from engine.model.credentials.references import replace_spec_secrets
-from engine.model.jobs.job import COMMAND_PROTOCOLS, JobSpec
+from engine.model.credentials.literal_secrets import job_literal_secrets
+from engine.model.jobs.job import COMMAND_PROTOCOLS
 from engine.model.kinds.policy import Action
-from engine.model.runs.inputs import MARK
-from engine.model.runs.public_request import redacted_options
 
 
 @check(
@@ -31,33 +28,12 @@ def secrets_apart(services: Services, findings: Findings) -> None:
         findings.unknown("There are no jobs to check")
     for job in jobs_and_steps(services.view):
         with findings.checking(name := full_name(job)):
-            if _has_credential(job.spec):
+            if job_literal_secrets(job.spec):
                 findings.failed("Jobs and steps that contain a credential", name)
             elif job.spec.protocol in COMMAND_PROTOCOLS:
                 findings.manual("Chronos cannot recognize credentials in command lines", name)
             else:
                 findings.passed("No credential was found in these jobs and steps", name)
-
-
-def _has_credential(spec: JobSpec) -> bool:
-    """Return whether a job's request has a literal value in a field that the API redacts."""
-    values: list[object] = []
-
-    def collect(_field: str, value: str) -> str:
-        values.append(value)
-        return value
-
-    replace_spec_secrets(spec, collect)
-    options = spec.target.options if spec.target else {}
-    if spec.is_workflow:
-        inputs = options.get("inputs", {})
-        values += [
-            value for name, value in redacted_options(inputs).items() if value != inputs[name]
-        ]
-    elif options and spec.protocol not in COMMAND_PROTOCOLS:
-        # The URL of a server can have a user name, but validation rejects a password in it.
-        values += [options[field] for field in secret_fields(spec) if field not in ("url", "body")]
-    return any(MARK not in str(value) for value in values)
 
 
 @check(
