@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import ssl
 from collections.abc import Mapping
 from pathlib import Path
@@ -32,6 +33,7 @@ from app.config.values import (
     split_address,
 )
 from engine.core.certificates import TlsFiles
+from engine.model.credentials.node_identity import NodeIdentityPolicy, metadata_servers
 from engine.model.kinds.retention import check_rule_scope
 
 AwsService = Annotated[str, Field(pattern=r"^([a-z0-9-]+/)?[a-z]+$")]
@@ -264,9 +266,18 @@ class LocalSecretSettings(Section):
 
 
 class NodeIdentitySettings(Section):
-    """The namespaces that may use this node's own AWS, Google or Azure identity. `*` means all."""
+    """The namespaces that may use this node's own AWS, Google or Azure identity. `*` means all.
+
+    `strict` closes the ways to the identity that this list does not cover.
+    """
 
     namespaces: Names = ()
+    strict: bool = False
+
+    def policy(self) -> NodeIdentityPolicy:
+        """Return the restrictions that these settings describe."""
+        servers = metadata_servers(os.environ) if self.strict else ()
+        return NodeIdentityPolicy(self.namespaces, self.strict, servers)
 
 
 class CommandSettings(Section):
@@ -306,6 +317,16 @@ class DispatcherSettings(Section):
     node_identity: NodeIdentitySettings = NodeIdentitySettings()
     http: HttpDispatchSettings = HttpDispatchSettings()
     concurrency: ConcurrencySettings = ConcurrencySettings()
+
+    @model_validator(mode="after")
+    def _check_identity_settings(self) -> DispatcherSettings:
+        for name in ("google_identity", "azure_identity"):
+            subject = f"remove dispatcher.http.{name}: with it, every namespace"
+            if getattr(self.http, name) and (
+                reason := self.node_identity.policy().implicit_use_refusal(subject)
+            ):
+                raise ValueError(reason)
+        return self
 
     @property
     def runs_commands(self) -> bool:

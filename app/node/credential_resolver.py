@@ -16,6 +16,7 @@ from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.secrets.substitution import Secret, resolve_vault_credentials
 from engine.dispatch.vaults.vaults import Vaults
 from engine.model.connection import Connection
+from engine.model.credentials.node_identity import NodeIdentityPolicy
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.credentials.vault import NODE_AUTH, Vault
 from engine.model.egress import EgressPolicy
@@ -35,7 +36,7 @@ class CredentialResolver:
         allowed: the local secrets that jobs may read.
         http: the node's proxies and certificate authorities.
         on_local: called each time that a local secret is used.
-        identity_namespaces: the namespaces that may use the node's cloud identity.
+        identity: the restrictions on the node's cloud identity.
 
     Attributes:
         egress: opens connections for everything but jobs.
@@ -49,7 +50,7 @@ class CredentialResolver:
         allowed: LocalSecretSettings,
         http: HttpSettings,
         on_local: Callable[[str], None] = lambda _: None,
-        identity_namespaces: Collection[str] = (),
+        identity: NodeIdentityPolicy | None = None,
     ):
         self._view = view
         self._keyring = keyring
@@ -57,9 +58,13 @@ class CredentialResolver:
         self._on_local = on_local
         self._clock = clock
         self._http = http
-        self._identity_namespaces = identity_namespaces
+        self._identity = identity or NodeIdentityPolicy()
         self.vaults = Vaults(self._vault, self._local_secret, clock, http, self.cloud_login)
-        self.egress = Egress(http, view.reach, self.connection, self.cloud_login)
+        self.egress = Egress(http, self.reach, self.connection, self.cloud_login, self._identity)
+
+    def reach(self, namespace: str) -> EgressPolicy | None:
+        """Return the hosts that a namespace may call from this node, or None if it may call any."""
+        return self._identity.restricted(namespace, self._view.reach(namespace))
 
     def secret(self, name: str) -> Secret:
         """Return the named secret. Implements `OpenSecret`."""
@@ -92,7 +97,7 @@ class CredentialResolver:
         # Imported here, because most nodes never need it.
         from engine.dispatch.credentials.cloud.broker import CredentialBroker
 
-        return CredentialBroker(self._identity_namespaces, self._http, self._clock)
+        return CredentialBroker(self._identity, self._http, self._clock)
 
     def _vault(self, name: str) -> Vault:
         """Return a vault. One without `namespaces` would lend the node's identity to all."""

@@ -55,7 +55,7 @@ class Dispatch:
             config.dispatcher.secrets,
             http_settings(config),
             replication.note_use,
-            config.dispatcher.node_identity.namespaces,
+            config.dispatcher.node_identity.policy(),
         )
         self.vaults = self.opener.vaults
         self.egress = self.opener.egress
@@ -64,7 +64,7 @@ class Dispatch:
             open_secret=self.opener.secret,
             open_connection=self.opener.connection,
             cloud_login=self.opener.cloud_login,
-            reach_of=view.reach,
+            reach_of=self.opener.reach,
             residency_violation=view.residency_violation,
             callbacks=SealedCallbacks(replication.keyring, api_url),
             report_rejection=self.vaults.report_rejection,

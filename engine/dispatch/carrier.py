@@ -177,7 +177,7 @@ class PooledDispatcher(AsyncDispatcher, Generic[K]):
         """
         server = request.server
         assert server is not None
-        if request.reach is not None and request.reach.needs_addresses:
+        if request.reach is not None and request.reach.needs_addresses(server.scheme):
             await self._check_addresses(request.reach, server)
         entry = self._pool_entry((server, self.client_variant(request)))
         entry.users += 1

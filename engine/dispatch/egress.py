@@ -25,6 +25,7 @@ from engine.dispatch.secrets.substitution import (
     no_connections,
 )
 from engine.model.connection import Connection
+from engine.model.credentials.node_identity import NodeIdentityPolicy
 from engine.model.egress import EgressPolicy, combined_egress_policy
 from engine.model.targets.server import WEB, hosts_of
 
@@ -89,7 +90,8 @@ class Route:
             ChronosError: the host name cannot be resolved.
         """
         self.check_host(host, port)
-        if self.reach is None or not self.reach.needs_addresses or self.proxy_for(scheme, host):
+        needs_addresses = self.reach is not None and self.reach.needs_addresses(scheme)
+        if not needs_addresses or self.proxy_for(scheme, host):
             return
         loop = asyncio.get_running_loop()
         try:
@@ -132,6 +134,7 @@ class Egress:
         reach_of: returns the hosts that a namespace may call.
         open_connection: returns a connection with its credentials, by `namespace/name`.
         cloud_login: gives a connection its temporary cloud credentials.
+        identity: the restrictions on the node's cloud identity.
     """
 
     def __init__(
@@ -140,7 +143,9 @@ class Egress:
         reach_of: Callable[[str], EgressPolicy | None],
         open_connection: OpenConnection = no_connections,
         cloud_login: CloudLogin = no_cloud_login,
+        identity: NodeIdentityPolicy | None = None,
     ):
+        self.identity = identity or NodeIdentityPolicy()
         self._settings = settings
         self._reach_of = reach_of
         self._open_connection = open_connection

@@ -128,11 +128,10 @@ class Publisher(Carrier[Wanted]):
 
     def _connected_entry(self, request: Request) -> PoolEntry[Any] | None:
         """Return the pool entry through which an attempt can be sent at once, if there is one."""
-        if request.server is None or (request.reach is not None and request.reach.needs_addresses):
+        server, reach = request.server, request.reach
+        if server is None or (reach is not None and reach.needs_addresses(server.scheme)):
             return None
-        entry: PoolEntry[Any] | None = self._clients.get(
-            (request.server, self.client_variant(request))
-        )
+        entry: PoolEntry[Any] | None = self._clients.get((server, self.client_variant(request)))
         if entry is None or not entry.connect_task.done() or not self._is_reusable(entry):
             return None
         return entry if entry.connect_task.result().can_publish(request.options) else None

@@ -8,9 +8,12 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_address, ip_network
-from typing import Any, NamedTuple
+from typing import Any, Final, NamedTuple
 
 from engine.model.credentials.hosts import HostPort, host_port_of, read_host
+
+_PLAIN_HTTP: Final = ("http", "docker+tcp")
+"""The URL schemes whose clients a cloud metadata server can respond to."""
 
 
 class _Rule(NamedTuple):
@@ -64,6 +67,11 @@ def _address(text: str) -> IPv4Address | IPv6Address | None:
     return (address.ipv4_mapped or address) if isinstance(address, IPv6Address) else address
 
 
+@lru_cache(maxsize=4096)  # called for every run
+def _is_listed(rules: tuple[str, ...], host: str, port: int, address: str) -> bool:
+    return bool(EgressPolicy("", denied=rules).refusal(host, port, address))
+
+
 class EgressPolicy(NamedTuple):
     """The hosts that a namespace may and may not call.
 
@@ -79,11 +87,14 @@ class EgressPolicy(NamedTuple):
     denied: tuple[str, ...] = ()
     also: EgressPolicy | None = None
     """The rules of a second namespace, which must allow a host as well."""
+    metadata_servers: tuple[str, ...] = ()
+    """The hosts that the node's settings deny, because they give out its cloud identity."""
 
-    @property
-    def needs_addresses(self) -> bool:
-        """Whether the rules include networks, so that host names must be resolved to be checked."""
-        if self.also is not None and self.also.needs_addresses:
+    def needs_addresses(self, scheme: str) -> bool:
+        """Return whether the host name in a URL with this scheme must be resolved to be checked."""
+        if self.metadata_servers and scheme in _PLAIN_HTTP:
+            return True
+        if self.also is not None and self.also.needs_addresses(scheme):
             return True
         return any(read_rule(text).network for text in (*self.allowed, *self.denied))
 
@@ -95,8 +106,15 @@ class EgressPolicy(NamedTuple):
             port: the port to call.
             address: the IP address to which the name resolves; empty before it is resolved.
         """
+        if self.metadata_servers and _is_listed(self.metadata_servers, host, port, address):
+            return (
+                f"{HostPort(host, port)} is a cloud metadata server, which the setting "
+                "dispatcher.node_identity.strict denies to every namespace"
+            )
         if self.also is not None and (reason := self.also.refusal(host, port, address)):
             return reason
+        if not (self.allowed or self.denied):
+            return ""
         endpoint, ip = HostPort(host.lower().removesuffix("."), port), _address(address or host)
         label = f"{endpoint} ({address})" if address not in ("", endpoint.host) else str(endpoint)
         for text in self.denied:

@@ -47,6 +47,7 @@ AWS = {"auth": "aws", "scope": "eu-west-1/execute-api"}
 AWS_NODE = AWS | {"node_identity": True}
 AWS_KEY = AWS | {"username": "AKIAOWN", "password": "secret-of-own"}
 REFUSED = "dispatcher.node_identity.namespaces"
+STRICT = "dispatcher.node_identity.strict"
 
 
 class Node:
@@ -63,7 +64,7 @@ class Node:
             resolver=Resolver(
                 open_connection=self.opener.connection,
                 cloud_login=self.opener.cloud_login,
-                reach_of=door.store.view.reach,
+                reach_of=self.opener.reach,
             ),
         )
         self.worker.start()
@@ -538,6 +539,64 @@ async def test_saving_warns_if_the_namespace_may_not_use_the_node_identity(node:
         assert (
             await is_warned("vaults", name=namespace, namespaces=[namespace], **vault) == is_refused
         )
+
+
+@pytest.fixture
+async def strict(
+    tmp_path: Path, cloud: MockCloud, monkeypatch: pytest.MonkeyPatch
+) -> AsyncIterator[tuple[Node, MockCloud]]:
+    """A node with `strict`, and the mock that stands in for its metadata server."""
+    settings = {"node_identity": {"namespaces": ["default"], "strict": True}}
+    with mock_cloud() as metadata:
+        monkeypatch.setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", f"{metadata.url}/container")
+        config = load_config(None, {"dispatcher": settings})
+        async with open_door(tmp_path / "node", config, SystemClock()) as (door, client):
+            instance = Node(door, client, cloud)
+            yield instance, metadata
+            instance.worker.stop(SECOND)
+            door.history.discard()
+
+
+async def test_strict_lets_only_the_node_call_its_metadata_server(
+    strict: tuple[Node, MockCloud],
+) -> None:
+    node, metadata = strict
+    by_name = metadata.url.replace("127.0.0.1", "localhost")
+    await node.connect(**AWS_KEY, name="named", url=by_name)
+    function = {"type": "lambda", "lambda": {"connection": "named", "function": "f"}}
+    for target in (
+        {"webhook": {"url": f"{metadata.url}/container"}},
+        {"webhook": {"url": f"{by_name}/container"}},
+        {"webhook": None, "dispatch": function},
+    ):
+        assert node.run(**target).error
+    assert STRICT in node.run(webhook={"url": metadata.url}).error
+    assert STRICT in (await node.client.post("/api/v1/connections/named/-/test")).text
+    assert metadata.received == []
+
+    await node.connect(**AWS_NODE)
+    assert node.login_of_run()["x-amz-security-token"] == "session-of-node-1"
+
+
+async def test_strict_storage_must_request_the_node_identity(
+    strict: tuple[Node, MockCloud],
+) -> None:
+    node, _ = strict
+    locations = LocationResolver("n1", node.opener.egress, ())
+    await node.connect(name="anonymous")
+    with pytest.raises(ChronosError, match=STRICT):
+        await locations.find(Placed(connection="default/anonymous", place="bucket/backups"))
+    await node.connect(**AWS_NODE)
+    location = await locations.find(Placed(connection="default/c", place="bucket/backups"))
+    assert location.session_token == "session-of-node-1"
+
+
+@pytest.mark.parametrize("setting", ["google_identity", "azure_identity"])
+def test_strict_refuses_the_settings_that_serve_every_namespace(setting: str) -> None:
+    settings = {"http": {setting: "http://127.0.0.1:9"}}
+    assert not load_config(None, {"dispatcher": settings}).dispatcher.node_identity.strict
+    with pytest.raises(ChronosError, match=f"remove dispatcher.http.{setting}"):
+        load_config(None, {"dispatcher": settings | {"node_identity": {"strict": True}}})
 
 
 # ---- renewal and errors -----------------------------------------------------------------------

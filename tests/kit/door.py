@@ -164,7 +164,7 @@ class Door:
             self.clock,
             self.config.dispatcher.secrets,
             http_settings(self.config),
-            identity_namespaces=self.config.dispatcher.node_identity.namespaces,
+            identity=self.config.dispatcher.node_identity.policy(),
         )
         self.vaults = opener.vaults
         sessions = Sessions(self.keyring, self.clock)

@@ -38,6 +38,10 @@ class LocationResolver:
                 path=await asyncio.to_thread(self._resolve_allowed_directory, spec.place)
             )
         server, route = await self._egress.open_for_cluster(spec.connection)
+        # Without a key, the S3 client looks for credentials in the node's environment.
+        subject = f"the connection {spec.connection} has no username, so it"
+        if not server.username and (reason := self._egress.identity.implicit_use_refusal(subject)):
+            raise ChronosError(reason)
         return StorageLocation(
             path=spec.place,
             endpoint=server.url,

@@ -9,7 +9,7 @@ from collections.abc import Collection, Sequence
 
 from app.node.context import NodeContext
 from app.writes.policies import add_warning
-from engine.dispatch.secrets.substitution import namespaces_using, node_identity_refusal
+from engine.dispatch.secrets.substitution import namespaces_using
 from engine.model.credentials.vault import NODE_AUTH
 from engine.model.jobs.job import JobSpec
 from engine.model.kinds import ValidatedResource
@@ -17,10 +17,10 @@ from engine.model.resource import CONNECTION, VAULT
 
 
 def setup(node: NodeContext) -> None:
-    allowed = node.config.dispatcher.node_identity.namespaces
+    identity = node.config.dispatcher.node_identity.policy()
 
     def warn(kind: str, subject: tuple[str, str], namespaces: Collection[str]) -> None:
-        if reason := node_identity_refusal(allowed, namespaces):
+        if reason := identity.refusal(namespaces):
             add_warning(kind, subject, "", f"the {kind} {subject[1]} will not work: {reason}")
 
     def check_jobs(jobs: Sequence[tuple[JobSpec, bool]]) -> None:

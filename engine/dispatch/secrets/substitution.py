@@ -101,21 +101,6 @@ def namespaces_using(connection: str, namespace: str) -> set[str]:
     return {connection.partition("/")[0], namespace} - {""}
 
 
-def node_identity_refusal(allowed: Collection[str], namespaces: Collection[str]) -> str:
-    """Return why not all of these namespaces may use the node's identity, or "" if they may.
-
-    In both arguments, `*` stands for all namespaces.
-    """
-    refused = sorted(set(namespaces) - set(allowed))
-    if not refused or "*" in allowed:
-        return ""
-    who = "all namespaces" if refused[0] == "*" else f"namespace {refused[0]}"
-    return (
-        f"this node's cloud identity is not available to {who}; the node's operator can "
-        "allow it in the setting dispatcher.node_identity.namespaces"
-    )
-
-
 async def renewed(server: Connection) -> Connection:
     """Return an open connection with credentials that are valid now.
 

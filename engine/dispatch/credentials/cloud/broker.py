@@ -29,8 +29,9 @@ from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.secrets.redactor import credentials_of, redact
-from engine.dispatch.secrets.substitution import SecretPending, node_identity_refusal
+from engine.dispatch.secrets.substitution import SecretPending
 from engine.model.connection import Connection
+from engine.model.credentials.node_identity import NodeIdentityPolicy
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.egress import EgressPolicy
 
@@ -49,13 +50,13 @@ class CredentialBroker:
     Its methods may be called from any thread and never block.
 
     Args:
-        allowed: the namespaces that may use the node's identity.
+        identity: the restrictions on the node's identity.
         settings: the node's proxies and certificate authorities.
         clock: this node's clock.
     """
 
-    def __init__(self, allowed: Collection[str], settings: HttpSettings, clock: Clock):
-        self._allowed = frozenset(allowed)
+    def __init__(self, identity: NodeIdentityPolicy, settings: HttpSettings, clock: Clock):
+        self._identity = identity
         self._settings = settings
         self._clock = clock
         self._lock = threading.RLock()
@@ -65,7 +66,7 @@ class CredentialBroker:
 
     def check_node_identity(self, namespaces: Collection[str]) -> None:
         """Raise `Unsendable` unless all of these namespaces may use the node's identity."""
-        if reason := node_identity_refusal(self._allowed, namespaces):
+        if reason := self._identity.refusal(namespaces):
             raise Unsendable(reason, is_final=True)
 
     def log_in(
