@@ -58,11 +58,12 @@ def for_caller(view: View, command: Command, actor: str, rejection: Rejected) ->
     elif isinstance(command, DeleteJob | UpdateJob):
         targets = [view.job(command.id)]
         deleted_with = command.deleted_with if isinstance(command, DeleteJob) else ()
-    for target in filter(None, targets):
+    existing = [target for target in targets if target is not None]
+    for target in existing:
         if reworded := view.why_in_use(target, partial(is_visible, actor), deleted_with):
             return reworded
     # The reference is gone by now, so it is unknown whether the caller could see it.
-    return next((used_by_hidden(target) for target in targets if target), rejection)
+    return used_by_hidden(existing[0]) if existing else rejection
 
 
 def role_problems(
