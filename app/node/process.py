@@ -31,6 +31,7 @@ from app.node.restart import restart_process
 from engine.core.clock import SystemClock
 from engine.core.extensions import installed
 from engine.dispatch.commands.orphans import wait_for_orphans
+from engine.model.expressions.expression import set_evaluator
 
 log = structlog.get_logger(__name__)
 
@@ -67,6 +68,7 @@ def serve(config: Config) -> int:
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     gc.set_threshold(*GC_THRESHOLDS)
     configure_allocator()
+    set_evaluator("app.node.expression_sandbox")
     http = config.server.http
     # the form that this release's console reads
     reached = http.url() if http.tls.files else http.address

@@ -18,7 +18,7 @@ from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.expression import ExpressionError, Work
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change
@@ -239,6 +239,10 @@ class Executions:
 
     async def _stored_inputs(self, job: Job, inputs: Mapping[str, Any]) -> dict[str, Any]:
         """Encrypt the sensitive ones of a caller's inputs, before they reach the Raft log."""
+        if inputs:
+            from engine.model.jobs.inputs_document import check_value_limits  # few runs have any
+
+            check_value_limits(inputs, "inputs")
         sealer, stored = self._view.sealer(job.id), {}
         for name, value in inputs.items():
             self._check_not_redacted(job, name, value)
@@ -305,8 +309,10 @@ class Executions:
             hint = "write ${{ inputs.NAME }} in its place"
             raise InvalidDocument([Problem("change", f"has a redacted value ({HIDDEN})", hint)])
         try:
-            context = completed_context(self._view, job, run, context.with_inputs(command.inputs))
-            return request_of(self._view, job, run, context, command.change)
+            with Work(job.namespace):
+                context = context.with_inputs(command.inputs)
+                context = completed_context(self._view, job, run, context)
+                return request_of(self._view, job, run, context, command.change)
         except ExpressionError as error:
             raise InvalidDocument([Problem("inputs", str(error))]) from None
 

@@ -27,6 +27,7 @@ from engine.scheduler.queue import DueQueue
 from engine.scheduler.redrives import plan_redrives
 from engine.scheduler.regions import RegionRouter
 from engine.scheduler.steps_due import DueWorkflowRuns
+from engine.scheduler.turns import Turns
 from engine.scheduler.workflows import plan_workflows
 from engine.state.messages import Committed, Event
 from engine.state.messages.backfills import BeginBackfill
@@ -270,20 +271,34 @@ class Agenda:
         """Whether any run waits for its inputs and request to be evaluated."""
         return bool(self._queue.unprepared)
 
-    def pop_unprepared(self) -> list[ExecutionId]:
-        """Remove and return a batch of the runs that wait for their preparation."""
-        runs = [*islice(self._queue.unprepared, FIRST_BATCH_MAX)]
-        for run in runs:
-            del self._queue.unprepared[run]
+    def pop_unprepared(self) -> dict[ExecutionId, str]:
+        """Remove some runs of each namespace that wait for preparation, with their namespaces."""
+        unprepared, runs = self._queue.unprepared, {}
+        share = max(1, FIRST_BATCH_MAX // (len(unprepared) or 1))
+        for namespace, waiting in [*unprepared.items()]:
+            for run in [*islice(waiting, share)]:
+                del waiting[run]
+                runs[run] = namespace
+            if not waiting:
+                del unprepared[namespace]
         return runs
 
     async def plan_preparations(self, log_now: Instant, executor: Executor) -> PrepareRuns | None:
         """Prepare a batch of runs in a thread, because expressions can be slow."""
-        runs = self.pop_unprepared()
-        if runs and self._view.cipher:
+        if not (runs := self.pop_unprepared()):
+            return None
+        if self._view.cipher:
             await self._view.cipher.ensure_key()
-        prepare = partial(plan_preparations, self._view, runs, epoch=self._epoch, now=log_now)
-        return await asyncio.get_running_loop().run_in_executor(executor, prepare) if runs else None
+        turns = Turns(self._clock.monotonic_us)
+        prepare = partial(
+            plan_preparations, self._view, runs, epoch=self._epoch, now=log_now, turns=turns
+        )
+        command = await asyncio.get_running_loop().run_in_executor(executor, prepare)
+        unprepared = self._queue.unprepared
+        for namespace in {runs[run] for run in turns.deferred}:  # they stay first in line
+            first = dict.fromkeys(run for run in turns.deferred if runs[run] == namespace)
+            unprepared[namespace] = first | unprepared.get(namespace, {})
+        return command
 
     async def plan_steps(self, log_now: Instant, executor: Executor) -> AdvanceWorkflows | None:
         """Plan the next steps of workflow runs in a thread, because expressions can be slow."""

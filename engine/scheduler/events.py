@@ -20,7 +20,7 @@ from engine.core.containment import contained, describe_error, report_item_failu
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.events.event_batch import EventBatch
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.expression import ExpressionError, Work
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.inputs import takes_values
 from engine.model.workflows.workflow import graph_of
@@ -183,7 +183,8 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
         inputs = {name: value for name, value in event_values.items() if name in declared_inputs}
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
-        change = allowed_change(view, job, Variables(event_values, {}), now)
+        with Work.for_events(job.namespace, count):
+            change = allowed_change(view, job, Variables(event_values, {}), now)
     except ExpressionError as error:
         return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")
     return ReadyBatch(batch.id, count, change)

@@ -15,7 +15,7 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant
 from engine.model.credentials.references import change_has_escapes
-from engine.model.expressions.expression import ExpressionError, used_variables
+from engine.model.expressions.expression import ExpressionError, Work, used_variables
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.context import RunContext
@@ -29,6 +29,7 @@ from engine.scheduler.run_values import (
     variables_of,
     workflow_variables,
 )
+from engine.scheduler.turns import Turns
 from engine.scheduler.variables import Variables
 from engine.state.flow_progress import Progress
 from engine.state.messages.executions import PreparedRun, PrepareRuns
@@ -36,13 +37,19 @@ from engine.state.view import View
 
 
 def plan_preparations(
-    view: View, identities: Iterable[ExecutionId], *, epoch: int, now: Instant
+    view: View,
+    identities: Iterable[ExecutionId],
+    *,
+    epoch: int,
+    now: Instant,
+    turns: Turns | None = None,
 ) -> PrepareRuns | None:
     """Prepare those runs that still wait for it; None if there are none."""
     runs = [
         run for run in map(view.execution, identities) if run and run.hold is Reason.PREPARATION
     ]
-    prepared = tuple(_prepared(view, job, run, now) for run in runs if (job := view.job_of(run)))
+    waiting = ((job.namespace, run.id, (job, run)) for run in runs if (job := view.job_of(run)))
+    prepared = tuple(_prepared(view, *pair, now) for pair in (turns or Turns()).serve(waiting))
     if not prepared:
         return None
     return PrepareRuns(epoch=epoch, runs=prepared, restrictions=view.restrictions(runs, now))
@@ -51,9 +58,10 @@ def plan_preparations(
 def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun:
     context, change, error = run.full_context, None, ""
     try:
-        context = _with_sources(view, job, run)
-        context = completed_context(view, job, run.id, context)
-        change = request_of(view, job, run.id, context, run.overrides or None)
+        with Work(job.namespace):
+            context = _with_sources(view, job, run)
+            context = completed_context(view, job, run.id, context)
+            change = request_of(view, job, run.id, context, run.overrides or None)
         check_change(view, job, change, now)
     except (ExpressionError, InvalidDocument) as cause:
         subject = "the event does not" if context.events else "the run's values do not"

@@ -64,8 +64,8 @@ class DueQueue:
         """Jobs whose next fire time waits for the end of a run."""
         self._with_queue: set[JobId] = set()
         """Jobs with runs that wait for earlier runs."""
-        self.unprepared: dict[ExecutionId, None] = {}
-        """The runs whose inputs and request must be evaluated."""
+        self.unprepared: dict[str, dict[ExecutionId, None]] = {}
+        """The runs whose inputs and request must be evaluated, by namespace."""
 
     def rebuild(self) -> None:
         """Rebuild the queue from the state, at startup and on becoming leader."""
@@ -132,8 +132,8 @@ class DueQueue:
 
     def _watch(self, run: Execution, now: Instant) -> None:
         """Check a run again at the next whole second, if time alone can end its wait."""
-        if run.hold is Reason.PREPARATION:
-            self.unprepared[run.id] = None
+        if run.hold is Reason.PREPARATION and (version := self._view.job_of(run)):
+            self.unprepared.setdefault(version.namespace, {})[run.id] = None
         job = self._view.job(run.job_id) if run.wants else None
         if run.hold or (job and wait_limit_us(job, run)):
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))

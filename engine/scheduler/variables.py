@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError, evaluate
+from engine.model.expressions.expression import ExpressionError, OverBudget, evaluate
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.change import merged_change
 from engine.model.runs.execution import Change
@@ -59,12 +59,14 @@ class Variables(NamedTuple):
             return Masked(value, value)
         try:
             shown, public_error = function(self.values | self.shown), ""
+        except OverBudget:
+            raise
         except ExpressionError as error:
             shown, public_error = HIDDEN, str(error)
         try:
             value = function(self.values)
         except ExpressionError as error:
-            if str(error) == public_error or isinstance(error, Undecryptable):
+            if str(error) == public_error or isinstance(error, Undecryptable | OverBudget):
                 raise
             raise ExpressionError(
                 f"{subject} cannot be evaluated with a sensitive value; check that value"

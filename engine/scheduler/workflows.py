@@ -20,7 +20,7 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError, as_text
+from engine.model.expressions.expression import ExpressionError, Work, as_text
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.execution import Change
@@ -44,6 +44,7 @@ from engine.model.workflows.workflow import (
 )
 from engine.scheduler.preparation import allowed_change
 from engine.scheduler.run_values import entry_variables, masked_input, workflow_variables
+from engine.scheduler.turns import Turns
 from engine.scheduler.variables import Variables, combined
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
@@ -97,16 +98,17 @@ def plan_workflows(
         epoch: the leadership epoch in which the plan is proposed.
         now: the log time, in microseconds UTC.
         policies: the run policies, which block steps as a pause does.
-        monotonic_us: the clock that limits each run to `SLICE_US`.
+        monotonic_us: the clock that limits each run to `SLICE_US`, and each namespace's turn.
     """
     plans = [
         _RunPlan(view, progress, now, policies, monotonic_us)
         for run in runs
         if (progress := view.flow(run)) is not None
     ]
-    capacity = BATCH_MAX
-    for plan in plans:
+    capacity, turns = BATCH_MAX, Turns(monotonic_us)
+    for plan in turns.serve((plan.namespace, plan.run, plan) for plan in plans):
         capacity -= plan.make(capacity)
+    cut = sorted((plan for plan in plans if plan.is_cut), key=lambda plan: len(plan.starting))
     command = AdvanceWorkflows(
         epoch=epoch,
         spreads=tuple(spread for plan in plans for spread in plan.spreads),
@@ -119,9 +121,7 @@ def plan_workflows(
         tuple((due_us, plan.run) for plan in plans for due_us in plan.wake_times),
         tuple((job, plan.run) for plan in plans for job in plan.blocked_by),
         tuple(plan.run for plan in plans if plan.is_held),
-        tuple(
-            plan.run for plan in sorted(plans, key=lambda plan: len(plan.starting)) if plan.is_cut
-        ),
+        (*turns.deferred, *(plan.run for plan in cut)),
     )
 
 
@@ -143,6 +143,7 @@ class _RunPlan:
         self._now = now
         self._policies = policies
         self.run = progress.run.id
+        self.namespace = progress.workflow.namespace
         self.is_over = progress.is_over
         self.spreads: list[Spread] = []
         self.settled: list[InternalStepResult] = []
@@ -170,7 +171,8 @@ class _RunPlan:
                 if len(self.starting) >= room or self._is_slice_over():
                     self.is_cut = True
                     break
-                self._plan_step(name, self._graph.nodes[name], room - len(self.starting))
+                with Work(self.namespace):
+                    self._plan_step(name, self._graph.nodes[name], room - len(self.starting))
             except (ExpressionError, InvalidDocument) as error:
                 self._settle(name, StepStatus.FAILED, error=str(error))
             except Exception as error:
@@ -288,7 +290,8 @@ class _RunPlan:
             indexes = [*islice(items.left, min(capacity, free))]
         for index in indexes:
             variables = entry_variables(self._view, self._progress, self._variables, name, index)
-            change, inputs = self._step_arguments(node, job, variables)
+            with Work(self.namespace):
+                change, inputs = self._step_arguments(node, job, variables)
             self.starting.append(StepStart(self.run, name, index, job.id, change, inputs))
             if self._is_slice_over():
                 self.is_cut = True

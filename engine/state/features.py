@@ -18,6 +18,7 @@ from engine.timing.dialects import Dialect, has_wrapping_range
 from engine.timing.parse import MANUALLY, REBOOT, has_fixed_start, is_reboot
 from engine.timing.union import SEPARATOR
 
+_OLDER_EACH_MAX: Final = 1_000
 _FIELD_LEVELS: Final = {
     "dialect": 1,
     "dst": 1,
@@ -84,6 +85,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field undoes of a workflow step"))
     if spec.steps and spec.target and _has_step_with(spec.target, "success_condition"):
         requirements.append((5, "the field success_condition of a workflow step"))
+    if spec.is_workflow and spec.target and _has_long_each(spec.target):
+        requirements.append((5, f"an each expression of more than {_OLDER_EACH_MAX:,} characters"))
     if any(step.semaphores for step in spec.steps.values()):
         requirements.append((4, "semaphores of a workflow step"))
     if any(part.timeout_us > limits.CALL_TIMEOUT.maximum for part in spec.parts):
@@ -144,6 +147,12 @@ def _has_non_object_input(spec: JobSpec) -> bool:
     options = spec.target.options
     needs_json = str(options.get("arn")).split(":")[2:3] in (["lambda"], ["states"])
     return needs_json and not str(options.get("body") or "{").lstrip().startswith("{")
+
+
+def _has_long_each(target: Target) -> bool:
+    """Return whether a workflow has a fan-out that older nodes could not load."""
+    steps = target.options.get("nodes", {}).values()
+    return any(len(step.get("each", "")) > _OLDER_EACH_MAX for step in steps)
 
 
 def _has_step_with(workflow: Target, field: str) -> bool:

@@ -24,7 +24,13 @@ from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import target_error_of
 from engine.history.queries.journal import JournalEvent
 from engine.model.events.event import HOPS, Event, hops_of, identity_of, matches_event_type
-from engine.model.expressions.expression import ExpressionError, MissingValue, as_text, evaluate
+from engine.model.expressions.expression import (
+    ExpressionError,
+    MissingValue,
+    Work,
+    as_text,
+    evaluate,
+)
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -202,6 +208,7 @@ class Delivery:
     def _select(self, name: str, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
         """Yield the events that the subscription selects, or for which an expression fails."""
         spec, subscription = self._spec, self._subscription
+        work = Work.for_events(subscription.namespace, len(entries))
         for entry in entries:
             event = entry.event
             if name == ABANDONED:  # its namespace was checked the first time, and is not stored
@@ -219,11 +226,11 @@ class Delivery:
                 identity = started_execution_id(f"{identity} {self.ranges[name].upto}", mark)
             pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
             try:
-                if is_wanted and self._passes_filter(event):
+                if is_wanted and self._passes_filter(event, work):
                     field = "key"
-                    pending.key = (
-                        as_text(evaluate(spec.key, {"event": event})) if spec.key else identity
-                    )
+                    with work:
+                        key = evaluate(spec.key, {"event": event}) if spec.key else identity
+                    pending.key = as_text(key)
                 elif name == ABANDONED:  # it stays on the list until it is delivered
                     pending.error = "not resent, because event_types or filter excludes it"
                 else:
@@ -234,9 +241,10 @@ class Delivery:
                 self._report(pending, f"the {field} cannot be evaluated", error)
             yield pending
 
-    def _passes_filter(self, event: Event) -> bool:
+    def _passes_filter(self, event: Event, work: Work) -> bool:
         try:
-            result = not self._spec.filter or evaluate(self._spec.filter, {"event": event})
+            with work:
+                result = not self._spec.filter or evaluate(self._spec.filter, {"event": event})
         except MissingValue as error:
             log.info(
                 "event lacks a field of the filter",

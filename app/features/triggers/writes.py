@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from functools import cache
+from functools import cache, partial
 from itertools import chain, repeat, starmap
 from typing import Any, Final, NamedTuple
 
@@ -33,7 +33,13 @@ from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of, identity_of
 from engine.model.events.event_batch import Intake
-from engine.model.expressions.expression import CelUnavailable, ExpressionError, as_text, evaluate
+from engine.model.expressions.expression import (
+    CelUnavailable,
+    ExpressionError,
+    Work,
+    as_text,
+    evaluate,
+)
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
 from engine.state.event_batches import namespace_of
@@ -157,6 +163,8 @@ class EventWrites:
         self._listeners = _Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
         self._in_flight_bytes = Counter[str]()
+        # One team's slow filters must not occupy all threads of the shared pool.
+        self._matching = defaultdict[NamespaceSet, asyncio.Lock](asyncio.Lock)
 
     async def take(
         self,
@@ -196,9 +204,10 @@ class EventWrites:
         if namespace is not None:
             namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
         sender = str(actor) if self._level.has_run_contexts else ""
-        fates, passed, ignored = await asyncio.to_thread(
-            self._match, events, sender, namespaces, only, on_unfit, can_redirect
-        )
+        async with self._matching[_namespace_of_trigger(only) if only else namespaces]:
+            fates, passed, ignored = await asyncio.to_thread(
+                self._match, events, sender, namespaces, only, on_unfit, can_redirect
+            )
         if not (passed or dry_run):
             for outcome in chain.from_iterable(fates):
                 if outcome.is_misdirected:
@@ -267,6 +276,7 @@ class EventWrites:
         now = self._clock.now_us()
         intakes: dict[str, Intake] = {}
         redirection = cache(self._redirection)
+        work_of = cache(partial(Work.for_events, count=len(events)))
         for number, event in enumerate(events):
             fates.append([])
             try:
@@ -288,7 +298,8 @@ class EventWrites:
                     refusal = self._view.suspension(
                         listener.resource.key
                     ) or self.schemas.validation_error(event)
-                    outcome = refusal or _match_trigger(listener, intake, event, text, sender)
+                    with work_of(listener.resource.namespace):
+                        outcome = refusal or _match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event
                     raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None
                 except Exception as error:
@@ -413,6 +424,10 @@ class EventWrites:
         if taken or forgotten:
             taken |= self._find_taken(marks if forgotten else taken)
         return taken, upto
+
+
+def _namespace_of_trigger(key: str) -> NamespaceSet:
+    return NamespaceSet(frozenset((namespace_of(key),)))
 
 
 def _encode(event: Event) -> str:

@@ -108,6 +108,9 @@ SEMAPHORES: Final = _document(20, "semaphores", "one job")
 DEPENDENCIES: Final = _document(100, "dependencies", "one job")
 DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
 INPUTS: Final = _document(200, "inputs", "one job")
+INPUT_VALUES: Final = _document(
+    4 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
+)
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
 )
@@ -166,6 +169,13 @@ EXPRESSION_TIME: Final = _run(
 EXPRESSION_RESULT: Final = _run(
     4 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
 )
+EXPRESSION_RESULTS: Final = _run(
+    64 * MIB, BYTES, "all values of a step or run", hint="select only the fields that you need"
+)
+EXPRESSION_ITERATIONS: Final = _run(
+    10_000, "iterations", "the loops of one evaluation", hint="process less data"
+)
+"""The CEL library enforces this, and has no setting for it."""
 QUEUED_RUNS: Final = _run(
     100, "runs", "the queue of a job with `concurrency: queue`", code="CONFLICT"
 )
@@ -195,6 +205,15 @@ _waiting_events = partial(
 )
 WAITING_EVENT_RUNS: Final = _waiting_events(20_000, "runs")
 WAITING_EVENT_BYTES: Final = _waiting_events(64 * MIB, BYTES)
+_slow_expressions = partial(
+    _namespace, unit=MICROSECONDS, hint="it was not evaluated; fix the slow expressions", code=""
+)
+SLOW_EXPRESSION_TIME: Final = _slow_expressions(
+    2 * SECOND_US, subject="the slow evaluations of one expression in 30s"
+)
+SLOW_NAMESPACE_TIME: Final = _slow_expressions(
+    5 * SECOND_US, subject="the slow evaluations of a namespace in 30s"
+)
 RESOURCES: Final = _namespace(10_000, "resources", "a namespace", hint="delete some of them")
 PAUSES: Final = _namespace(1_000, "pauses", "a namespace", hint="end some of them")
 BACKFILLS: Final = _namespace(

@@ -12,7 +12,8 @@ from engine.model.events.event import DEFAULT_SOURCE, DEFAULT_TYPE
 
 _ATTRIBUTE: Final = r"""(?<![\w.])event(?:\.(?:source|type)\b|\[["'](?:source|type)["']\])"""
 _EMPTY: Final = re.compile("\"\"|''")
-_STRING: Final = r"""(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote)"""
+# An escaped quote starts no string; trying each of them would take quadratic time.
+_STRING: Final = r"""(?<!\\)(?P<quote>"{3}|'{3}|"|')(?:\\.|[^\\])*?(?P=quote)"""
 _COMPARISON_OR_STRING: Final = re.compile(
     rf"(?:{_ATTRIBUTE}\s*[=!]=\s*(?:{_EMPTY.pattern})|(?:{_EMPTY.pattern})\s*[=!]=\s*{_ATTRIBUTE})"
     rf"""(?!\s*["'.+])|{_STRING}"""

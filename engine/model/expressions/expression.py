@@ -1,9 +1,9 @@
 """CEL expressions, used to filter events and to pass values between workflow steps.
 
 Expressions are written in Google's Common Expression Language and evaluated by its official
-library, which aborts long loops. An expression that is only a path, such as
-`steps.list.output.rows`, is looked up directly, so its value may be large. A string can embed
-expressions as `${{ inputs.day }}`.
+library (`runtime.py`). A node does that in a helper process, under a budget of memory and time. An
+expression that is only a path, such as `steps.list.output.rows`, is looked up directly, so its
+value may be large. A string can embed expressions as `${{ inputs.day }}`.
 """
 
 from __future__ import annotations
@@ -12,33 +12,26 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
-from datetime import datetime, timedelta
+from contextvars import ContextVar
 from difflib import get_close_matches
-from functools import cache, lru_cache, partial
-from typing import TYPE_CHECKING, Any, Final
+from functools import lru_cache, partial
+from importlib import import_module
+from typing import TYPE_CHECKING, Any, Final, Self
 from urllib.parse import quote, unquote
 
-from engine.core.clock import from_datetime, rfc3339
-from engine.core.durations import format_duration
+import msgspec
+
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
-from engine.core.extras import OLDER_PYTHON_ADVICE, UNAVAILABLE
+from engine.core.limits.limit import Limit
 
 if TYPE_CHECKING:
-    from cel_expr_python.cel import Env, Expression
-
     from engine.model.expressions.value_selection import Key
 
     Select = Callable[[Mapping[str, Any]], Any]
 
 NAMES: Final = ("inputs", "variables", "steps", "item", "index", "run", "event", "events")
 """The variables that an expression may use. Which of them exist depends on its context."""
-LENGTH_MAX: Final = 1_000
-VALUES_MAX: Final = 100_000
-LOOP_VALUES_MAX: Final = 1_000
-"""The most input values for an expression with a loop.
-
-Building a list of this size takes about 50 ms, and the time grows quadratically.
-"""
 _PART: Final = r"""\.[A-Za-z_]\w*|\[(?:\d{1,9}|"[^"\\]*"|'[^'\\]*')\]"""
 _PATH: Final = re.compile(rf"\s*(\w+)((?:{_PART})*)\s*")
 _PARTS: Final = re.compile(_PART)
@@ -46,11 +39,19 @@ _AFTER_VARIABLE: Final = rf"\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
 """Matches a variable's path, and any sign that the last segment may be a method call."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w*+)(?!\s*\()""")
-_LOOPS: Final = re.compile(r"\.\s*(?:all|exists|exists_one|existsOne|map|filter|sortBy)\s*\(")
+LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortBy)(?=\s*(?:\(|//))")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
-_CODES: Final = re.compile(r"^([A-Z_]+: )+(<input>:[\d:]+ )?|\s*\[[A-Z_]+\]$| \(in container ''\)")
-_MISSING: Final = re.compile("key not found|select to non-message|index out of", re.IGNORECASE)
-_INTEGERS: Final = range(-(2**63), 2**63)
+_encode: Final = msgspec.json.Encoder(enc_hook=dict).encode  # the hook is for lazy mappings
+
+FREE_US: Final = 200_000
+"""The CPU time that the expressions of one step or run may take before they count as slow."""
+MESSAGE_FREE_US: Final = 20_000
+"""The same for a response or a batch of events, which arrive in larger numbers."""
+EVENT_FREE_US: Final = 1_000
+"""What each event of a batch adds to that."""
+
+current_work: Final[ContextVar[Work | None]] = ContextVar("expression_work", default=None)
+_evaluator = "engine.model.expressions.runtime"
 
 
 class ExpressionError(ValueError):
@@ -61,12 +62,54 @@ class MissingValue(ExpressionError):
     """An expression refers to a field or list item that its input does not have."""
 
 
+class OverBudget(ExpressionError):
+    """An evaluation exceeded a limit. The message quotes no value."""
+
+    @classmethod
+    def of(cls, limit: Limit) -> Self:
+        """Return the error for a limit."""
+        return cls(f"{limit.reason}; {limit.hint}")
+
+
 class CelUnavailable(InvalidDocument):
     """This node cannot evaluate CEL. Unlike an `ExpressionError`, the input may be fine."""
 
+    @classmethod
+    def of(cls, reason: str, hint: str) -> Self:
+        """Return the error for a reason."""
+        return cls([Problem("expression", reason, hint)])
 
-class _ValueLimitExceeded(Exception):
-    """An expression's inputs contain more values than the limit allows."""
+
+class Work:
+    """A context that charges evaluations to a namespace's step, run, response or events.
+
+    Attributes:
+        free_us: the CPU time that remains before evaluations count as slow.
+        size: the bytes of all results since the context was last entered.
+    """
+
+    def __init__(self, namespace: str, free_us: int = FREE_US):
+        self.namespace = namespace
+        self.free_us = free_us
+        self.size = 0
+
+    @classmethod
+    def for_events(cls, namespace: str, count: int) -> Self:
+        """Return the context for a batch of events. Enter it once for each event."""
+        return cls(namespace, MESSAGE_FREE_US + count * EVENT_FREE_US)
+
+    def __enter__(self) -> None:
+        self.size = 0
+        self._token = current_work.set(self)
+
+    def __exit__(self, *_: object) -> None:
+        current_work.reset(self._token)
+
+
+def set_evaluator(module: str) -> None:
+    """Make this process evaluate with the `run` function of a module, which loads on first use."""
+    global _evaluator  # noqa: PLW0603
+    _evaluator = module
 
 
 def check(text: str, names: tuple[str, ...] = NAMES) -> None:
@@ -75,8 +118,15 @@ def check(text: str, names: tuple[str, ...] = NAMES) -> None:
     Raises:
         ExpressionError: the expression is invalid.
     """
-    if not _path_match(text, names):
-        _compiled(text, names)
+    if _path_match(text, names):
+        return
+    from engine.model.expressions.runtime import validate  # most jobs have no expressions
+
+    _check_length(text)
+    try:
+        validate(text, names)
+    except ExpressionError as error:
+        raise _quoting(text, error) from None
 
 
 def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES) -> Any:
@@ -88,37 +138,53 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
     True
 
     Raises:
-        ExpressionError: the expression is invalid, refers to a missing value, or takes too long.
+        ExpressionError: the expression is invalid, refers to a missing value, or exceeds a limit.
+        CelUnavailable: this node cannot evaluate it.
     """
-    path, select, loops, splits = _analyze(text, names)
-    if path:
-        return _look_up(path, known)
-    program = _compiled(text, names)
+    path, select = _analyze(text, names)
+    value = _look_up(path, known) if path else _compute(text, names, known, select)
+    # Even a path can fill the memory, if it is repeated often enough.
+    if isinstance(value, str | list | dict) and (work := current_work.get()):
+        work.size += len(value if isinstance(value, str) else _encode(value))
+        if work.size > limits.EXPRESSION_RESULTS.maximum:
+            raise _quoting(text, OverBudget.of(limits.EXPRESSION_RESULTS))
+    return value
+
+
+def _compute(text: str, names: tuple[str, ...], known: Mapping[str, Any], select: Select) -> Any:
+    _check_length(text)
+    source = text
     if ".output" in text and "steps" in names:
         from engine.model.expressions.compatibility import with_numeric_operands
 
         with suppress(ExpressionError):  # an output is missing, which the expression may test for
-            program = _compiled(with_numeric_operands(text, partial(evaluate, known=known)), names)
-    most = LOOP_VALUES_MAX if loops else VALUES_MAX
-    budget = [most]
+            numeric = with_numeric_operands(text, partial(_value_at, known))
+            if numeric != text:
+                check(numeric, names)
+                source = numeric
+    variables = _encode(select(known))
     try:
-        named = _to_cel(select(known), budget, splits)
-    except _ValueLimitExceeded:
-        message = f"{text[:60]!r} would process more than {most:,} values; refer to a specific one"
-        raise ExpressionError(message) from None
-    except OverflowError:
-        raise ExpressionError(f"{text[:60]!r} uses a number that is too large") from None
-    try:
-        result = program.eval(data=named)
-    except RuntimeError as error:
-        raise ExpressionError(_error_message(text, str(error))) from None
-    value = result.plain_value()
-    if value is True or value is False:  # the usual result of a filter
-        return value
-    if result.type().name() == "ERROR":
-        kind = MissingValue if _MISSING.search(str(value)) else ExpressionError
-        raise kind(_error_message(text, str(value)))
-    return _to_json(value)
+        return import_module(_evaluator).run(source, names, variables)
+    except ExpressionError as error:
+        raise _quoting(text, error) from None
+
+
+def _value_at(variables: Mapping[str, Any], text: str) -> Any:
+    path = _PATH.fullmatch(text)
+    assert path is not None
+    return _look_up(path, variables)
+
+
+def _check_length(text: str) -> None:
+    if len(text) > limits.EXPRESSION_LENGTH.maximum:
+        raise _quoting(text, OverBudget.of(limits.EXPRESSION_LENGTH))
+    if not text.strip():
+        raise ExpressionError("the expression is empty")
+
+
+def _quoting(text: str, error: ExpressionError) -> ExpressionError:
+    """Return an error whose message starts with the expression that caused it."""
+    return type(error)(f"{text.strip()[:60]!r}: {error}")
 
 
 def interpolate(text: str, known: Mapping[str, Any]) -> str:
@@ -151,7 +217,8 @@ def split_request_text(text: str) -> list[str]:
 @lru_cache(4_096)
 def variable_names(text: str) -> frozenset[str]:
     """Return the variables that an expression uses. A typo counts as the name that it resembles."""
-    names = {match["name"] for match in _VARIABLE.finditer(text[:LENGTH_MAX])}
+    matches = _VARIABLE.finditer(text[: limits.EXPRESSION_LENGTH.maximum])
+    names = {match["name"] for match in matches}
     names -= {None, "true", "false", "null", "in"}
     return frozenset([*get_close_matches(name, NAMES, 1, 0.8), name][0] for name in names)
 
@@ -161,8 +228,8 @@ def used_variables(expressions: Iterable[str], variables: Mapping[str, Any]) -> 
     from engine.model.expressions.value_selection import selected, selection_of
 
     paths = [path for text in expressions for path in referenced_paths(text)]
-    used: dict[str, Any] = _to_json(selected(variables, selection_of(paths), variables))
-    return used
+    used = selected(variables, selection_of(paths), variables)
+    return msgspec.json.decode(_encode(used), type=dict[str, Any])
 
 
 def pieces_of(
@@ -241,41 +308,14 @@ def as_text(value: Any) -> str:
     return "" if value is None else json.dumps(value, ensure_ascii=False)
 
 
-@cache
-def _env(names: tuple[str, ...]) -> Env:
-    # Imported here because it is in the `node` extra: chronosctl reads documents without it, and
-    # starts faster.
-    try:
-        from cel_expr_python import cel
-        from cel_expr_python.ext import ext_strings
-    except ModuleNotFoundError as error:
-        if error.name not in UNAVAILABLE:
-            raise
-        reason = "needs the CEL library, which is not available for this version of Python"
-        raise CelUnavailable([Problem("expression", reason, OLDER_PYTHON_ADVICE)]) from None
-
-    variables = dict.fromkeys(names, cel.Type.DYN)
-    return cel.NewEnv(variables=variables, extensions=[ext_strings.ExtStrings()])
-
-
 @lru_cache(4_096)
-def _analyze(text: str, names: tuple[str, ...]) -> tuple[re.Match[str] | None, Select, bool, bool]:
-    """Analyze an expression before evaluating it.
-
-    Return the match if it is a plain path, a function that selects its inputs, whether it loops,
-    and whether it splits strings.
-    """
+def _analyze(text: str, names: tuple[str, ...]) -> tuple[re.Match[str] | None, Select]:
+    """Return the match if an expression is a plain path, and a function that selects its inputs."""
     # Imported here because chronosctl only checks expressions.
     from engine.model.expressions.value_selection import selected, selection_of
 
-    path, loops = _path_match(text, names), _LOOPS.search(text)
     selection = selection_of(referenced_paths(text, names))
-    return (
-        path,
-        lambda variables: selected(variables, selection, variables),
-        loops is not None,
-        ".split(" in text,
-    )
+    return _path_match(text, names), lambda variables: selected(variables, selection, variables)
 
 
 def is_path(text: str) -> bool:
@@ -305,31 +345,10 @@ def referenced_paths(text: str, names: tuple[str, ...] = NAMES) -> Iterator[list
                 path.append(int(inner))
             else:
                 yield [inner]
-                if _LOOPS.search(text):  # a loop variable can have the same name
+                if LOOP.search(text):  # a loop variable can have the same name
                     break
                 path.append(Variable(inner))
         yield path
-
-
-@lru_cache(4_096)
-def _compiled(text: str, names: tuple[str, ...]) -> Expression:
-    # Imported here because most jobs have no expressions.
-    from engine.model.expressions.compatibility import with_event_defaults
-
-    if len(text) > LENGTH_MAX:
-        raise ExpressionError(f"an expression can have at most {LENGTH_MAX:,} characters")
-    if not text.strip():
-        raise ExpressionError("the expression is empty")
-    try:
-        return _env(names).compile(with_event_defaults(text))
-    except RuntimeError as error:
-        raise ExpressionError(_error_message(text, str(error))) from None
-
-
-def _error_message(text: str, message: str) -> str:
-    """Reformat an error from the CEL library as one line without error codes."""
-    line = _CODES.sub("", message.partition("\n")[0])
-    return f"{text.strip()[:60]!r}: {line[:1].lower()}{line[1:200]}"
 
 
 def _look_up(path: re.Match[str], variables: Mapping[str, Any]) -> Any:
@@ -357,45 +376,3 @@ def _materialize(value: Any) -> Any:
     if type(value) is dict or not isinstance(value, Mapping):
         return value
     return {key: _materialize(child) for key, child in value.items()}
-
-
-def _to_cel(value: Any, budget: list[int], splits: bool) -> Any:
-    """Convert a value to CEL input, in which integers are limited to 64 bits.
-
-    Each nested value reduces the budget `budget` by one. If the expression splits strings, a string
-    reduces it by its length.
-
-    Raises:
-        _ValueLimitExceeded: the budget is used up.
-    """
-    kind = type(value)
-    budget[0] -= len(value) if splits and kind is str else 1
-    if budget[0] < 0:
-        raise _ValueLimitExceeded
-    if kind is str:
-        return value
-    if kind is int:
-        return value if value in _INTEGERS else float(value)
-    if kind is dict or isinstance(value, Mapping):
-        return {str(key): _to_cel(child, budget, splits) for key, child in value.items()}
-    if isinstance(value, list | tuple):
-        return [_to_cel(child, budget, splits) for child in value]
-    return value
-
-
-def _to_json(value: Any) -> Any:
-    """Convert a CEL result to a JSON value."""
-    if isinstance(value, datetime):
-        return rfc3339(from_datetime(value))
-    if isinstance(value, timedelta):
-        sign = "-" if value < timedelta() else ""
-        return sign + format_duration(abs(value) // timedelta(microseconds=1))
-    if isinstance(value, Mapping):
-        return {as_text(key): _to_json(child) for key, child in value.items()}
-    if isinstance(value, list | tuple):
-        return [_to_json(child) for child in value]
-    if isinstance(value, bytes | bytearray):
-        return bytes(value).decode(errors="replace")
-    if value is None or isinstance(value, str | bool | int | float):
-        return value
-    return str(value)

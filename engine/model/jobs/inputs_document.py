@@ -26,6 +26,7 @@ from engine.model.runs.masking import paths_below, redacted_value
 from engine.model.runs.sensitive_paths import sensitive_paths
 from engine.model.validation.reader import Reader, one_of, shown
 from engine.model.validation.texts import map_texts, texts_in
+from engine.model.workflows.step_output import depth_of
 from engine.timing.parse import MANUALLY, schedule_of
 from engine.timing.union import expressions_of
 
@@ -80,6 +81,30 @@ def check_input_names(spec: JobSpec, names: Iterable[str]) -> None:
         raise InvalidDocument(
             Problem(f"inputs.{name}"[:100], reason, one_of(name, declared)) for name in unknown
         )
+
+
+def check_value_limits(values: Mapping[str, Any], field: str) -> None:
+    """Raise `LimitExceeded` if inputs or variables are too large or nested too deeply."""
+    for name, value in values.items():
+        limits.VALUE_DEPTH.check(depth_of(value), f"{field}.{name}"[:100])
+    limits.INPUT_VALUES.check(len(msgspec.json.encode(values)), field)
+
+
+def check_new_values(spec: JobSpec, stored: JobSpec | None) -> None:
+    """Apply the limits to a job's input defaults and variables, unless they are stored already."""
+    unchanged = _written_values(stored) if stored else {}
+    for field, values in _written_values(spec).items():
+        if values != unchanged.get(field):
+            check_value_limits(values, field)
+
+
+def _written_values(spec: JobSpec) -> dict[str, dict[str, Any]]:
+    inputs = (known for known in spec.declared_inputs if known.default is not UNSET)
+    options = spec.target.options if spec.target and spec.is_workflow else {}
+    return {
+        "inputs": {known.name: known.default for known in inputs},
+        "variables": options.get("variables", {}),
+    }
 
 
 def with_declared_inputs(reader: Reader, spec: JobSpec) -> JobSpec:

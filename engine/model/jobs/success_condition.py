@@ -10,8 +10,10 @@ from typing import Any, Final
 import msgspec
 
 from engine.model.expressions.expression import (
+    MESSAGE_FREE_US,
     CelUnavailable,
     ExpressionError,
+    Work,
     check,
     evaluate,
     referenced_paths,
@@ -61,7 +63,8 @@ def condition_error(spec: JobSpec, status: int, response: WholeResponse) -> str:
         return f"the success condition cannot be evaluated: the response {missing}"
     variables = {"response": {"status": status, "headers": response.headers, **content}}
     try:
-        value = evaluate(condition, variables, _NAMES)
+        with Work(spec.namespace, MESSAGE_FREE_US):
+            value = evaluate(condition, variables, _NAMES)
     except (ExpressionError, CelUnavailable) as error:
         note = "; the response is not JSON" if content.get("json", "") is None else ""
         return f"the success condition cannot be evaluated: {error}{note}"

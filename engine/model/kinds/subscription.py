@@ -10,7 +10,6 @@ from engine.core import limits
 from engine.model.connected import ConnectionMixin
 from engine.model.credentials.redaction import redacted_url
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, matches_event_type
-from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.validation.checked import Description, Expression, reference_schema
 
@@ -35,7 +34,7 @@ class SubscriptionSpec(ConnectionMixin, Spec):
     filter: Annotated[
         Expression,
         Field(
-            max_length=LENGTH_MAX,
+            max_length=limits.EXPRESSION_LENGTH.maximum,
             description=(
                 "A CEL expression that selects the events to deliver, such as event.data.total > "
                 "100."
@@ -56,7 +55,7 @@ class SubscriptionSpec(ConnectionMixin, Spec):
     key: Annotated[
         Expression,
         Field(
-            max_length=LENGTH_MAX,
+            max_length=limits.EXPRESSION_LENGTH.maximum,
             description=(
                 "An expression, such as event.data.customer, that orders delivery: events "
                 "with the same value are delivered one at a time. Without it, events are "

@@ -20,7 +20,6 @@ from engine.model.connected import ConnectionMixin
 from engine.model.events.event import CLUSTER_EVENT_PREFIX
 from engine.model.events.event_batch import Intake
 from engine.model.events.hooks import SenderName
-from engine.model.expressions.expression import LENGTH_MAX
 from engine.model.kinds import NAME, Spec, kind
 from engine.model.kinds.rule import is_within, span_of
 from engine.model.validation.checked import (
@@ -63,7 +62,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     filter: Annotated[
         Expression,
         Field(
-            max_length=LENGTH_MAX,
+            max_length=limits.EXPRESSION_LENGTH.maximum,
             description=(
                 "A CEL expression that selects events, such as event.data.total > 100 && "
                 "event.source == '/shop'."
@@ -73,7 +72,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     key: Annotated[
         Expression,
         Field(
-            max_length=LENGTH_MAX,
+            max_length=limits.EXPRESSION_LENGTH.maximum,
             description=(
                 "An expression, such as event.data.customer, that groups events: only those "
                 "with the same value are batched together."
@@ -116,7 +115,10 @@ class TriggerSpec(ConnectionMixin, Spec):
         ),
     ] = ""
     sequence: Annotated[
-        tuple[Annotated[Expression, Field(min_length=1, max_length=LENGTH_MAX)], ...],
+        tuple[
+            Annotated[Expression, Field(min_length=1, max_length=limits.EXPRESSION_LENGTH.maximum)],
+            ...,
+        ],
         Field(
             max_length=limits.TRIGGER_STEPS.maximum,
             description=(
@@ -129,7 +131,7 @@ class TriggerSpec(ConnectionMixin, Spec):
     without: Annotated[
         Expression,
         Field(
-            max_length=LENGTH_MAX,
+            max_length=limits.EXPRESSION_LENGTH.maximum,
             description=(
                 "An expression for events that cancel the sequence. If set, the run starts "
                 "only when `within` has elapsed."

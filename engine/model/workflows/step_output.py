@@ -105,7 +105,7 @@ def parse_output(output: str) -> Any:
         raise NestedTooDeeply from None
     if (
         output.count("[") + output.count("{") > limits.VALUE_DEPTH.maximum
-        and _depth(value) > limits.VALUE_DEPTH.maximum
+        and depth_of(value) > limits.VALUE_DEPTH.maximum
     ):
         raise NestedTooDeeply
     return value
@@ -127,7 +127,8 @@ def shown_output(output: str) -> str:
     return shown if isinstance(shown, str) else msgspec.json.encode(shown).decode()
 
 
-def _depth(value: Any) -> int:
+def depth_of(value: Any) -> int:
+    """Return how many levels of arrays and objects a JSON value has."""
     depth, level = 0, [value]
     while level := [
         node.values() if type(node) is dict else node

@@ -2,7 +2,6 @@
 
 import json
 import re
-import time
 
 import pytest
 from hypothesis import given
@@ -10,6 +9,7 @@ from hypothesis import strategies as st
 
 from engine.model.expressions.expression import (
     ExpressionError,
+    Work,
     check,
     evaluate,
     expressions_in,
@@ -17,6 +17,9 @@ from engine.model.expressions.expression import (
     json_pieces_of,
     url_pieces_of,
 )
+from engine.model.jobs.document import parse_job
+from engine.model.workflows.workflow_document import as_job
+from engine.state.features import level_needed_by
 
 CONTEXT = {
     "inputs": {"day": "2026-01-31", "n": 3, "list": [1, 2]},
@@ -57,7 +60,7 @@ def test_results_are_json_values(text, value):
         ("inputs.n +", "syntax error"),
         ("secrets.key", "undeclared reference to 'secrets.key'"),
         ("", "is empty"),
-        ("1" + " + 1" * 300, "1,000 characters"),
+        ("1" + " + 1" * 3_000, "10,000 characters"),
         ("(" * 400 + "1" + ")" * 400, "recursion limit"),
     ],
 )
@@ -74,26 +77,35 @@ def test_an_expression_can_be_checked_without_values():
         check("event.data.size >")
 
 
-@pytest.mark.parametrize(
-    "text",
-    [
-        "inputs.list.all(a, inputs.list.all(b, inputs.list.all(c, a + b + c >= 0)))",
-        "inputs.list.map(a, inputs.list.map(b, b)).size() > 0",
-        "inputs.text.split('').map(a, a).size() > 0",
-    ],
-)
-def test_an_expensive_expression_is_rejected(text):
-    began = time.monotonic()
-    with pytest.raises(ExpressionError):
-        evaluate(text, {"inputs": {"list": list(range(900)), "text": "a" * 5_000}})
-    assert time.monotonic() - began < 5
+def test_checking_does_not_infer_types_that_double_with_each_loop():
+    check("[1]" + ".map(a, {a: a})" * 14 + "[0].size() > 0")
+    check("[1].map(a, {a: a}).all(b, b == 'not a map')")
+    with pytest.raises(ExpressionError, match="undeclared reference to 'evnt"):
+        check("event.data.rows.exists(row, row == evnt.id)")
+
+
+def test_a_loop_is_limited_by_its_iterations():
+    assert evaluate("item.exists(n, n == 1199)", {"item": [*range(1_200)]}) is True
+    with pytest.raises(ExpressionError, match="limit of 10,000 iterations"):
+        evaluate("item.all(a, item.all(b, a + b >= 0))", {"item": [*range(900)]})
+
+
+@pytest.mark.parametrize("item", ["a" * 100, ["a" * 100]])
+def test_the_values_of_a_step_are_limited_together(item, set_limit):
+    set_limit("EXPRESSION_RESULTS", 1_000)
+    with Work("a"), pytest.raises(ExpressionError, match="all values of a step"):
+        interpolate("${{ item }}" * 11, {"item": item})
+
+
+def test_a_fan_out_expression_that_older_nodes_cannot_load_needs_level_5():
+    step = {"type": "http", "config": {"url": "http://h/"}, "each": str([*range(300)])}
+    spec, _ = parse_job(as_job({"name": "a", "nodes": {"a": step}}))
+    assert level_needed_by(spec)[0] == 5
 
 
 def test_a_large_value_is_passed_on_whole():
     rows = list(range(200_000))
     assert evaluate("steps.list.output", {"steps": {"list": {"output": rows}}}) is rows
-    with pytest.raises(ExpressionError, match="more than 1,000 values"):
-        evaluate("steps.list.output.map(x, x)", {"steps": {"list": {"output": rows}}})
 
 
 def test_expressions_are_interpolated_into_strings():

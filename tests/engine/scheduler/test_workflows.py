@@ -52,7 +52,7 @@ def test_a_fan_out_replaces_only_the_entries_that_ended(leader):
 def test_a_slow_run_yields_after_it_has_made_some_progress(leader, node, took_us, count):
     leader.workflow({"a": node, "b": node})
     leader.begin()
-    readings = iter([HOUR])
+    readings = iter([HOUR, HOUR])  # the starts of the turn and of the slice
     planned = plan_runs(leader, monotonic_us=lambda: next(readings, HOUR + took_us))
     assert len(planned.command.going + planned.command.settled + planned.command.spreads) == count
     assert bool(planned.cut) == (count == 1)

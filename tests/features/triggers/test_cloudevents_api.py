@@ -14,7 +14,7 @@ from cloudevents.core.formats.json import JSONFormat
 from cloudevents.core.v1.event import CloudEvent
 
 from engine.model.events.event import event_of, identity_of
-from engine.model.expressions import expression
+from engine.model.expressions import runtime
 from tests.features.triggers.test_api import JOB, ORDER, post_ok, send
 from tests.kit.access import config_with_auth, issue_key
 from tests.kit.door import scratch_door
@@ -137,8 +137,8 @@ async def test_an_event_is_not_accepted_if_the_node_cannot_evaluate_its_filter(c
     trigger = {"name": "t", "job": "invoice", "event_types": ["*"], "filter": "1 < 2"}
     await post_ok(client, "triggers", trigger)
     monkeypatch.setitem(sys.modules, "cel_expr_python", None)
-    monkeypatch.setattr(expression, "UNAVAILABLE", ("cel_expr_python",))
-    expression._env.cache_clear()
-    expression._compiled.cache_clear()
+    monkeypatch.setattr(runtime, "UNAVAILABLE", ("cel_expr_python",))
+    runtime._env.cache_clear()
+    runtime._program.cache_clear()
     response = await client.post(EVENTS, json=ORDER)
     assert (response.status_code, "Python 3.14" in response.text) == (503, True)

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from tests.app.node.test_expression_sandbox import LARGE_STRING
 from tests.kit.cluster import Cluster, Target, cluster, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
@@ -32,6 +33,21 @@ def _kill_leader(nodes: Cluster, sink: Target, after: int) -> None:
     leader = nodes.leader()
     leader.kill()
     leader.start()
+
+
+def test_a_step_whose_expression_needs_too_much_memory_fails(tmp_path: Path) -> None:
+    # Smaller than the full expression, in case the node evaluates it without a limit.
+    expression = LARGE_STRING.replace("a" * 180, "a" * 85)
+    step = {"type": "condition", "config": {"expression": expression}}
+    with cluster(tmp_path, 1) as nodes:
+        node = nodes.leader()
+        created = node.request(
+            "POST", "/api/v1/workflows", json={"name": "w", "nodes": {"a": step}}
+        )
+        path = f"/api/v1/workflows/{created['id']}"
+        run = node.request("POST", f"{path}/trigger")
+        error = wait_for(lambda: node.request("GET", f"{path}/runs/{run['id']}")["error"])
+        assert "exceeds the limit of 128 MiB for the memory" in error
 
 
 def test_each_step_runs_once_across_failovers(tmp_path: Path) -> None:
