@@ -44,6 +44,7 @@ from engine.model.runs.redrive import Redrive
 from engine.model.saved_query import SavedQuery
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
+from engine.state.caps import ReachedLimit
 from engine.state.dependency_state import FireOutcome
 from engine.state.flow_progress import Progress
 from engine.state.slots import SemaphoreUsage
@@ -136,6 +137,10 @@ class VisibleView(View):
         return [
             batch for batch in self._unscoped.event_batches() if self._can_see_runs(batch.job_id)
         ]
+
+    def reached_limits(self) -> list[ReachedLimit]:
+        reached = self._unscoped.reached_limits()
+        return [limit for limit in reached if limit.namespace in self._visibility.jobs]
 
     def event_batch(self, run: ExecutionId) -> EventBatch | None:
         batch = self._unscoped.event_batch(run)

@@ -36,7 +36,9 @@ def pause(
         str, typer.Option("--from", help="When the pause starts. Defaults to now.", **TIME)
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
-    namespace: Annotated[str, typer.Option(help="Pause a tag only in this namespace.")] = "",
+    namespace: Annotated[
+        str, typer.Option("--namespace", "-n", help="Pause a tag only in this namespace.")
+    ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Pause jobs. Their fire times during the pause are recorded as skipped."""

@@ -57,6 +57,7 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *(
             "job_completions_index",
+            "held_completions",
             "register",
             "locator",
             "residency_violation",
@@ -93,7 +94,7 @@ JOB = {
     "webhook": {"url": "http://127.0.0.1:9/"},
 }
 PLAIN = {name: value for name, value in JOB.items() if name != "webhook"}
-REPORT = {"type": "report", "report": {"kind": "weekly"}}
+REPORT = {"type": "report", "report": {"kind": "weekly", "namespace": "blue"}}
 BLUE, RED = "canary-of-blue", "canary-of-red"
 
 
@@ -306,7 +307,7 @@ async def test_other_tenants_resources_cannot_be_changed_or_guessed(
         ("POST", "/api/v1/jobs", JOB | {"namespace": "blue"}),
         ("POST", "/api/v1/jobs", JOB | {"webhook": {"url": f"http://a/${{secret:blue/s-{BLUE}}}"}}),
         ("POST", "/api/v1/jobs", {**PLAIN, "dispatch": REPORT}),
-        ("POST", "/api/v1/rules", {"name": "all", "namespace": "red"}),
+        ("POST", "/api/v1/rules", {"name": "all", "namespace": "red", "jobs": ["*/*"]}),
         ("POST", "/api/v1/users", {"name": "me", "roles": ["admin"]}),
     ):
         response = await client.request(method, path, json=body, headers=red)

@@ -25,6 +25,7 @@ def test_a_pause_starts_now_by_default_and_ends_as_specified() -> None:
     assert pause_document(planned, NOW) == {
         "id": "pau_1",
         "scope": "all",
+        "namespace": "",
         "job_name": "",
         "from": "2027-02-01T00:00:00Z",
         "until": "2027-02-02T00:00:00Z",

@@ -67,7 +67,8 @@ class NotifierScenario:
         if kind == "channel":
             document |= {"address": "https://chat.example/hook"}
         written = KINDS[kind].read({"name": name, **document})
-        draft = Draft(kind=kind, namespace=place, name=name, body=written.body)
+        refs = written.refs if kind == "rota" else ()
+        draft = Draft(kind=kind, namespace=place, name=name, body=written.body, refs=refs)
         self.log.ok(ApplyResources(save=(draft,)))
 
     def run(self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL) -> None:
