@@ -178,10 +178,10 @@ def reject_in_use(
         more = f" and {count - 1:,} more" if count > 1 else ""
         return _conflict(f"the job {name}{more} waits for {target.name}", _HINTS[verb])
     kind = "workflow" if isinstance(referrer, Job) else "trigger"
-    subject = f"the {kind} {name}"
+    message = f"the {kind} {name} starts {target.name}"
     if is_visible is None and referrer.namespace != target.namespace:  # only below `LEVEL`
-        subject = f"a {kind} in the namespace {referrer.namespace}"
-    return _conflict(f"{subject} starts {target.name}", _HINTS[kind])
+        message = f"a {kind} in the namespace {referrer.namespace} starts {target.name}"
+    return _conflict(message, _HINTS[kind])
 
 
 def used_by_hidden(target: Job | Resource) -> Rejected:

@@ -51,7 +51,7 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
         if replace(calendar, **metadata) == stored:  # unchanged: leave jobs and backfills alone
             return Accepted(value=version)
     if stored is None and len(state.calendars) >= limits.CALENDARS.maximum:
-        message = f"there are {limits.CALENDARS.amount}, which is the most"
+        message = f"there are {limits.CALENDARS.maximum} calendars, which is the most"
         return Rejected(code="CONFLICT", message=message, field="name", hint="delete one")
     observers = {job.id: job for job in state.jobs.values() if job.spec.calendar == calendar.name}
     stated = {job_id: generation for job_id, generation, _ in command.moved}

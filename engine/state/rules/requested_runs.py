@@ -67,7 +67,7 @@ def _reject_start(state: State, job: Job) -> Rejected | None:
         message = f"execution {open_ids[0]} is still open and the job forbids overlap"
         hint = "wait for that run to end, cancel it, or set concurrency to allow"
     elif job.spec.concurrency is Concurrency.QUEUE and len(open_ids) > limits.QUEUED_RUNS.maximum:
-        message = f"the job's queue is full: {limits.QUEUED_RUNS.amount} are waiting"
+        message = f"the job's queue is full: {limits.QUEUED_RUNS.maximum} runs are waiting"
         hint = "wait for a run to end, or cancel one"
     else:
         return None

@@ -6,6 +6,7 @@ import re
 from engine.state.caps import CAPS
 from tests.kit.cluster import ROOT
 
+STATE = ROOT / "engine" / "state"
 RECORDED = ROOT / "tests" / "data" / "rejection_messages.txt"
 
 
@@ -29,7 +30,7 @@ def template(expression):
 def current_messages():
     return {
         template(expression)
-        for path in (ROOT / "engine" / "state" / "rules").glob("*.py")
+        for path in (*STATE.glob("rules/*.py"), STATE / "referrers.py")
         for expression in message_expressions(ast.parse(path.read_text()))
     } | {re.sub(r"\d[\d,]*", "{}", cap.shared_message) for cap in CAPS}
 
