@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import atexit
 import marshal
+import signal
 import socket
 import subprocess
 import threading
 import time
-from collections import Counter, defaultdict, deque
-from collections.abc import Callable, Hashable
+from collections import defaultdict, deque
+from collections.abc import Callable
 from contextlib import suppress
-from typing import Any, BinaryIO, Final, cast
+from typing import Any, BinaryIO, Final, NamedTuple, cast
 
 import structlog
 
@@ -35,9 +36,12 @@ from engine.model.expressions.expression import (
 log = structlog.get_logger(__name__)
 
 HELPERS_MAX: Final = 2
-RESPONSE_TIMEOUT_S: Final = 30.0
+RESPONSE_TIMEOUT_S: Final = 10.0
 """How long to wait for a helper that gets no CPU time, for example because it was stopped."""
-ALLOWANCE_PERIOD_S: Final = 30
+RETRY_DELAYS_S: Final = (0, 0, 0.1, 0.2, 0.5, 1, 2, 4)
+"""The pause before each try. A helper's failure is not the expression's, so it is replaced."""
+OVERRUN_MEMORY_S: Final = 30
+_KILLED: Final = (-signal.SIGKILL, -signal.SIGTERM)
 _ERRORS: Final = {kind.__name__: kind for kind in (ExpressionError, MissingValue, OverBudget)}
 
 
@@ -45,7 +49,8 @@ class _Helper:
     """One helper process, and the socket to it.
 
     Raises:
-        OSError: the process cannot start.
+        OSError: the process cannot start, or ended at once.
+        CelUnavailable: the process cannot load the library.
     """
 
     def __init__(self) -> None:
@@ -62,11 +67,12 @@ class _Helper:
             self._stream = cast("BinaryIO", ours.makefile("rwb"))
         try:
             reason = self._receive()
-        except OSError as error:
-            reason = str(error)
+        except OSError:
+            self.stop()
+            raise
         if reason:
             self.stop()
-            raise OSError(reason)
+            raise _unavailable(reason)
 
     def request(self, request: bytes) -> Any:
         """Send a request and return the response. Raise `OSError` if there is none."""
@@ -87,30 +93,32 @@ class _Helper:
         return self._process.wait()
 
 
-class _Allowance:
-    """Limits a namespace's slow evaluations, so that a thousand cost no more than a few."""
+class _Overrun(NamedTuple):
+    """An evaluation that exceeded its memory or time, and the size of its variables."""
 
-    def __init__(self, now: Callable[[], float]):
+    until: float
+    text: str
+    size: int
+    reason: str
+
+
+class _Namespace:
+    """A namespace's turn at the helpers, and its recent overruns."""
+
+    def __init__(self) -> None:
         self.lock = threading.Lock()
-        """Held while the namespace uses a helper."""
-        self._now = now
-        self._charges: deque[tuple[float, Hashable, int]] = deque()
-        self._spent_us: Counter[Hashable] = Counter()
+        self.overruns: deque[_Overrun] = deque()
 
-    def check(self, expression: Hashable) -> None:
-        """Raise `OverBudget` if an expression or its namespace has used up its allowance."""
-        while self._charges and self._charges[0][0] <= self._now():
-            _, expired, cpu_us = self._charges.popleft()
-            self._spent_us -= Counter({expired: cpu_us})
-        if self._spent_us[expression] >= limits.SLOW_EXPRESSION_TIME.maximum:
-            raise OverBudget.of(limits.SLOW_EXPRESSION_TIME)
-        if self._spent_us.total() >= limits.SLOW_NAMESPACE_TIME.maximum:
-            raise OverBudget.of(limits.SLOW_NAMESPACE_TIME)
+    def refuse_repeat(self, text: str, size: int, now: float) -> None:
+        """Raise `OverBudget` if an expression just overran twice with no more data than this.
 
-    def charge(self, expression: Hashable, cpu_us: int) -> None:
-        """Record the CPU time of a slow evaluation."""
-        self._charges.append((self._now() + ALLOWANCE_PERIOD_S, expression, cpu_us))
-        self._spent_us[expression] += cpu_us
+        A thousand events with the same fault then cost little more than two.
+        """
+        while self.overruns and self.overruns[0].until <= now:
+            self.overruns.popleft()
+        reasons = [past.reason for past in self.overruns if past.text == text and past.size <= size]
+        if len(reasons) > 1:
+            raise OverBudget(f"was not evaluated, because with this much data it {reasons[-1]}")
 
 
 class ExpressionSandbox:
@@ -120,7 +128,8 @@ class ExpressionSandbox:
         self._lock = threading.Lock()
         self._slots = threading.Semaphore(HELPERS_MAX)
         self._idle: list[_Helper] = []
-        self._allowances = defaultdict[str, _Allowance](lambda: _Allowance(now))
+        self._namespaces = defaultdict[str, _Namespace](_Namespace)
+        self._now = now
         atexit.register(self.stop)
 
     def stop(self) -> None:
@@ -132,22 +141,21 @@ class ExpressionSandbox:
     def run(self, text: str, names: tuple[str, ...], variables: bytes) -> Any:
         """Evaluate an expression as `runtime.run` does, and charge its time to the current work."""
         work = current_work.get() or Work("")
-        # An expression that is slow for large inputs must keep working for small ones.
-        expression = text, len(variables).bit_length()
+        if work.cpu_us > limits.EXPRESSIONS_TIME.maximum:
+            raise OverBudget.of(limits.EXPRESSIONS_TIME)
         with self._lock:
-            allowance = self._allowances[work.namespace]
-        with allowance.lock:
-            allowance.check(expression)
+            namespace = self._namespaces[work.namespace]
+        with namespace.lock:
+            namespace.refuse_repeat(text, len(variables), self._now())
             try:
                 with self._slots:
                     kind, result, cpu_us = self._response(marshal.dumps((text, names, variables)))
             except OverBudget as error:
                 log.warning("expression over budget", namespace=work.namespace, error=str(error))
-                allowance.charge(expression, limits.EXPRESSION_TIME.maximum)
+                until = self._now() + OVERRUN_MEMORY_S
+                namespace.overruns.append(_Overrun(until, text, len(variables), str(error)))
                 raise
-            if cpu_us > work.free_us:
-                allowance.charge(expression, cpu_us - work.free_us)
-            work.free_us = max(0, work.free_us - cpu_us)
+        work.cpu_us += cpu_us
         if kind:
             raise _ERRORS[kind](result)
         return result
@@ -157,37 +165,34 @@ class ExpressionSandbox:
 
         Raises:
             OverBudget: the evaluation exceeded its memory or time.
-            CelUnavailable: a helper cannot start, or does not respond.
+            CelUnavailable: no helper responded.
         """
         with self._lock:
             helper = self._idle.pop() if self._idle else None
-        while True:
+        for delay_s in RETRY_DELAYS_S:
+            if delay_s:
+                time.sleep(delay_s)
             is_new = helper is None
             try:
                 helper = helper or _Helper()
-            except OSError as error:
-                raise _unavailable(f"cannot start: {error}") from None
-            try:
                 response = helper.request(request)
-            except TimeoutError:
-                helper.stop()
-                raise _unavailable("does not respond") from None
-            except OSError:
-                status, helper = helper.stop(), None
+            except OSError as error:
+                status = helper.stop() if helper else -signal.SIGKILL
+                helper, reason = None, str(error)
             else:
                 with self._lock:
                     self._idle.append(helper)
                 return response
             if status == -OUT_OF_TIME:
                 raise OverBudget.of(limits.EXPRESSION_TIME)
-            # A used helper may have been killed while idle, or be short of memory from earlier use.
-            if is_new:
+            if is_new and status not in _KILLED:  # a used helper may be short of memory
                 raise OverBudget.of(limits.EXPRESSION_MEMORY)
+        raise _unavailable(reason)
 
 
 def _unavailable(reason: str) -> CelUnavailable:
     log.error("expression helper unavailable", reason=reason)
-    return CelUnavailable.of(f"needs a helper process, which {reason}", "see the node's log")
+    return CelUnavailable.of(f"needs a helper process, which failed: {reason}", "see the log")
 
 
 run: Final = ExpressionSandbox().run

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -55,7 +56,10 @@ class ResponseChecker:
     def __init__(self, hooks: DispatchHooks, limits: WorkerLimits):
         self._hooks = hooks
         self._limits = limits
-        self._threads = ThreadPoolExecutor(THREADS, "response-check")
+        # By namespace, so that one team's slow conditions do not delay the results of another.
+        self._threads = defaultdict[str, ThreadPoolExecutor](
+            lambda: ThreadPoolExecutor(THREADS, "response-check")
+        )
 
     def check(
         self,
@@ -65,6 +69,7 @@ class ResponseChecker:
         then: Callable[[AttemptResult], None],
     ) -> None:
         """Call `then` once, in another thread, with the attempt's final result."""
+        threads = self._threads[request.job.namespace]
         shown_max = self._limits.response_bytes_max
         if request.execution.part or request.stores_output:
             shown_max = max(shown_max, STEP_RESPONSE_MAX)
@@ -76,7 +81,7 @@ class ResponseChecker:
 
         def finish(judged: AttemptResult) -> None:
             with suppress(RuntimeError):  # the checker has been closed
-                self._threads.submit(lambda: then(checked_result(request, shortened(judged))))
+                threads.submit(lambda: then(checked_result(request, shortened(judged))))
 
         def start() -> None:
             try:
@@ -91,8 +96,9 @@ class ResponseChecker:
                 reason = f"the response could not be checked: {describe_error(error)}"
                 finish(_failed(result, reason))
 
-        self._threads.submit(start)
+        threads.submit(start)
 
     def close(self) -> None:
         """Abandon the checks that have not started, and stop the threads."""
-        self._threads.shutdown(cancel_futures=True)
+        for threads in [*self._threads.values()]:
+            threads.shutdown(cancel_futures=True)

@@ -183,7 +183,7 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
         inputs = {name: value for name, value in event_values.items() if name in declared_inputs}
         return ReadyBatch(batch.id, count, inputs=inputs)
     try:
-        with Work.for_events(job.namespace, count):
+        with Work(job.namespace):
             change = allowed_change(view, job, Variables(event_values, {}), now)
     except ExpressionError as error:
         return ReadyBatch(batch.id, count, error=f"the event does not fit the job: {error}")

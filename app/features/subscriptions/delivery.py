@@ -208,7 +208,6 @@ class Delivery:
     def _select(self, name: str, entries: Sequence[JournalEvent]) -> Iterator[PendingEvent]:
         """Yield the events that the subscription selects, or for which an expression fails."""
         spec, subscription = self._spec, self._subscription
-        work = Work.for_events(subscription.namespace, len(entries))
         for entry in entries:
             event = entry.event
             if name == ABANDONED:  # its namespace was checked the first time, and is not stored
@@ -226,9 +225,9 @@ class Delivery:
                 identity = started_execution_id(f"{identity} {self.ranges[name].upto}", mark)
             pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
             try:
-                if is_wanted and self._passes_filter(event, work):
+                if is_wanted and self._passes_filter(event):
                     field = "key"
-                    with work:
+                    with Work(subscription.namespace):
                         key = evaluate(spec.key, {"event": event}) if spec.key else identity
                     pending.key = as_text(key)
                 elif name == ABANDONED:  # it stays on the list until it is delivered
@@ -241,9 +240,9 @@ class Delivery:
                 self._report(pending, f"the {field} cannot be evaluated", error)
             yield pending
 
-    def _passes_filter(self, event: Event, work: Work) -> bool:
+    def _passes_filter(self, event: Event) -> bool:
         try:
-            with work:
+            with Work(self._subscription.namespace):
                 result = not self._spec.filter or evaluate(self._spec.filter, {"event": event})
         except MissingValue as error:
             log.info(

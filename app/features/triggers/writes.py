@@ -7,7 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from fnmatch import fnmatchcase
-from functools import cache, partial
+from functools import cache
 from itertools import chain, repeat, starmap
 from typing import Any, Final, NamedTuple
 
@@ -276,7 +276,6 @@ class EventWrites:
         now = self._clock.now_us()
         intakes: dict[str, Intake] = {}
         redirection = cache(self._redirection)
-        work_of = cache(partial(Work.for_events, count=len(events)))
         for number, event in enumerate(events):
             fates.append([])
             try:
@@ -298,7 +297,7 @@ class EventWrites:
                     refusal = self._view.suspension(
                         listener.resource.key
                     ) or self.schemas.validation_error(event)
-                    with work_of(listener.resource.namespace):
+                    with Work(listener.resource.namespace):
                         outcome = refusal or _match_trigger(listener, intake, event, text, sender)
                 except CelUnavailable as error:  # the sender must keep the event
                     raise NotReady(f"the trigger {listener.name} cannot run: {error}") from None

@@ -166,6 +166,12 @@ EXPRESSION_MEMORY: Final = _run(
 EXPRESSION_TIME: Final = _run(
     SECOND_US, MICROSECONDS, "the CPU time of one evaluation", hint="process less data"
 )
+EXPRESSIONS_TIME: Final = _run(
+    5 * SECOND_US,
+    MICROSECONDS,
+    "the CPU time of all evaluations for a step, run or event",
+    hint="process less data",
+)
 EXPRESSION_RESULT: Final = _run(
     4 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
 )
@@ -205,15 +211,6 @@ _waiting_events = partial(
 )
 WAITING_EVENT_RUNS: Final = _waiting_events(20_000, "runs")
 WAITING_EVENT_BYTES: Final = _waiting_events(64 * MIB, BYTES)
-_slow_expressions = partial(
-    _namespace, unit=MICROSECONDS, hint="it was not evaluated; fix the slow expressions", code=""
-)
-SLOW_EXPRESSION_TIME: Final = _slow_expressions(
-    2 * SECOND_US, subject="the slow evaluations of one expression in 30s"
-)
-SLOW_NAMESPACE_TIME: Final = _slow_expressions(
-    5 * SECOND_US, subject="the slow evaluations of a namespace in 30s"
-)
 RESOURCES: Final = _namespace(10_000, "resources", "a namespace", hint="delete some of them")
 PAUSES: Final = _namespace(1_000, "pauses", "a namespace", hint="end some of them")
 BACKFILLS: Final = _namespace(

@@ -43,13 +43,6 @@ LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortB
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _encode: Final = msgspec.json.Encoder(enc_hook=dict).encode  # the hook is for lazy mappings
 
-FREE_US: Final = 200_000
-"""The CPU time that the expressions of one step or run may take before they count as slow."""
-MESSAGE_FREE_US: Final = 20_000
-"""The same for a response or a batch of events, which arrive in larger numbers."""
-EVENT_FREE_US: Final = 1_000
-"""What each event of a batch adds to that."""
-
 current_work: Final[ContextVar[Work | None]] = ContextVar("expression_work", default=None)
 _evaluator = "engine.model.expressions.runtime"
 
@@ -81,25 +74,18 @@ class CelUnavailable(InvalidDocument):
 
 
 class Work:
-    """A context that charges evaluations to a namespace's step, run, response or events.
+    """A context that charges evaluations to a namespace's step, run, response or event.
 
     Attributes:
-        free_us: the CPU time that remains before evaluations count as slow.
-        size: the bytes of all results since the context was last entered.
+        cpu_us: the CPU time of all evaluations in the context.
+        size: the bytes of all their results.
     """
 
-    def __init__(self, namespace: str, free_us: int = FREE_US):
+    def __init__(self, namespace: str):
         self.namespace = namespace
-        self.free_us = free_us
-        self.size = 0
-
-    @classmethod
-    def for_events(cls, namespace: str, count: int) -> Self:
-        """Return the context for a batch of events. Enter it once for each event."""
-        return cls(namespace, MESSAGE_FREE_US + count * EVENT_FREE_US)
+        self.cpu_us = self.size = 0
 
     def __enter__(self) -> None:
-        self.size = 0
         self._token = current_work.set(self)
 
     def __exit__(self, *_: object) -> None:

@@ -10,7 +10,6 @@ from typing import Any, Final
 import msgspec
 
 from engine.model.expressions.expression import (
-    MESSAGE_FREE_US,
     CelUnavailable,
     ExpressionError,
     Work,
@@ -63,7 +62,7 @@ def condition_error(spec: JobSpec, status: int, response: WholeResponse) -> str:
         return f"the success condition cannot be evaluated: the response {missing}"
     variables = {"response": {"status": status, "headers": response.headers, **content}}
     try:
-        with Work(spec.namespace, MESSAGE_FREE_US):
+        with Work(spec.namespace):
             value = evaluate(condition, variables, _NAMES)
     except (ExpressionError, CelUnavailable) as error:
         note = "; the response is not JSON" if content.get("json", "") is None else ""

@@ -14,7 +14,6 @@ from app.features.triggers.writes import EventWrites
 from engine.core import limits
 from engine.core.limits.limit import Limit, Scope
 from engine.guard.namespace_set import NamespaceSet
-from tests.app.node import test_expression_sandbox as expressions
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
@@ -203,14 +202,6 @@ async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_l
     assert "4242" in other.text
 
 
-EXPRESSION_CASES = {
-    "SLOW_EXPRESSION_TIME": (
-        expressions.test_an_expression_that_keeps_exceeding_its_memory_is_suspended_alone
-    ),
-    "SLOW_NAMESPACE_TIME": expressions.test_a_namespace_that_used_its_allowance_waits_alone,
-}
-
-
 @pytest.mark.parametrize(
     "name",
     [
@@ -220,4 +211,4 @@ EXPRESSION_CASES = {
     ],
 )
 def test_a_case_exceeds_each_limit_of_a_namespace(name):
-    assert name in {*SQL_CASES, *EXPRESSION_CASES, *(case[0] for case in STATE_CASES)}
+    assert name in {*SQL_CASES, *(case[0] for case in STATE_CASES)}

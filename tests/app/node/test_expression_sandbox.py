@@ -1,10 +1,12 @@
 """The budgets of expressions, enforced by real helper processes."""
 
+import signal
+
 import psutil
 import pytest
 
 from app.node import expression_sandbox
-from app.node.expression_sandbox import ALLOWANCE_PERIOD_S, ExpressionSandbox
+from app.node.expression_sandbox import OVERRUN_MEMORY_S, ExpressionSandbox
 from engine.model.expressions import expression
 from engine.model.expressions.expression import MissingValue, OverBudget, Work, evaluate
 
@@ -41,24 +43,36 @@ def test_an_expression_that_exceeds_its_time_fails(clock):
         evaluate(SLOW, {"item": [0] * 9_000, "inputs": {"text": "a" * 2_000_000}})
 
 
-def test_an_expression_that_keeps_exceeding_its_memory_is_suspended_alone(clock):
+def test_a_repeated_overrun_is_refused_only_with_as_much_data(clock):
+    text = f"item == [] || {LARGE_STRING}"
     with Work("a"):
-        for reason in ("128 MiB for the memory",) * 2 + ("one expression in 30s",):
+        for reason in ("^(?!.*not evaluated).*128 MiB",) * 2 + ("not evaluated.*128 MiB",):
             with pytest.raises(OverBudget, match=reason):
-                evaluate(LARGE_STRING, {})
-        assert evaluate("1 + 1", {}) == 2
+                evaluate(text, {"item": [1]})
+        assert evaluate(text, {"item": []}) is True
+        clock[0] += OVERRUN_MEMORY_S
+        with pytest.raises(OverBudget, match=r"^(?!.*not evaluated).*128 MiB"):
+            evaluate(text, {"item": [1]})
 
 
-def test_a_namespace_that_used_its_allowance_waits_alone(clock, set_limit):
-    set_limit("SLOW_NAMESPACE_TIME", 1)
-    with Work("a"):
-        assert evaluate("1 + 1", {}) == evaluate("1 + 1", {})  # fast, so it is not charged
-    with Work("a", free_us=0):
-        evaluate("1 + 2", {})
-        with pytest.raises(OverBudget, match="a namespace in 30s"):
-            evaluate("1 + 3", {})
-    with Work("b"):
-        assert evaluate("1 + 3", {}) == 4
-    clock[0] += ALLOWANCE_PERIOD_S
-    with Work("a"):
-        assert evaluate("1 + 3", {}) == 4
+def test_the_time_of_all_evaluations_is_limited_for_each_piece_of_work(clock, set_limit):
+    set_limit("EXPRESSIONS_TIME", 1)
+    for _ in range(3):
+        with Work("a"):
+            assert evaluate("1 + 2", {}) == 3
+            with pytest.raises(OverBudget, match="all evaluations for a step"):
+                evaluate("1 + 3", {})
+
+
+def test_helpers_that_fail_are_replaced_without_failing_the_expression(clock, monkeypatch):
+    faults = [signal.SIGKILL, signal.SIGTERM, signal.SIGKILL]
+
+    class Failing(expression_sandbox._Helper):
+        def __init__(self):
+            super().__init__()
+            if faults:
+                self._process.send_signal(faults.pop())
+
+    monkeypatch.setattr(expression_sandbox, "_Helper", Failing)
+    assert evaluate("1 + 1", {}) == 2
+    assert not faults
