@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from typing import Final
 
 import structlog
@@ -17,6 +17,7 @@ from msgspec import UNSET, structs
 from app.features.notifications.alerts import FRESH_US, Alert
 from app.features.notifications.collector import AlertCollector
 from app.features.notifications.conditions import Tally, ongoing_alerts
+from app.features.notifications.delivery_threads import DeliveryThreads
 from app.features.notifications.planning import plan
 from app.features.notifications.rules import Rule, rules_of
 from app.features.notifications.sending import Undelivered
@@ -37,7 +38,6 @@ EVALUATION_INTERVAL_US: Final = 5_000_000
 """Minimum interval between evaluations of ongoing conditions. Longer if they are slow."""
 TALLY_US: Final = 300_000_000
 MONTH_US: Final = 30 * 86_400_000_000
-DELIVERY_THREADS: Final = 8
 FIRST_WAIT_US: Final = 5_000_000
 WAIT_US_MAX: Final = 600_000_000
 GIVE_UP_AFTER_US: Final = 86_400_000_000
@@ -115,22 +115,22 @@ class Notifier:
         if epoch != self._failed_epoch:  # a restart must not repeat what was sent but not recorded
             self._reset()
         self._failed_epoch = None
-        pool = ThreadPoolExecutor(DELIVERY_THREADS, "notify")
+        threads = DeliveryThreads()
         try:
             while True:
                 await asyncio.sleep(POLL_INTERVAL_S)
+                threads.release_idle()
                 try:
-                    await self._round(pool)
+                    await self._round(threads)
                 except (ChronosError, ValueError) as error:
                     log.warning("notifier round failed", error=str(error))
         except Exception:
             self._failed_epoch = epoch
             raise
         finally:
-            # Waiting for a slow channel here would block the event loop, and the scheduler with it.
-            pool.shutdown(wait=False, cancel_futures=self._failed_epoch is None)
+            threads.shutdown(cancel=self._failed_epoch is None)
 
-    async def _round(self, pool: ThreadPoolExecutor) -> None:
+    async def _round(self, threads: DeliveryThreads) -> None:
         view, epoch = self._store.view, self._epoch()
         if not epoch:
             return
@@ -193,7 +193,7 @@ class Notifier:
             for message in incident.due(now):
                 if not self._is_delivering(incident, message.channel):
                     self._sending.add(message.id)
-                    pool.submit(self._deliver, incident, message)
+                    threads.submit(message.channel, partial(self._deliver, incident, message))
 
     def _collected_index(self) -> int:
         """Return the log index up to which all alerts are collected, or 0 to store none."""

@@ -1,6 +1,7 @@
 """Tests that restarting the notifier neither repeats messages nor loses failures."""
 
 import asyncio
+import threading
 from functools import partial
 from types import SimpleNamespace
 
@@ -9,6 +10,7 @@ from msgspec import structs
 
 from app.features.notifications import notifier as module
 from app.features.notifications import planning
+from app.features.notifications.delivery_threads import DeliveryThreads
 from app.features.notifications.notifier import Notifier
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.errors import OutcomeUnknown
@@ -22,6 +24,20 @@ from engine.state.messages.incidents import RecordIncidents
 from tests.features.notifications.test_planning import NotifierScenario
 from tests.kit.door import open_door
 from tests.kit.jobs import SECOND
+
+
+def test_a_channel_that_hangs_delays_no_other():
+    threads, released, delivered = DeliveryThreads(), threading.Event(), threading.Semaphore(0)
+    for _ in range(40):
+        threads.submit("b/ops", released.wait)
+    try:
+        for _ in range(2):  # also after its idle threads have ended
+            threads.submit("a/ops", delivered.release)
+            assert delivered.acquire(timeout=60)
+            threads.release_idle()
+    finally:
+        released.set()
+        threads.shutdown(cancel=True)
 
 
 async def test_a_message_that_was_sent_but_not_recorded_is_not_sent_again(tmp_path, monkeypatch):
@@ -199,9 +215,9 @@ async def test_a_retried_email_and_a_later_one_are_not_sent_at_the_same_time():
         alarms=list,
         send=lambda *_: None,
     )
-    pool = SimpleNamespace(submit=lambda *call: submitted.append(call))
+    pool = SimpleNamespace(submit=lambda _, deliver: submitted.append(deliver))
     for sent, message in enumerate(messages):
         await notifier._round(pool)
-        ((deliver, *arguments),) = submitted[sent:]
-        assert arguments[1].id == message.id
-        deliver(*arguments)
+        (deliver,) = submitted[sent:]
+        assert deliver.args[1].id == message.id
+        deliver()

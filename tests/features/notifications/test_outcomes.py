@@ -68,7 +68,7 @@ class Cluster(Machine):
         self.messages.clear()
         for _ in range(5):
             self.now += 6 * SECOND
-            await self.notifier._round(SimpleNamespace(submit=lambda call, *args: call(*args)))
+            await self.notifier._round(SimpleNamespace(submit=lambda _, deliver: deliver()))
         return [
             f"{message.channel.rpartition('/')[2]}: "
             f"{'Resolved: ' if message.news == 'resolved' else ''}{incident.title}"
@@ -365,7 +365,7 @@ async def test_a_disabled_job_has_a_deadline_if_a_trigger_starts_it(cluster, tar
 
 async def test_a_delivery_that_ends_during_a_round_is_not_repeated(cluster, monkeypatch):
     deliveries, plan = [], notifier.plan
-    slow_pool = SimpleNamespace(submit=lambda *call: deliveries.append(partial(*call)))
+    slow_pool = SimpleNamespace(submit=lambda _, deliver: deliveries.append(deliver))
 
     def deliver_and_plan(*args, **options):
         while deliveries:

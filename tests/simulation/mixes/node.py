@@ -35,13 +35,13 @@ class PlainKeyring(Keyring):
 
 
 class InlineExecutor:
-    """Replaces the notifier's thread pool."""
+    """Replaces the notifier's delivery threads."""
 
-    def __init__(self, *_options: Any):
-        pass
+    def submit(self, _channel: str, deliver: Callable[[], None]) -> None:
+        deliver()
 
-    def submit(self, function: Callable[..., None], *arguments: Any) -> None:
-        function(*arguments)
+    def release_idle(self) -> None:
+        """There are no threads to release."""
 
     def shutdown(self, **_options: Any) -> None:
         """There are no threads to stop."""

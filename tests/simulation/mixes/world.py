@@ -69,7 +69,7 @@ class MixWorld(World):
         """Remove threads and random ids, and fail on errors that the product would contain."""
         ids = (f"req_mix_{number}" for number in itertools.count())
         with (
-            mock.patch.object(notifier, "ThreadPoolExecutor", InlineExecutor),
+            mock.patch.object(notifier, "DeliveryThreads", InlineExecutor),
             mock.patch.object(events, "new_request_id", ids.__next__),
             mock.patch.object(pings, "new_request_id", ids.__next__),
             mock.patch.object(ItemFailures, "record_failure", lambda *args: self.fails(args[-1])),
