@@ -13,7 +13,7 @@ from msgspec import structs
 from engine.core.errors import ChronosError, InvalidDocument
 from engine.federation.region_choice import EffectivePlacement, Placements, choose_regions
 from engine.model.calendar import Calendar
-from engine.model.credentials.literal_secrets import request_literal_secrets
+from engine.model.credentials.literal_secrets import redacted_part
 from engine.model.jobs.document import job_document, parse_job
 from engine.model.jobs.job import Document, Job, JobSpec
 from engine.model.kinds import KINDS
@@ -173,10 +173,9 @@ def _check_secrets(job: Job, document: Document) -> None:
             "the job is not replicated to other regions because its URL or headers contain a secret"
         )
     for part in job.spec.parts:
-        if fields := request_literal_secrets(part):
+        if field := redacted_part(part):
             raise HoldsSecret(
-                "the job is not replicated to other regions because it contains a secret: "
-                f"{fields[0]}"
+                f"the job is not replicated to other regions because it contains a secret: {field}"
             )
 
 

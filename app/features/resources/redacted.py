@@ -51,7 +51,7 @@ def exposed_fields(document: dict[str, Any]) -> Iterator[str]:
         for name, value in document.items()
         if isinstance(value, dict | list) or not is_sensitive(name)
     }
-    for field in literal_secrets(parts, covers_objects=False):
+    for field in literal_secrets(parts):
         yield f"{_label(document)}.{field}"
 
 

@@ -6,23 +6,25 @@ request is sent, and the history redacts those by the name of the field.
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from typing import Any, Final
 
 from msgspec import UNSET, structs
 
-from engine.model.credentials.redaction import (
-    HIDDEN,
-    is_secret_reference,
-    is_sensitive,
-    redacted_url,
+from engine.model.credentials.recognition import (
+    is_credential,
+    is_literal,
+    looks_generated,
+    member_name,
 )
+from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
 from engine.model.credentials.references import REFERENCE, SECRETS
-from engine.model.expressions.expression import EXPRESSION
+from engine.model.expressions.expression import EXPRESSION, strings_in, variable_names
 from engine.model.jobs.job import COMMAND_PROTOCOLS, Document, JobSpec, Target
 from engine.model.jobs.target_document import webhook_document
-from engine.model.runs.masking import Path, map_credentials, redacted_text
 from engine.model.runs.public_request import redacted_options
 from engine.model.validation.texts import map_texts
 
@@ -33,43 +35,63 @@ _USER_NAME: Final = re.compile(rf"(?<=://)[^/?#:@]*:(?={_VALUE}@)|(?<=://){_VALU
 _NAMED_VALUES: Final = re.compile(rf'(?:[A-Za-z]+ )?(?:[\w.-]+="?{_VALUE}"?[;,]? *)+')
 """Matches cookies and authorization parameters of which only the names are literal."""
 _UNQUOTED_JSON_VALUE: Final = re.compile(rf'(?<=":)\s*{_VALUE}')
-_SERVER_USER: Final = re.compile(r"^(?!https?:)([\w+]+://)[^/?#:@]*@", re.IGNORECASE)
-"""Matches a user name without a password. Only in an HTTP URL is that often a token."""
-_CONDITIONS: Final = ("condition", "expression", "filter", "success_condition")
-"""The fields in which `token == ""` is a comparison."""
+_FALLBACK: Final = re.compile(r"""(?:[?:]|orValue\()\s*(["'])([^"']+)\1\s*(?:[):]|$)""")
+"""Matches a string that an expression returns in some cases."""
+_USER_INFO: Final = re.compile(r"""://([^/?#\s"']+)@""")
+_ASSIGNED_NAME: Final = re.compile(r"""(?<![\w.-])([\w.-]++)(?:["']\s*:|\]?\s*=(?!=))\s*""")
+_ASSIGNED_VALUE: Final = re.compile(r"""["'](?P<quoted>[^"']{0,256})|(?P<bare>[^\s&;,"']{0,256})""")
+_SQL: Final = re.compile(r"\s*(?:alter|call|create|delete|insert|select|set|update|with)\s", re.I)
+_SQL_PASSWORD: Final = re.compile(r"\b(?:password|identified by)\s+'([^']*)'", re.IGNORECASE)
+_LABELS: Final = ("name", "key", "parameterkey")
+_LABELED: Final = ("value", "parametervalue")
 
 
-def literal_secrets(
-    value: Any, paths: Collection[Path] = (), *, covers_objects: bool = True
-) -> list[str]:
-    """Return the dotted paths of a value's literal secrets. See `map_credentials` for the options.
+def literal_secrets(value: Any, name: str = "", path: tuple[object, ...] = ()) -> Iterator[str]:
+    """Yield the dotted paths of the literal secrets in a JSON value that has a name and a path.
 
-    >>> literal_secrets({"db": [{"pw": 1234, "token": "${secret:a}"}], "to": "amqp://u:p@h"})
+    >>> [*literal_secrets({"db": [{"pw": 1234, "token": "${secret:a}"}], "to": "amqp://u:p@h"})]
     ['db.0.pw', 'to']
     """
-    fields = []
-
-    def collect(path: Path, part: Any, is_whole: bool) -> None:
-        if _has_literal(part) if is_whole else _embeds_secret(path[-1] if path else "", part):
-            fields.append(".".join(map(str, path)))
-
-    map_credentials(value, collect, paths, covers_objects=covers_objects)
-    return fields
-
-
-def _has_literal(value: Any) -> bool:
-    if isinstance(value, Mapping | list | tuple):
-        return any(map(_has_literal, value.values() if isinstance(value, Mapping) else value))
-    if isinstance(value, str):
-        return value not in ("", HIDDEN) and not is_secret_reference(_with_placeholders("", value))
-    return value is not None and not isinstance(value, bool)
+    if isinstance(value, Mapping):
+        label = next((item for key, item in value.items() if str(key).lower() in _LABELS), "")
+        for key, item in value.items():
+            is_labeled = str(key).lower() in _LABELED and is_sensitive(str(label))
+            item_name = str(label) if is_labeled else member_name(name, str(key))
+            yield from literal_secrets(item, item_name, (*path, key))
+    elif isinstance(value, list | tuple):
+        for index, item in enumerate(value):
+            yield from literal_secrets(item, name, (*path, index))
+    elif _has_secret(name, str(value)):
+        yield ".".join(map(str, path))
 
 
-def _embeds_secret(name: object, text: str) -> bool:
-    if name in _CONDITIONS:
-        return False
-    text = _SERVER_USER.sub(r"\1", _with_placeholders("", text))
-    return (redacted_url(text) if name == "url" else redacted_text(text)) != text
+def _has_secret(name: str, written: str) -> bool:
+    """Return whether a text is a secret, or contains one."""
+    if any(map(_expression_has_secret, EXPRESSION.findall(written))):
+        return True
+    text = _with_constants("", written)
+    is_sql = name == "statement" or _SQL.match(text) is not None
+    return is_credential(name, text) or _embeds_secret(text, is_code=is_sql)
+
+
+def _expression_has_secret(expression: str) -> bool:
+    return _embeds_secret(expression.replace("'", '"'), is_code=True)
+
+
+def _embeds_secret(text: str, *, is_code: bool) -> bool:
+    """Search JSON, URLs, forms and connection strings. In code, only quoted values are literal."""
+    if text.lstrip().startswith(("{", "[")):
+        with suppress(ValueError, RecursionError):
+            return any(literal_secrets(json.loads(text), path=("json",)))
+    for user in filter(is_literal, _USER_INFO.findall(text)):
+        if is_literal(user.partition(":")[2]) or looks_generated(user):
+            return True
+    for name in _ASSIGNED_NAME.finditer(text):
+        if is_sensitive(name[1]) and (value := _ASSIGNED_VALUE.match(text, name.end())):
+            bare = "" if is_code else value["bare"]
+            if is_credential(name[1], value["quoted"] or bare or ""):
+                return True
+    return is_code and any(map(is_literal, _SQL_PASSWORD.findall(text)))
 
 
 def job_literal_secrets(spec: JobSpec) -> list[str]:
@@ -87,15 +109,17 @@ def job_literal_secrets(spec: JobSpec) -> list[str]:
         for declared in spec.declared_inputs
         if declared.name not in public
     }
-    fields = [f"inputs.{name}" for name in inputs if literal_secrets({name: inputs[name]})]
+    fields = [f"inputs.{name}" for name in inputs if any(literal_secrets({name: inputs[name]}))]
     if spec.target is None or not spec.is_workflow:
         prefix = "webhook" if spec.target is None else f"dispatch.{spec.protocol}"
-        return fields + [f"{prefix}.{field}" for field in _outside_commands(spec)]
+        return fields + [f"{prefix}.{field}" for field in _request_secrets(spec)]
     options = spec.target.options
     fields += literal_secrets({"variables": options.get("variables")})
     for name, node in options["nodes"].items():
+        if _expression_has_secret(node.get("each", "")):
+            fields.append(f"nodes.{name}.each")
         if name in spec.steps:
-            found = _outside_commands(spec.steps[name])
+            found = _request_secrets(spec.steps[name])
         else:
             config = node.get("config", {})
             found = literal_secrets({part: config.get(part) for part in ("inputs", "output")})
@@ -103,19 +127,41 @@ def job_literal_secrets(spec: JobSpec) -> list[str]:
     return fields
 
 
-def _outside_commands(spec: JobSpec) -> list[str]:
-    return [] if spec.protocol in COMMAND_PROTOCOLS else request_literal_secrets(spec)
-
-
-def request_literal_secrets(spec: JobSpec) -> list[str]:
-    """Return the fields with a literal secret in the request of a job or step."""
+def _request_secrets(spec: JobSpec) -> Iterator[str]:
+    """Yield the fields with a literal secret in the request of a job or step."""
     if spec.target is not None:
-        return literal_secrets(spec.target.options, covers_objects=False)
+        if spec.protocol not in COMMAND_PROTOCOLS:
+            yield from literal_secrets(spec.target.options)
+        return
+    # The API conceals these parts of a webhook, so here an ambiguous name is enough.
     webhook = spec.webhook
-    auth = {name: getattr(webhook.auth, name, "") for name in SECRETS}
-    request = {"url": webhook.url, "headers": webhook.headers, "body": webhook.body, "auth": auth}
-    headers = [("headers", name) for name in webhook.headers if is_sensitive(name)]
-    return literal_secrets(request, headers, covers_objects=False)
+    url = _with_constants("", webhook.url)
+    if redacted_url(url) != url:
+        yield "url"
+    for name, value in webhook.headers.items():
+        is_concealed = is_sensitive(name) and is_literal(_with_constants("", value))
+        if is_concealed or _has_secret(name, value):
+            yield f"headers.{name}"
+    for name in SECRETS:
+        if is_literal(_with_constants("", getattr(webhook.auth, name, ""))):
+            yield f"auth.{name}"
+    yield from literal_secrets({"body": webhook.body})
+
+
+def redacted_part(spec: JobSpec) -> str:
+    """Return the body or option of a request in which the history redacts literal text, or "".
+
+    This decides which jobs regions share, so it must recognize what earlier releases did, no more.
+    """
+    body = spec.webhook.body
+    if all(redacted_body(text) != text for text in (body, _with_constants("", body))):
+        return "body"
+    options = spec.target.options if spec.target else {}
+    forms = (options, map_texts(options, _with_constants, ""))
+    for name in options:
+        if all(redacted_options({name: form[name]})[name] != form[name] for form in forms):
+            return name
+    return ""
 
 
 def secret_fields(spec: JobSpec) -> Iterator[str]:
@@ -151,6 +197,21 @@ def _with_placeholders(_field: str, text: str) -> str:
     if _NAMED_VALUES.fullmatch(text):
         return _PLACEHOLDER
     return _UNQUOTED_JSON_VALUE.sub(f'"{_PLACEHOLDER}"', _USER_NAME.sub("", text))
+
+
+def _with_constants(field: str, text: str) -> str:
+    """Like `_with_placeholders`, but replace an expression by the text that it spells out."""
+    return _with_placeholders(field, EXPRESSION.sub(_constant_of, text))
+
+
+def _constant_of(match: re.Match[str]) -> str:
+    expression = match[1].strip()
+    if variable_names(expression):
+        fallback = _FALLBACK.search(expression)
+        return fallback[2] if fallback else match[0]
+    if expression.startswith(("{", "[")):
+        return expression
+    return "".join(strings) if (strings := strings_in(expression)) else expression
 
 
 def _without_key(options: Mapping[str, Any]) -> Document:

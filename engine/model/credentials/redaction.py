@@ -85,9 +85,14 @@ def is_sensitive(name: str) -> bool:
     return _is_sensitive(name[-NAME_SUFFIX_LENGTH:])
 
 
+def words_of(name: str) -> list[str]:
+    """Return the words at the end of a name, in lower case and without digits."""
+    return [word.lower() for word in _WORD.findall(name[-NAME_SUFFIX_LENGTH:])]
+
+
 @lru_cache(maxsize=20_000)
 def _is_sensitive(name: str) -> bool:
-    words = [word.lower() for word in _WORD.findall(name)]
+    words = words_of(name)
     if not words:
         return False
     last, before = words[-1], words[-2] if len(words) > 1 else ""

@@ -283,6 +283,11 @@ def expressions_in(text: str) -> list[str]:
     return EXPRESSION.findall(text)
 
 
+def strings_in(expression: str) -> list[str]:
+    """Return the contents of the string literals in an expression, without decoding escapes."""
+    return [match[0][1:-1] for match in _VARIABLE.finditer(expression) if not match["name"]]
+
+
 def as_text(value: Any) -> str:
     """Format an expression's value for insertion into a string.
 

@@ -74,7 +74,7 @@ def redacted_options(options: Mapping[str, Any]) -> Document:
     """Return protocol options with everything that looks like a secret redacted.
 
     The result is a stored format, because signed audit records contain it. To find credentials, use
-    `literal_secrets`, which recognizes more of them.
+    `literal_secrets`, which tells them from ordinary values.
 
     >>> redacted_options({"body": "a=1&token=b", "env": {"API_KEY": "c"}, "url": "x://u:p@h"})
     {'body': 'a=1&token=***', 'env': {'API_KEY': '***'}, 'url': 'x://***@h'}

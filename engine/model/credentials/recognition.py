@@ -1,0 +1,75 @@
+"""Decides whether a name and a literal value are a credential.
+
+This test is stricter than the one for redaction. Redacting an ordinary value does little harm, but
+reporting it as a credential makes a policy refuse the job.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from engine.model.credentials.redaction import HIDDEN, is_secret_reference, is_sensitive, words_of
+
+_CREDENTIAL: Final = re.compile(
+    r"(?:(?:authorization|bearer|cookie|cred(?:ential)?|jwt|pass(?:code|phrase|wd|word)|secret)s?"
+    r"|token|\bpwd?|(?<=\w) pass|\botp"
+    r"|(?:access|account|api|app|auth|encryption|license|master|pass|private|secret|session|shared"
+    r"|signing|ssh|subscription) ?keys?)"
+    r"(?: (?:b|base|data|dev|new|old|plain|prod|production|staging|string|test|text|value))*$"
+)
+"""Matches the words of a name that means a credential whatever its value is."""
+_ORDINARY: Final = re.compile(
+    r"(?:^key|\b(?:arn|email|endpoint|file|host|(?<!session )id|name|path|ref|region|type|uri|url"
+    r"|user|username|version)|\b(?:continuation|eos|idempotency|max|next|page|stop|sync) token)$"
+)
+"""Matches the words of a name that only describes a credential, or means another kind of token."""
+_COLLECTION: Final = re.compile(r"(?:passwords|secrets|credentials|keys)$", re.IGNORECASE)
+_NO_SECRET: Final = re.compile(
+    r"(?i:|[01]|null|none|true|false|yes|no|on|off|include|omit|required|basic|bearer)"
+    r"|/[a-z]+/[\w./-]+|\$[A-Z_]+|\$\(.*|\$\{\w+\}|\{\{[^{}]*(?:\}\})?"
+)
+"""Matches switches, file paths, and the placeholders of shells and templates."""
+_TOKEN: Final = re.compile(r"[\w+=%-]+")
+_RUN: Final = re.compile(r"[A-Za-z0-9]{8,}")
+_KEY_LENGTH_MIN: Final = 16
+
+
+def is_credential(name: str, value: str) -> bool:
+    """Return whether a value is a credential. If its name is ambiguous, it must look generated.
+
+    >>> is_credential("db_password", "a"), is_credential("token_url", "https://a.example")
+    (True, False)
+    >>> is_credential("project_key", "OPS"), is_credential("stripe_key", "sk_4eC39HqLyjWDarjt")
+    (False, True)
+    """
+    if not is_sensitive(name) or not is_literal(value):
+        return False
+    words = " ".join(words_of(name))
+    if _ORDINARY.search(words) or _NO_SECRET.fullmatch(value):
+        return False
+    if _CREDENTIAL.search(words):
+        return True
+    return looks_generated(value) and (not words.endswith("key") or len(value) >= _KEY_LENGTH_MIN)
+
+
+def is_literal(value: str) -> bool:
+    """Return whether a value is written out, rather than empty, redacted or a secret reference."""
+    return value not in ("", HIDDEN) and not is_secret_reference(value)
+
+
+def looks_generated(value: str) -> bool:
+    """Return whether a value is one word that has a long run of mixed letters and digits."""
+    runs = _RUN.findall(value) if _TOKEN.fullmatch(value) else []
+    return any(not run.isalpha() and not run.isdigit() for run in runs)
+
+
+def member_name(parent: str, name: str) -> str:
+    """Return the name by which to judge a member of an object.
+
+    >>> member_name("passwords", "ann"), member_name("token", "value"), member_name("db", "host")
+    ('passwords', 'token value', 'host')
+    """
+    if not is_sensitive(parent) or is_sensitive(name) or _ORDINARY.search(" ".join(words_of(name))):
+        return name
+    return parent if _COLLECTION.search(parent) else f"{parent} {name}"
