@@ -16,6 +16,7 @@ from engine.guard.caller import access_of, actor_name_of
 from engine.guard.need import Need
 from engine.guard.roles import BUILT_IN
 from engine.history.queries.resource_versions import ResourceHistory
+from engine.model.expressions.expression import strings_in
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS, ValidatedResource
 from engine.model.references import (
@@ -40,6 +41,7 @@ from engine.state.view import View
 FindHistory = Callable[[str], ResourceHistory]
 """Function that returns the versions of the resource with a key."""
 _TYPO_SIMILARITY: Final = 0.8
+_EVENT_EXPRESSIONS: Final = ("filter", "key", "without")
 
 
 def is_visible(actor: str, item: Job | Resource) -> bool:
@@ -155,7 +157,7 @@ def warn_about_approvals(view: View, deleted: Resource, actor: str) -> None:
 
 
 def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
-    """Warn about the selectors and report jobs that could not follow a renamed or moved job."""
+    """Warn about the selectors, report jobs and expressions that do not follow a job's new name."""
     name = f"{before.namespace}/{before.name}"
     left: list[Job | Resource] = [
         resource
@@ -166,6 +168,25 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     ]
     left += (other for other in view.jobs() if other.spec.report and other.spec.report.job == name)
     _warn(job, left, actor, f"names {name}, and no longer covers this job")
+    listeners = [*view.resources("trigger"), *view.resources("subscription")]
+    outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))
+    predicate = f"refers to {name} in an expression, and may no longer match its events; edit it"
+    _warn(job, outdated, actor, predicate)
+
+
+def _has_outdated_literal(listener: Resource, before: Job, job: Job) -> bool:
+    """Return whether a trigger or subscription has a literal that a job's events now lack."""
+    body = listener.body
+    namespaces = KINDS[listener.kind].spec.model_construct(**body).reads(listener.namespace)
+    if {"", before.namespace}.isdisjoint(namespaces):
+        return False
+    expressions = [*(body.get(name, "") for name in _EVENT_EXPRESSIONS), *body.get("sequence", ())]
+    literals = {text for expression in expressions for text in strings_in(expression)}
+    if before.id in literals and {"", job.namespace}.isdisjoint(namespaces):
+        return True
+    prefixes = ("", f"{before.namespace}/", f"/jobs/{before.namespace}/")
+    names = (before.name, *(f"{before.name}.{step}" for step in before.spec.steps))
+    return not literals.isdisjoint(prefix + name for prefix in prefixes for name in names)
 
 
 def _warn(

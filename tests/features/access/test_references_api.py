@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import json
+
 import pytest
 
 from app.features.notifications.rules import rules_of
@@ -71,6 +73,34 @@ async def test_comments_move_with_their_job(teams):
     assert "the rule alpha/r names alpha/payroll, and no longer" in moved.headers[WARNINGS]
     listed = await teams.ok("GET", "comments?about=job/beta/payroll", by="dev")
     assert [comment["text"] for comment in listed["comments"]] == ["Careful."]
+
+
+async def test_a_rename_or_move_warns_about_expressions_that_name_the_job(teams):
+    identity = (await teams.ok("GET", "jobs/alpha/payroll"))["id"]
+    await teams.post("jobs", PAYROLL | {"name": "next"})
+    events = {"namespace": "alpha", "event_types": ["chronos.job.*"]}
+    for name, fields in {
+        "chain": {"filter": "event.data.job == 'payroll'"},
+        "steps": {"sequence": ['event.source == "/jobs/alpha/payroll"'], "within": "1h"},
+        "by-id": {"filter": f"event.data.job_id == '{identity}'"},
+        "other": {"filter": "event.data.job == 'payroll-2'"},
+        "external": {"filter": "event.data.job == 'payroll'", "event_types": ["order"]},
+    }.items():
+        await teams.post("triggers", events | {"name": name, "job": "next"} | fields)
+    feed = {"name": "feed", "namespace": "gamma", "namespaces": ["*"], "url": URL}
+    await teams.post("subscriptions", events | feed | {"filter": "event.subject == 'payroll'"})
+
+    async def warned(fields, **caller):
+        path = f"jobs/{identity}?dry_run=true"
+        response = await teams.call("PUT", path, PAYROLL | fields, **caller)
+        warnings = json.loads(response.headers[WARNINGS])
+        return {warning["message"].partition(" refers to ")[0] for warning in warnings}
+
+    by_name = {"the trigger alpha/chain", "the trigger alpha/steps"}
+    assert await warned({"name": "pay"}) == {*by_name, "the subscription gamma/feed"}
+    assert "the trigger alpha/by-id" in await warned({"namespace": "beta"})
+    await teams.set_role("ann", "admin")
+    assert await warned({"name": "pay"}, by="ann") == {*by_name, "a job or resource"}
 
 
 @pytest.mark.parametrize(("plural", "document"), [("rules", RULE), ("rotas", ROTA)])
