@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 
+from tests.docs.forked_chronosctl import forked_chronosctl
 from tests.docs.walkthrough import Walkthrough, steps
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, wait_for
@@ -21,6 +22,7 @@ from tests.kit.servers.moto import running_moto
 pytestmark = pytest.mark.analytics  # turned on per page, in its settings
 
 DOCS = Path(__file__).parents[2] / "docs"
+INSTALLED = Path(sys.executable).parent
 PAGES = {
     str(page.relative_to(DOCS).with_suffix("")): page
     for page in sorted(DOCS.glob("*/*.md"))
@@ -59,15 +61,28 @@ def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Itera
         node.stop()
 
 
+@pytest.fixture(scope="module")
+def forked_programs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
+    folder = tmp_path_factory.mktemp("programs")
+    with forked_chronosctl(folder):
+        yield folder
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(
     "name", [name for name in PAGES if "" not in WALKTHROUGHS.get(name, Walkthrough()).skip]
 )
-def test_commands_and_documents_of_a_page_work(name: str, tmp_path: Path) -> None:
-    follow_page(PAGES[name], WALKTHROUGHS.get(name, Walkthrough()), tmp_path)
+def test_commands_and_documents_of_a_page_work(
+    name: str, tmp_path: Path, forked_programs: Path
+) -> None:
+    """The tutorial uses the installed `chronosctl`, and the other pages a cheaper fork of it."""
+    programs = INSTALLED if name == "getting-started/tutorial" else forked_programs
+    follow_page(PAGES[name], WALKTHROUGHS.get(name, Walkthrough()), tmp_path, programs)
 
 
-def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path) -> None:
+def follow_page(
+    page: Path, walkthrough: Walkthrough, tmp_path: Path, programs: Path = INSTALLED
+) -> None:
     # Nothing listens at this proxy, so no request to an address in the manual leaves the machine.
     proxy = f"http://127.0.0.1:{free_ports(1)[0]}"
     transcript = tmp_path / "transcript"
@@ -82,7 +97,7 @@ def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path) -> None:
         (tmp_path / "script").write_text(walkthrough.script(page, addresses))
         authority = Authority(tmp_path)
         environment = {
-            "PATH": f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
+            "PATH": os.pathsep.join([str(programs), str(INSTALLED), os.environ["PATH"]]),
             "HOME": str(tmp_path),
             "LANG": "C.UTF-8",
             "COLUMNS": "200",
@@ -96,7 +111,13 @@ def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path) -> None:
         output = stack.enter_context(transcript.open("a"))
         command = ["timeout", str(PATIENCE_S), "bash", "script"]
         result = subprocess.run(
-            command, cwd=tmp_path, env=environment, stdout=output, stderr=output, check=False
+            command,
+            cwd=tmp_path,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            check=False,
         )
     text = transcript.read_text(encoding="utf-8")
     assert result.returncode == 0, text[-2000:]

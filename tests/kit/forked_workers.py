@@ -20,6 +20,7 @@ FOLDERS = ("tests/app/api/", "tests/app/cli/", "tests/app/pages/", "tests/featur
 _forks = Forks(
     *("engine.history.sandbox.published", "engine.history.sandbox.row_stream", "pandas"),
     *("app.features.reports.report_worker", "app.features.forecasts.forecast_worker"),
+    *("app.features.advice.analysis_worker", "scipy.stats"),
 )
 
 
