@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from email.message import Message
 from typing import Any, Final, TypeVar
@@ -85,9 +86,13 @@ async def body_of(request: Request) -> bytes:
     if cached is None:
         limit, body = body_limit(request), bytearray()
         limit.check(_declared_length(request), "body")
+        held = getattr(request.state, "held", None)
         async for chunk in request.stream():
             body += chunk
             limit.check(len(body), "body")
+            if held and len(body) > limits.REQUEST_BODY.maximum:  # a small body never waits
+                await held.enter_async_context(request.app.state.large_requests)
+                held = None
         _check_json_values(body)
         cached = request.state.body = bytes(body)
     return cached
@@ -126,6 +131,9 @@ async def read_json(request: Request) -> Any:
         return _yaml(text_of(request, body))
     if kind not in DEFAULT_CLIENT_TYPES | JSON_TYPES and not _is_json(kind, request.method):
         raise unsupported(kind)
+    if len(body) > limits.REQUEST_BODY.maximum:
+        with suppress(ValueError):  # a decoded copy can take four times the memory
+            return orjson.loads(body)
     try:
         text = text_of(request, body)
         if not text.strip():

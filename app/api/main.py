@@ -39,7 +39,7 @@ if TYPE_CHECKING:
     from app.node.services import Services
 
 LARGE_REQUESTS_AT_ONCE: Final = 2
-"""How many bodies above the usual limit a node holds in memory. Others are not read meanwhile."""
+"""How many bodies above the usual limit a node holds in memory. Others wait at that size."""
 VERSION: Final = "1.0.0"
 DESCRIPTION: Final = """A distributed cron. Every response under `/api/v1` is an envelope:
 `{"success": true, "data": ..., "error": null}`, and a failed request has `success: false` and an

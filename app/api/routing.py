@@ -8,6 +8,7 @@ from __future__ import annotations
 import difflib
 import json
 from collections.abc import Callable, Collection, Coroutine, Iterator
+from contextlib import AsyncExitStack
 from functools import cached_property, partial
 from typing import Any, Final, NamedTuple, TypeVar, cast, get_args, get_origin, get_type_hints
 
@@ -146,7 +147,7 @@ class GuardedRoute(TypedRoute):
             check(request, permission, everywhere=everywhere)
             if not may_be_large(request):
                 return await handle(request)
-            async with request.app.state.large_requests:
+            async with AsyncExitStack() as request.state.held:  # `body_of` adds the turn to it
                 return await handle(request)
 
         return answer

@@ -68,11 +68,7 @@ class CsvRows:
         self._heading = _heading(head, names)
         self.delimiter = self._heading.delimiter
         self.columns = [name for name in self._heading.names if name]
-        if len(self.columns) > limits.CSV_COLUMNS.maximum:
-            reason = f"has {len(self.columns)} columns, more than {limits.CSV_COLUMNS.maximum}"
-            raise InvalidDocument(
-                [Problem("file", reason, "remove the columns that are not needed")]
-            )
+        limits.CSV_COLUMNS.check(len(self.columns), "file")
         for name in self.columns:
             if not is_text(name):
                 raise NotUnicode([Problem("heading", *describe_undecodable_line(name))])

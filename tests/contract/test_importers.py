@@ -139,7 +139,7 @@ async def test_malformed_input_never_causes_a_server_error(
         content=b" " * (limits.IMPORT_SIZE.maximum + 1),
         params={"dry_run": "true"},
     )
-    assert "is longer than 8 MB" in response.json()["error"]["message"]
+    assert "limit of 8 MiB" in response.json()["error"]["message"]
 
 
 @pytest.mark.parametrize("name", NAMES)

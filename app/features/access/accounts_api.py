@@ -17,6 +17,7 @@ from app.auth.sessions import SESSION_LIFETIME_US, all_sessions_key
 from app.features.access.schemas import Credentials, LoggedIn, LoggedOut, NewPassword
 from app.features.access.session_writes import SessionWrites
 from app.node.services import Services
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
@@ -25,7 +26,7 @@ from engine.model.kinds import KINDS
 
 router = ApiRouter(prefix="/api/v1", needs="", tags=["auth"])
 
-TEXT_MAX: Final = 1_000
+TEXT_MAX: Final = limits.PASSWORD.maximum
 
 
 @router.post(
@@ -128,7 +129,7 @@ def _address(request: Request) -> str:
 def _required_strings(body: Document, *names: str) -> dict[str, Any]:
     """Check that a body has exactly the given fields, each a short non-empty string."""
     problems = [
-        Problem(name, "is missing, too long or not a string", "a text")
+        Problem(name, "is missing, too long or not a string", f"use 1 to {TEXT_MAX:,} characters")
         for name in names
         if not isinstance(body.get(name), str) or not 0 < len(body[name]) <= TEXT_MAX
     ]

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import find_job, services_of
 from app.api.envelope import errors, json_body
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence, job_plan
 from app.features.assistant.schemas import JobPlan, Parsed, ParseResult, Sentence, ToPlan
+from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.validation.reader import Reader
 
@@ -63,6 +64,7 @@ async def _draft_from_request(request: Request) -> Parsed:
 
 
 @router.post("/plan", responses=errors(400, 404), openapi_extra=json_body(ToPlan))
+@accepts(limits.BULK_BODY)
 async def plan_job(request: Request) -> Reply[JobPlan]:
     """Preview what creating or changing a job would do. Nothing is written.
 

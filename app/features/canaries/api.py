@@ -7,7 +7,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.stats.canary import Interval, VersionStatistics, compare, trial_progress
-from app.api.body import body_of, read_object
+from app.api.body import accepts, body_of, read_object
 from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
 from app.api.envelope import errors, json_body, optional_body
 from app.api.merge import merged
@@ -43,6 +43,7 @@ router = ApiRouter(
     openapi_extra=json_body(CanaryRequest),
 )
 @needs("job:update")
+@accepts(limits.BULK_BODY)
 async def start_canary(request: Request, ref: str, key: Key) -> Reply[Job]:
     """Start a canary: run a new version of a job for a share of its fire times.
 

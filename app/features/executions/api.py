@@ -11,7 +11,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_fields
+from app.api.body import accepts, read_fields
 from app.api.deps import (
     Cursor,
     Key,
@@ -53,6 +53,7 @@ from app.features.executions.schemas import (
 )
 from app.features.executions.schemas import Execution as ExecutionShape
 from app.writes.refused import Refused
+from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.durations import format_duration
 from engine.core.errors import NotReady, Problem
@@ -353,6 +354,7 @@ def request_differences(
     openapi_extra=optional_body(RunInputs),
 )
 @needs("job:trigger")
+@accepts(limits.BULK_BODY)
 async def trigger_job(
     request: Request,
     ref: str,

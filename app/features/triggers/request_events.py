@@ -9,7 +9,6 @@ from starlette.requests import Request
 
 from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
 from app.api.deps import node_services
-from app.api.problems import Refusal
 from app.features.triggers.writes import EventWrites
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -26,7 +25,7 @@ async def request_events(
     services = node_services(request)
     now = rfc3339(services.clock.now_us())
     written = await _read_events(request, headers)
-    _check_event_count(written)
+    limits.EVENTS.check(len(written), "body")
     events, problems = [], []
     for number, raw_event in enumerate(written):
         identity = str(key) if len(written) == 1 else f"{key}-{number}"
@@ -82,12 +81,3 @@ async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Eve
             text_of(request, body), "body", field="data", warn=warn_about_body
         )
     return events
-
-
-def _check_event_count(events: list[Event]) -> None:
-    """Refuse a request that has too many events."""
-    if len(events) > limits.EVENTS.maximum:
-        message = (
-            f"the request has {len(events):,} events, but the limit is {limits.EVENTS.maximum:,}"
-        )
-        raise Refusal("TOO_LARGE", message)

@@ -187,6 +187,7 @@ async def _replace_workflow(request: Request, job: Job, edit: JobEdit, key: str)
     openapi_extra=optional_body(RunInputs),
 )
 @needs("job:trigger")
+@accepts(limits.BULK_BODY)
 async def trigger_workflow(request: Request, ref: str, key: Key) -> Reply[WorkflowRun]:
     """Run a workflow now, with the inputs given in the request body."""
     services, job = services_of(request), _find(request, ref)
@@ -263,6 +264,7 @@ async def cancel_workflow_run(request: Request, ref: str, run: str, key: Key) ->
     openapi_extra=optional_body(Restart),
 )
 @needs("execution:replay")
+@accepts(limits.BULK_BODY)
 async def restart_workflow_run(
     request: Request, ref: str, run: str, key: Key
 ) -> Reply[WorkflowRun]:

@@ -50,15 +50,17 @@ EVENT_DEPTH: Final = _request(250, "levels", "the nesting of an event")
 """orjson encodes 254 levels, and API responses wrap an event in four."""
 EVENT_ATTRIBUTE: Final = _request(1_000, CHARACTERS, "an event's attribute")
 EVENT_HOPS: Final = _request(25, "hops", "forwarding one event", code="CONFLICT")
-IMPORT_SIZE: Final = _request(8 * MIB, BYTES, "the files of one import")
-IMPORT_FILES: Final = _request(20_000, "files", "one import")
+IMPORT_SIZE: Final = _request(
+    8 * MIB, BYTES, "the files of one import", hint="import them in parts"
+)
+IMPORT_FILES: Final = _request(20_000, "files", "one import", hint="import them in parts")
 IMPORT_DEPTH: Final = _request(100, "levels", "the nesting of an imported file")
 IMPORT_JOBS: Final = _request(5_000, "jobs", "one import")
 """All jobs of an import are created in one log entry."""
 IMPORT_LINES: Final = _request(100_000, "lines", "the crontabs of one import")
 IMPORT_RUNS: Final = _request(5_000, "runs", "one request to import history")
 IMPORT_RUNS_SIZE: Final = _request(4 * MIB, BYTES, "the runs in one request to import history")
-CSV_COLUMNS: Final = _request(2_000, "columns", "an imported CSV file")
+CSV_COLUMNS: Final = _request(2_000, "columns", "an imported CSV file", hint="remove unneeded ones")
 YAML_ALIASES: Final = _request(200_000, "values", "what the aliases in a YAML file expand to")
 SQL_LENGTH: Final = _request(100_000, BYTES, "a SQL query")
 SQL_ROWS: Final = _request(100_000, "rows", "a SQL result that is not streamed")
@@ -179,7 +181,7 @@ EXPRESSION_RESULTS: Final = _run(
     64 * MIB, BYTES, "all values of a step or run", hint="select only the fields that you need"
 )
 EXPRESSION_ITERATIONS: Final = _run(
-    10_000, "iterations", "the loops of one evaluation", hint="process less data"
+    9_999, "iterations", "the loops of one evaluation", hint="process less data"
 )
 """The CEL library enforces this, and has no setting for it."""
 QUEUED_RUNS: Final = _run(
@@ -187,8 +189,10 @@ QUEUED_RUNS: Final = _run(
 )
 RESPONSE: Final = _run(4 * MIB, BYTES, "a response that a condition, step or plugin reads")
 REDIRECTS: Final = _run(10, "redirects", "one attempt")
-STEP_OUTPUT: Final = _run(MIB, BYTES, "the output of one step")
-VALUE_DEPTH: Final = _run(200, "levels", "the nesting of an input, variable or output")
+STEP_OUTPUT: Final = _run(MIB, BYTES, "the output of a step's call or command")
+VALUE_DEPTH: Final = _run(
+    200, "levels", "the nesting of an input, variable or output", code="VALIDATION_ERROR"
+)
 """Every encoder of the log, snapshots and responses can handle this, however deep its stack is."""
 RUN_OUTPUTS: Final = _run(16 * MIB, BYTES, "all outputs of a workflow run")
 FAN_OUT_ITEMS: Final = _run(50_000, "items", "a fan-out step")

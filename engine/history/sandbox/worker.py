@@ -254,13 +254,12 @@ def _fetch(
     reader: Any = result.to_arrow_reader(BATCH_ROWS)
     batches, rows, size, truncated = [], 0, 0, False
     for batch in reader:
-        if size > limits.SQL_RESULT.maximum and rows < limit:
+        included = batch.slice(0, limit - rows)
+        while included.num_rows and size + included.nbytes > limits.SQL_RESULT.maximum:
             if kind != "json":
                 reason = f"has a result of more than {limits.SQL_RESULT.amount}"
                 raise sql_error(reason, "omit the limit, so that the whole result is streamed")
-            truncated = True
-            break
-        included = batch.slice(0, limit - rows)
+            included = included.slice(0, included.num_rows * 9 // 10)
         batches.append(included)
         rows += included.num_rows
         size += included.nbytes

@@ -12,7 +12,9 @@ from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.job import Document
 from engine.model.validation.reader import Reader, shown
 
-_STEPS: Final = "increasing percentages from 1 to 99, such as [5, 25, 50]"
+_STEPS: Final = (
+    f"up to {limits.CANARY_STEPS.maximum} increasing percentages from 1 to 99, such as [5, 25, 50]"
+)
 LONGEST_US: Final = 366 * 86_400 * SECOND_US
 
 

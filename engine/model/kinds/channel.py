@@ -118,7 +118,9 @@ def redacted_channel_address(address: str) -> str:
     """
     address = address.strip()
     match = _SCHEME.fullmatch(address)
-    if match is None or len(address) > limits.CHANNEL_ADDRESS.maximum:
+    if len(address) > limits.CHANNEL_ADDRESS.maximum:
+        raise ValueError(limits.CHANNEL_ADDRESS.reason)
+    if match is None:
         raise ValueError(
             "is not a valid address; write https://..., smtp://host?to=..., or another URL"
         )

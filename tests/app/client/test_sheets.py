@@ -263,7 +263,7 @@ def test_arbitrary_text_is_parsed_or_rejected_without_crashing(text: str, form: 
 
 
 def test_a_table_that_is_too_wide_is_refused_at_once() -> None:
-    with pytest.raises(InvalidDocument, match="has 100000 columns, more than"):
+    with pytest.raises(InvalidDocument, match="limit of 2,000 columns"):
         sheet(",".join(map(str, range(100_000))) + "\n")
 
 

@@ -86,7 +86,7 @@ def test_checking_does_not_infer_types_that_double_with_each_loop():
 
 def test_a_loop_is_limited_by_its_iterations():
     assert evaluate("item.exists(n, n == 1199)", {"item": [*range(1_200)]}) is True
-    with pytest.raises(ExpressionError, match="limit of 10,000 iterations"):
+    with pytest.raises(ExpressionError, match="limit of 9,999 iterations"):
         evaluate("item.all(a, item.all(b, a + b >= 0))", {"item": [*range(900)]})
 
 

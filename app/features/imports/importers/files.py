@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 
 from app.features.imports.importers.unrendered import find_unrendered
 from app.formats.document import parse
-from app.formats.text import decode, format_size_limit
+from app.formats.text import decode
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 
@@ -67,7 +67,7 @@ def unpack_files(data: bytes, name: str) -> list[ImportFile]:
     Raises:
         InvalidDocument: there are too many files, or they are too large.
     """
-    _check_size(len(data), name)
+    limits.IMPORT_SIZE.check(len(data), name)
     if data.startswith(_GZIP):
         data = _gunzip(data, name)
     if data.startswith(_ZIP) or _is_tar(data):
@@ -130,14 +130,6 @@ def describe_link(target: str) -> str:
     return f"is a symbolic link to {target}, which is not in the archive"
 
 
-def _check_size(length: int, name: str) -> None:
-    if length > limits.IMPORT_SIZE.maximum:
-        hint = "import it in parts; jobs that were already imported are recognized"
-        raise InvalidDocument(
-            [Problem(name, f"is longer than {format_size_limit(limits.IMPORT_SIZE.maximum)}", hint)]
-        )
-
-
 def _is_tar(data: bytes) -> bool:
     return data[257:262] == b"ustar"
 
@@ -148,7 +140,7 @@ def _gunzip(data: bytes, name: str) -> bytes:
             content = file.read(limits.IMPORT_SIZE.maximum + 1)
     except (OSError, EOFError, zlib.error) as error:
         raise _corrupt_archive_error(name, error) from None
-    _check_size(len(content), name)
+    limits.IMPORT_SIZE.check(len(content), name)
     return content
 
 
@@ -193,10 +185,8 @@ def _link_target(link: tarfile.TarInfo) -> str:
 
 
 def _check_members(name: str, sizes: list[int]) -> None:
-    if len(sizes) > limits.IMPORT_FILES.maximum:
-        reason = f"has {len(sizes)} files, but at most {limits.IMPORT_FILES.maximum} are allowed"
-        raise InvalidDocument([Problem(name, reason, "split it into smaller files")])
-    _check_size(sum(sizes), name)
+    limits.IMPORT_FILES.check(len(sizes), name)
+    limits.IMPORT_SIZE.check(sum(sizes), name)
 
 
 def _corrupt_archive_error(name: str, error: Exception | str) -> InvalidDocument:
