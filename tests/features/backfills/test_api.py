@@ -168,3 +168,11 @@ async def test_invalid_backfill_is_rejected_with_its_field(
 async def test_unknown_backfill_returns_404(client: httpx.AsyncClient) -> None:
     assert (await client.get("/api/v1/backfills/bfl_none")).status_code == 404
     assert (await client.delete("/api/v1/backfills/bfl_none")).status_code == 404
+
+
+@pytest.mark.parametrize(("maximum", "status"), [(2, 200), (1, 400)])
+async def test_the_separate_ranges_are_limited(client, first, set_limit, maximum, status):
+    set_limit("BACKFILL_RANGES", maximum)
+    response = await client.post(f"{URL}?dry_run=true", json={"from": rfc3339(first)})
+    assert response.status_code == status
+    assert response.is_success or "more than 1 separate time ranges" in response.text

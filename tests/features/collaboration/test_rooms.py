@@ -215,3 +215,15 @@ async def test_a_user_receives_an_edit_that_was_waiting_when_they_connected(tmp_
         handle_sync_message((await user.next())[1:], document)
     assert str(document.get("text", type=Text)) == "first second"
     room.close()
+
+
+async def test_the_number_of_editors_is_limited(served, set_limit):
+    set_limit("EDITORS", 1)
+    url, _, room = served
+    first = Editor(url, room, **ROOT)
+    await asyncio.wait_for(first.synced.wait(), 30)
+    room_url = f"{url.replace('http', 'ws')}/api/v1/rooms/{room}"
+    async with connect(room_url, additional_headers=ROOT, proxy=None) as socket:
+        await _wait_for_close(socket)
+    assert "limit of 1 connections" in str(socket.close_reason)
+    await first.close()

@@ -5,6 +5,7 @@ from __future__ import annotations
 import hmac
 import random
 import subprocess
+from base64 import b64encode
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from pathlib import Path
@@ -12,6 +13,9 @@ from typing import Any
 
 import pytest
 
+from app.features.gitops.git import open_repository
+from app.features.gitops.messages import Checkout
+from engine.core.errors import InvalidDocument
 from tests.kit.access import ADMIN, bearer, config_with_auth
 from tests.kit.door import open_door
 from tests.kit.git_server import TOKEN, USER, GitServer, git_server
@@ -207,3 +211,20 @@ async def test_edits_on_both_sides_converge(tmp_path: Path, seed: int) -> None:
             assert status["state"] == "synced", status
             actual = {stored.name: stored.spec.schedule for stored in keeper.door.store.view.jobs()}
             assert actual == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "size"), [("REPOSITORY_FILES", 1), ("REPOSITORY_SIZE", len(job("a")))]
+)
+def test_a_repository_over_a_limit_is_not_read(tmp_path, set_limit, name, size):
+    set_limit(name, size)
+    login = b64encode(f"{USER}:{TOKEN}".encode()).decode()
+    with git_server(tmp_path / "forge") as forge:
+        url, header = f"{forge.url}/jobs.git", f"Authorization: Basic {login}"
+        small, large = (forge.commit({f"{job_name}.yaml": job(job_name)}) for job_name in "ab")
+        checkout = Checkout(url=url, ref="refs/heads/main", header=header)
+        with open_repository(tmp_path / "fetched", checkout) as git:
+            git.fetch(checkout.ref, depth=2)
+            assert [*git.files(small, "").files] == ["a.yaml"]
+            with pytest.raises(InvalidDocument, match="but the limit is"):
+                git.files(large, "")
