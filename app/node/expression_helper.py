@@ -19,7 +19,8 @@ from typing import Any, BinaryIO, Final
 from engine.core import limits
 from engine.core.system.limits import limit_memory
 from engine.history.sandbox.protocol import read_frame, write_frame
-from engine.model.expressions.expression import NAMES, ExpressionError
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import NAMES
 from engine.model.expressions.runtime import run
 
 OUT_OF_TIME: Final = signal.SIGPROF

@@ -24,14 +24,13 @@ from app.node.expression_helper import OUT_OF_TIME
 from engine.core import limits
 from engine.core.program import program
 from engine.history.sandbox.protocol import read_frame, write_frame
-from engine.model.expressions.expression import (
+from engine.model.expressions.errors import (
     CelUnavailable,
     ExpressionError,
     MissingValue,
     OverBudget,
-    Work,
-    current_work,
 )
+from engine.model.expressions.expression import Work, current_work
 
 log = structlog.get_logger(__name__)
 

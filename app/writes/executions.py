@@ -18,7 +18,8 @@ from engine.core.clock import from_datetime
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant, JobId, requested_execution_id
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError, Work
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.change_document import parse_change

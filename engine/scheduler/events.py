@@ -20,7 +20,8 @@ from engine.core.containment import contained, describe_error, report_item_failu
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.model.events.event_batch import EventBatch
-from engine.model.expressions.expression import ExpressionError, Work
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.runs.inputs import takes_values
 from engine.model.workflows.workflow import graph_of

@@ -15,7 +15,8 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant
 from engine.model.credentials.references import change_has_escapes
-from engine.model.expressions.expression import ExpressionError, Work, used_variables
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work, used_variables
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.context import RunContext

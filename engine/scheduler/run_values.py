@@ -15,7 +15,7 @@ from engine.core.clock import SECOND_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import ExecutionId, Instant
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.job import Job
 from engine.model.runs.context import RunContext, Trigger
 from engine.model.runs.masking import paths_below, redacted_value

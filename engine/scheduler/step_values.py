@@ -7,7 +7,7 @@ from functools import cached_property, lru_cache
 from typing import Any, Final
 
 from engine.core import limits
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.errors import ExpressionError
 from engine.model.workflows.step_output import (
     NestedTooDeeply,
     parse_output,

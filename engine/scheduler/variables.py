@@ -14,7 +14,8 @@ from typing import Any, NamedTuple
 from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError, OverBudget, evaluate
+from engine.model.expressions.errors import ExpressionError, OverBudget
+from engine.model.expressions.expression import evaluate
 from engine.model.jobs.job import JobSpec
 from engine.model.runs.change import merged_change
 from engine.model.runs.execution import Change

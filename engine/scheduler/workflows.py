@@ -20,7 +20,8 @@ from engine.core.errors import InvalidDocument
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.policy.runs import RunPolicies
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import ExpressionError, Work, as_text
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.execution import Change

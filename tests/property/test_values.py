@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 
 from engine.dispatch.commands import order_of
 from engine.model.credentials.references import escape, malformed_in, unescape
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.errors import ExpressionError
 from engine.model.targets.container import arguments_of
 from tests.kit.sent_values import SECRET, expanded, job_with, request_with
 

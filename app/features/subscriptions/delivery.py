@@ -24,13 +24,8 @@ from engine.core.ids import event_mark, started_execution_id
 from engine.dispatch.guards.guard import target_error_of
 from engine.history.queries.journal import JournalEvent
 from engine.model.events.event import HOPS, Event, hops_of, identity_of, matches_event_type
-from engine.model.expressions.expression import (
-    ExpressionError,
-    MissingValue,
-    Work,
-    as_text,
-    evaluate,
-)
+from engine.model.expressions.errors import ExpressionError, MissingValue
+from engine.model.expressions.expression import Work, as_text, evaluate
 from engine.model.kinds.subscription import SubscriptionSpec
 from engine.model.resource import Resource
 from engine.model.runs.execution import AttemptOutcome, AttemptResult

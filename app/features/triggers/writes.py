@@ -33,13 +33,8 @@ from engine.guard.caller import access_of
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.events.event import CLUSTER_EVENT_PREFIX, Event, event_of, identity_of
 from engine.model.events.event_batch import Intake
-from engine.model.expressions.expression import (
-    CelUnavailable,
-    ExpressionError,
-    Work,
-    as_text,
-    evaluate,
-)
+from engine.model.expressions.errors import CelUnavailable, ExpressionError
+from engine.model.expressions.expression import Work, as_text, evaluate
 from engine.model.kinds.trigger import KEY_MAX, TriggerSpec
 from engine.model.resource import Resource
 from engine.state.event_batches import namespace_of

@@ -7,7 +7,8 @@ import shlex
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from engine.model.expressions.expression import EXPRESSION, ExpressionError
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import EXPRESSION
 from engine.model.validation.texts import texts_in
 
 _ARGUMENT_FIELDS: Final = ("entrypoint", "command", "args")

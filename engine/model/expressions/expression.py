@@ -16,14 +16,13 @@ from contextvars import ContextVar
 from difflib import get_close_matches
 from functools import lru_cache, partial
 from importlib import import_module
-from typing import TYPE_CHECKING, Any, Final, Self
+from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import quote, unquote
 
 import msgspec
 
 from engine.core import limits
-from engine.core.errors import InvalidDocument, Problem
-from engine.core.limits.limit import Limit
+from engine.model.expressions.errors import ExpressionError, MissingValue, OverBudget
 
 if TYPE_CHECKING:
     from engine.model.expressions.value_selection import Key
@@ -39,38 +38,11 @@ _AFTER_VARIABLE: Final = rf"\b((?:{_PART}|\[(?:item|index)\])*)(\s*(?:\(|//))?"
 """Matches a variable's path, and any sign that the last segment may be a method call."""
 _REFERENCE_PARTS: Final = re.compile(rf"{_PART}|\[(?:item|index)\]")
 _VARIABLE: Final = re.compile(r"""'[^']*'|"[^"]*"|(?<![\w.])(?P<name>[A-Za-z_]\w*+)(?!\s*\()""")
-LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortBy)(?=\s*(?:\(|//))")
 EXPRESSION: Final = re.compile(r"\$\{\{(.*?)\}\}", re.DOTALL)
 _encode: Final = msgspec.json.Encoder(enc_hook=dict).encode  # the hook is for lazy mappings
 
 current_work: Final[ContextVar[Work | None]] = ContextVar("expression_work", default=None)
 _evaluator = "engine.model.expressions.runtime"
-
-
-class ExpressionError(ValueError):
-    """An expression is invalid or cannot be evaluated; the message gives the reason."""
-
-
-class MissingValue(ExpressionError):
-    """An expression refers to a field or list item that its input does not have."""
-
-
-class OverBudget(ExpressionError):
-    """An evaluation exceeded a limit. The message quotes no value."""
-
-    @classmethod
-    def of(cls, limit: Limit) -> Self:
-        """Return the error for a limit."""
-        return cls(f"{limit.reason}; {limit.hint}")
-
-
-class CelUnavailable(InvalidDocument):
-    """This node cannot evaluate CEL. Unlike an `ExpressionError`, the input may be fine."""
-
-    @classmethod
-    def of(cls, reason: str, hint: str) -> Self:
-        """Return the error for a reason."""
-        return cls([Problem("expression", reason, hint)])
 
 
 class Work:
@@ -321,7 +293,7 @@ def _path_match(text: str, names: tuple[str, ...]) -> re.Match[str] | None:
 
 def referenced_paths(text: str, names: tuple[str, ...] = NAMES) -> Iterator[list[Key]]:
     """Yield the paths that an expression uses, as far as they are known before evaluation."""
-    from engine.model.expressions.value_selection import Variable
+    from engine.model.expressions.value_selection import LOOP, Variable
 
     for name, suffix, call in re.findall(rf"(?<![\w.])({'|'.join(names)}){_AFTER_VARIABLE}", text):
         parts = _REFERENCE_PARTS.findall(suffix)

@@ -18,14 +18,13 @@ from engine.core.clock import from_datetime, rfc3339
 from engine.core.durations import format_duration
 from engine.core.extras import OLDER_PYTHON_ADVICE, UNAVAILABLE
 from engine.model.expressions.compatibility import with_event_defaults
-from engine.model.expressions.expression import (
-    LOOP,
+from engine.model.expressions.errors import (
     CelUnavailable,
     ExpressionError,
     MissingValue,
     OverBudget,
-    as_text,
 )
+from engine.model.expressions.value_selection import LOOP
 
 if TYPE_CHECKING:
     from cel_expr_python.cel import Env, Expression
@@ -130,6 +129,10 @@ def _to_cel(value: Any) -> Any:
     return value
 
 
+def _key_text(key: str | int | bool) -> str:
+    return key if isinstance(key, str) else str(key).lower()
+
+
 def _to_json(value: Any) -> Any:
     """Convert a CEL result to a JSON value."""
     if value is None or isinstance(value, str | bool | int | float):
@@ -140,7 +143,7 @@ def _to_json(value: Any) -> Any:
         sign = "-" if value < timedelta() else ""
         return sign + format_duration(abs(value) // timedelta(microseconds=1))
     if isinstance(value, Mapping):
-        return {as_text(key): _to_json(child) for key, child in value.items()}
+        return {_key_text(key): _to_json(child) for key, child in value.items()}
     if isinstance(value, list | tuple):
         return [_to_json(child) for child in value]
     if isinstance(value, bytes | bytearray):

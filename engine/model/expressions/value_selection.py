@@ -6,8 +6,11 @@ expression independent of the size of the outputs that it does not use.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, Final, NamedTuple, TypeAlias
+
+LOOP: Final = re.compile(r"\b(?:all|exists|exists_one|existsOne|map|filter|sortBy)(?=\s*(?:\(|//))")
 
 
 class Variable(NamedTuple):

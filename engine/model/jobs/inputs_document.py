@@ -14,7 +14,8 @@ from msgspec import UNSET, structs
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.version import BUILT_US
-from engine.model.expressions.expression import ExpressionError, check, expressions_in
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import check, expressions_in
 from engine.model.jobs.declared_inputs import (
     Input,
     InputType,

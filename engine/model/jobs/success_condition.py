@@ -9,14 +9,8 @@ from typing import Any, Final
 
 import msgspec
 
-from engine.model.expressions.expression import (
-    CelUnavailable,
-    ExpressionError,
-    Work,
-    check,
-    evaluate,
-    referenced_paths,
-)
+from engine.model.expressions.errors import CelUnavailable, ExpressionError
+from engine.model.expressions.expression import Work, check, evaluate, referenced_paths
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
 from engine.model.runs.execution import WholeResponse
 from engine.model.validation.reader import Reader, one_of

@@ -17,9 +17,9 @@ from pydantic import ValidationError
 
 from engine.core.errors import Problem
 from engine.model.credentials.references import REFERENCE, body_escaper, join_values
+from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import (
     EXPRESSION,
-    ExpressionError,
     as_text,
     check,
     evaluate,

@@ -12,7 +12,7 @@ import msgspec
 
 from engine.core.errors import ChronosError
 from engine.core.ids import JobId
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.errors import ExpressionError
 
 SEALED: Final = "$chronos.sealed"
 

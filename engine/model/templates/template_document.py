@@ -10,7 +10,7 @@ from engine.core import limits
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.redaction import HIDDEN
-from engine.model.expressions.expression import CelUnavailable
+from engine.model.expressions.errors import CelUnavailable
 from engine.model.jobs.document import parse_job
 from engine.model.jobs.job import Document
 from engine.model.templates.template import (

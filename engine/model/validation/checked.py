@@ -13,7 +13,8 @@ from pydantic.fields import FieldInfo
 
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.expressions.expression import ExpressionError, check
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import check
 from engine.model.validation.reader import TEXT_MAX, one_of
 from engine.timing.zones import find_zone
 

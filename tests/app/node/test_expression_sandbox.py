@@ -8,7 +8,8 @@ import pytest
 from app.node import expression_sandbox
 from app.node.expression_sandbox import OVERRUN_MEMORY_S, ExpressionSandbox
 from engine.model.expressions import expression
-from engine.model.expressions.expression import MissingValue, OverBudget, Work, evaluate
+from engine.model.expressions.errors import MissingValue, OverBudget
+from engine.model.expressions.expression import Work, evaluate
 
 LARGE_STRING = "'aaaa'" + f".replace('a', '{'a' * 180}')" * 4 + " != ''"
 SLOW = "item.all(a, !inputs.text.matches('[a-z]*[0-9]'))"

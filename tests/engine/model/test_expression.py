@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from engine.model.expressions.errors import ExpressionError
 from engine.model.expressions.expression import (
-    ExpressionError,
     Work,
     check,
     evaluate,

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from engine.core.errors import InvalidDocument
-from engine.model.expressions.expression import ExpressionError
+from engine.model.expressions.errors import ExpressionError
 from engine.model.jobs.document import parse_job
 from engine.model.runs.change import job_with_change
 from engine.model.runs.inputs import evaluate_request, expression_problems

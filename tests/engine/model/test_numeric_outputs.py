@@ -2,7 +2,8 @@
 
 import pytest
 
-from engine.model.expressions.expression import ExpressionError, evaluate
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import evaluate
 
 VALUES = {"steps": {"a": {"output": "10.50"}, "v": {"output": "1.10"}, "n": {"output": 2}}}
 
