@@ -66,7 +66,9 @@ def test_a_subject_a_display_name_and_a_file_name_arrive_as_written(box, text):
         assert decoded in (f"{shown} {address}", f'"{shown}" {address}')
 
 
-@pytest.mark.parametrize("to", ["a@x.org;b@x.org", "a@x.org,,b@x.org,", "a@x.org,B+<b@x.org>;"])
+@pytest.mark.parametrize(
+    "to", ["a@x.org;b@x.org", "a@x.org+b@x.org", "a@x.org,,b@x.org,", "a@x.org,B+<b@x.org>;"]
+)
 def test_a_stray_separator_loses_no_recipient(box, to):
     send(f"smtp://127.0.0.1:{box.port}?to={to}", NOTE)
     assert box.mails[-1][0] == ["a@x.org", "b@x.org"]

@@ -11,6 +11,7 @@ password is never sent without TLS. All emails about one incident form one threa
 from __future__ import annotations
 
 import email.utils
+import re
 import smtplib
 import socket
 import ssl
@@ -44,6 +45,7 @@ from engine.model.kinds.channel import mail_parameter, mail_tls_mode
 TIMEOUT_S: Final = 15.0
 PORTS: Final = {"smtp": 587, "smtps": 465}
 UNFINISHED_MAX: Final = 10_000
+_SPACE_BETWEEN_ADDRESSES: Final = re.compile(r"(@[\w.-]+) (?=[\w.+-]+@)")
 _LENIENT: Final[dict[str, Any]] = (
     {"strict": False} if hasattr(email.utils, "supports_strict_parsing") else {}
 )
@@ -148,7 +150,8 @@ def send(address: str, note: NotificationContent) -> None:
 
 def _mailboxes(address: str, parameter: str) -> list[tuple[str, str]]:
     """Return the display names and email addresses in a parameter of a channel's address."""
-    lists = [" ".join(text.split()) for text in mail_parameter(address, parameter)]
+    texts = (" ".join(text.split()) for text in mail_parameter(address, parameter))
+    lists = [_SPACE_BETWEEN_ADDRESSES.sub(r"\1,", text) for text in texts]
     return [pair for pair in email.utils.getaddresses(lists, **_LENIENT) if pair[1]]
 
 
