@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from typing import Final, TypeVar
 
-import anyio
 from starlette.concurrency import run_in_threadpool
 from starlette.types import Receive, Scope, Send
 
@@ -36,7 +37,11 @@ async def run_in_own_thread(query: Callable[[], T]) -> T:
 
     Otherwise, the waiting queries of one team would hold up the requests of all others.
     """
-    return await anyio.to_thread.run_sync(query, limiter=anyio.CapacityLimiter(1))
+    thread = ThreadPoolExecutor(1, "sql")
+    try:
+        return await asyncio.wrap_future(thread.submit(copy_context().run, query))
+    finally:
+        thread.shutdown(wait=False)
 
 
 class StreamedResult(Reply[SqlRows]):
