@@ -71,7 +71,8 @@ class Workers:
 
     `waiting` holds the runs by their required labels, then by namespace and job. `turns` has each
     namespace's next turn on a virtual clock that only advances with turns, and `turn` is the
-    clock's current value.
+    clock's current value. `stopped` has the workers that stopped cleanly and whose names are
+    reserved, oldest first.
     """
 
     known: dict[str, Worker] = field(default_factory=dict)
@@ -80,6 +81,7 @@ class Workers:
     )
     turns: dict[str, float] = field(default_factory=dict)
     turn: float = 0.0
+    stopped: dict[str, Worker] = field(default_factory=dict)
 
 
 def describe_worker(labels: Collection[str]) -> str:

@@ -175,7 +175,10 @@ async def dismiss_worker(
         str, Query(description="Session ID of the worker process that is shutting down.")
     ] = "",
 ) -> Reply[Dismissed]:
-    """Deregister a worker. The runs that it still held are retried immediately."""
+    """Deregister a worker. The runs that it still held are retried immediately.
+
+    Its name stays reserved for 24 hours. A further request without `session` releases the name.
+    """
     await node_of(request).get(worker_service).dismiss(name, session, actor_of(request))
     return answer({"name": name})
 

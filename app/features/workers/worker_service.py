@@ -314,9 +314,13 @@ class WorkerService:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.
 
         Raises:
-            Refused: the worker does not exist, or another process has taken over its name.
+            Refused: the worker does not exist, or belongs to another process or another team.
         """
-        await self._proposer.propose(DismissWorker(worker=name, session=session), actor, "")
+        scope = access_of(actor).where_unconditional("worker:run")
+        command = DismissWorker(
+            worker=name, session=session, namespaces=tuple(sorted(scope.names)), others=scope.others
+        )
+        await self._proposer.propose(command, actor, "")
 
     # ---- leases ------------------------------------------------------------------------------
 

@@ -97,7 +97,11 @@ class NoteWorkers(Command, frozen=True, kw_only=True):
 
 
 class DismissWorker(Command, frozen=True, kw_only=True):
-    """Deregister a worker whose process is exiting. Its unfinished attempts are lost."""
+    """Deregister a worker whose process is exiting. Its unfinished attempts are lost.
+
+    From log format level 5, its name stays reserved, and a command without a session releases it.
+    `namespaces` and `others` are as in `ClaimAttempts`, and are ignored below that level.
+    """
 
     LEVEL = 3
     FEATURE = "workers"
@@ -105,6 +109,8 @@ class DismissWorker(Command, frozen=True, kw_only=True):
 
     worker: str
     session: str
+    namespaces: tuple[str, ...] = ()
+    others: bool = True
 
 
 class EndLeases(Command, frozen=True, kw_only=True):
@@ -132,12 +138,16 @@ class WorkerJoined(Event, frozen=True, kw_only=True):
 
 
 class WorkerGone(Event, frozen=True, kw_only=True):
-    """A worker stopped responding and lost its attempts. With `is_over`, it was removed."""
+    """A worker stopped responding and lost its attempts. With `is_over`, it was removed.
+
+    With `is_reserved`, it stopped cleanly, and its name is reserved for its namespaces.
+    """
 
     KINDS = ("worker",)
 
     worker: Worker
     is_over: bool
+    is_reserved: bool = False
 
     def to_document(self, reading: EventContext) -> Document:
         worker = self.worker

@@ -56,6 +56,8 @@ from engine.state.workers import (
     runs_by_worker,
 )
 
+STOPPED_WORKERS_MAX: Final = 10_000
+"""The number of stopped workers whose names are reserved. The oldest are released first."""
 OVERRUN_US: Final = 30 * SECOND_US
 """How long after a job's timeout its worker has to report that timeout."""
 _MIN_REPORTED_WAIT_US: Final = SECOND_US
@@ -82,6 +84,11 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
     existing = state.workers.known.get(command.worker)
     if existing is None:
+        stopped = _stopped_worker(state, command.worker, context.at)
+        if stopped and not _may_manage(stopped, fresh.scope, context):
+            message = f"the name {fresh.name} is reserved for another key's stopped worker"
+            hint = f"choose another name, or have that key send DELETE /api/v1/workers/{fresh.name}"
+            return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
         refusal = caps.reject_over_limit(state, caps.WORKERS, {fresh.namespace: 1}, context.level)
     else:
         refusal = _reject_takeover(existing, fresh, context)
@@ -100,16 +107,34 @@ def _reject_takeover(existing: Worker, fresh: Worker, context: Context) -> Rejec
     That worker must have stopped responding. The key must also serve all of its namespaces, or
     their `every_worker` steps would leave the machine out without failing.
     """
-    drops_namespaces = context.level >= 5 and existing.scope.except_for(fresh.scope)
-    if existing.by == fresh.by or (existing.is_silent(context.at) and not drops_namespaces):
+    is_available = existing.by == fresh.by or existing.is_silent(context.at)
+    if is_available and _may_manage(existing, fresh.scope, context):
         return None
     message = f"another key's worker is called {fresh.name}"
     return Rejected(code="CONFLICT", message=message, field="name", hint="choose another name")
 
 
+def _may_manage(worker: Worker, scope: NamespaceSet, context: Context) -> bool:
+    """Return whether the caller registered a worker, or serves all of its namespaces."""
+    return context.level < 5 or worker.by == context.actor or not worker.scope.except_for(scope)
+
+
+def _another_keys_worker(worker: Worker) -> Rejected:
+    message = f"the worker {worker.name} belongs to another key"
+    hint = "use its key, or one that covers all of its namespaces"
+    return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
+
+
+def _stopped_worker(state: State, name: str, at: Instant) -> Worker | None:
+    """Return the stopped worker for which a name is still reserved, if any."""
+    worker = state.workers.stopped.get(name)
+    return worker if worker and at - worker.heard_us <= WORKER_EXPIRY_US else None
+
+
 @evolves(WorkerJoined)
 def joined_in(state: State, event: WorkerJoined) -> None:
     """Store a registered worker."""
+    state.workers.stopped.pop(event.worker.name, None)
     state.workers.known[event.worker.name] = event.worker
 
 
@@ -120,6 +145,8 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
         return refusal
     worker = state.workers.known[command.worker]
     scope = NamespaceSet(frozenset(command.namespaces), command.others)
+    if not _may_manage(worker, scope, context):
+        return _another_keys_worker(worker)
     if context.level >= 4 and scope != worker.scope:
         worker = structs.replace(worker, namespaces=command.namespaces, others=command.others)
         yield WorkerJoined(worker=worker)
@@ -263,12 +290,20 @@ def heard(state: State, event: WorkersHeard) -> None:
 
 @decides(DismissWorker)
 def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
-    """Deregister a worker. Its unfinished attempts are retried immediately."""
-    if refusal := _reject_unknown_session(state, command.worker, command.session):
+    """Deregister a worker, whose attempts are retried immediately, or release its reserved name."""
+    stopped = None if command.session else _stopped_worker(state, command.worker, context.at)
+    if not stopped and (refusal := _reject_unknown_session(state, command.worker, command.session)):
         return refusal
+    worker = stopped or state.workers.known[command.worker]
+    scope = NamespaceSet(frozenset(command.namespaces), command.others)
+    if not _may_manage(worker, scope, context):
+        return _another_keys_worker(worker)
     error = f"the worker {command.worker} was ended"
     yield from _lose(state, _runs_of(state, command.worker), error, context)
-    yield WorkerGone(worker=state.workers.known[command.worker], is_over=True)
+    is_reserved = context.level >= 5 and not stopped
+    if is_reserved:
+        worker = structs.replace(worker, heard_us=context.at)
+    yield WorkerGone(worker=worker, is_over=True, is_reserved=is_reserved)
     return Accepted()
 
 
@@ -310,10 +345,19 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
 @evolves(WorkerGone)
 def gone(state: State, event: WorkerGone) -> None:
     """Remove a worker, or mark it as lost if it is only unresponsive and may come back."""
-    if event.is_over:
-        del state.workers.known[event.worker.name]
-    else:
-        state.workers.known[event.worker.name] = event.worker
+    worker, stopped = event.worker, state.workers.stopped
+    if not event.is_over:
+        state.workers.known[worker.name] = worker
+        return
+    state.workers.known.pop(worker.name, None)
+    stopped.pop(worker.name, None)
+    if event.is_reserved:
+        stopped[worker.name] = worker
+        for name in list(stopped):
+            is_current = _stopped_worker(state, name, worker.heard_us) is not None
+            if is_current and len(stopped) <= STOPPED_WORKERS_MAX:
+                break
+            del stopped[name]
 
 
 def _runs_of(state: State, name: str) -> Collection[Execution]:

@@ -18,7 +18,7 @@ from engine.state.messages.pauses import PauseJobs, ResumeJobs
 from engine.state.messages.redrives import CancelRedrive, StartRedrive
 from engine.state.messages.resources import ApplyResources
 from engine.state.messages.templates import PublishTemplate
-from engine.state.messages.workers import RegisterWorker
+from engine.state.messages.workers import ClaimAttempts, DismissWorker, RegisterWorker
 from engine.state.snapshot import decode_state, encode_state
 from tests.engine.state.machine import MINUTE, Machine, draft
 
@@ -182,6 +182,37 @@ def test_a_silent_workers_name_goes_only_to_a_key_of_its_namespaces(level, teams
     assert machine.state.workers.known["web2"].by == holder
     selected = matching_workers(machine.view.workers(), machine.state.jobs["job_a"])
     assert selected == (["web2"] if level == 5 else [])
+
+
+@pytest.mark.parametrize("release", ["request", "expiry"])
+def test_a_stopped_workers_name_is_reserved_for_its_namespaces(release):
+    machine = two_teams(5)
+
+    def dismiss(team, session):
+        return DismissWorker(worker="web", session=session, namespaces=(team,), others=False)
+
+    machine.ok(worker("a", 1, "web"))
+    machine.actor = "bob"
+    claim = ClaimAttempts(
+        worker="web", session="s", turn=1, most=1, namespaces=("b",), others=False
+    )
+    for command in (dismiss("b", "s"), claim):
+        assert "belongs to another key" in machine.refused(command).message
+    machine.actor = "alice"
+    machine.ok(dismiss("a", "s"))
+    machine.ok(worker("a", 1, "web"))
+    machine.ok(dismiss("a", "s"))
+    assert machine.refused(dismiss("a", "s")).code == "NOT_FOUND"  # a retry releases nothing
+    assert machine.view.workers() == []
+    machine.actor = "bob"
+    assert "belongs to another key" in machine.refused(dismiss("b", "")).message
+    assert "is reserved" in machine.refused(worker("b", 1, "web")).message
+    if release == "request":
+        machine.ok(dismiss("a", ""))
+    else:
+        machine.now += 25 * 60 * MINUTE
+    machine.ok(worker("b", 1, "web"))
+    assert machine.state.workers.stopped == {}
 
 
 @pytest.mark.parametrize(
