@@ -144,6 +144,7 @@ class Jobs:
         canary: CanaryRule | None = None,
         shared: ReplicatedJobData | None = None,
         is_move: bool = False,
+        is_restored: bool = False,
     ) -> Job:
         """Replace a job's spec with a new version, or with `dry_run` only preview the result.
 
@@ -152,7 +153,8 @@ class Jobs:
         `is_kept` is true, the job is essentially unchanged, and only new policy violations are
         rejected. With a `canary`, the current version keeps running beside the new one. `shared` is
         the job's data from other regions. With `is_move`, a schedule that only moves fire times
-        neither repeats nor skips the run of the current period.
+        neither repeats nor skips the run of the current period. With `is_restored`, the document is
+        a stored version, so a report without a namespace covers all.
 
         Raises:
             InvalidDocument: the document is invalid.
@@ -160,7 +162,9 @@ class Jobs:
                 policy denies the change.
         """
         job = known_job(self._view, ref)
-        spec, enabled = self._parse(document, actor, job)
+        spec, enabled = self._parse(document, job)
+        if shared is None and not is_restored:
+            spec = scoped_job(spec, job.spec, actor, document if said is None else said)
         if shared is not None:
             spec = structs.replace(spec, written=shared.written)
         else:
@@ -316,11 +320,10 @@ class Jobs:
         return job
 
     def _parse(
-        self, document: Mapping[str, Any], actor: str, stored: Job | None = None
+        self, document: Mapping[str, Any], stored: Job | None = None
     ) -> tuple[JobSpec, bool]:
         """Parse a job's document, and warn about inputs and expressions that would be misread."""
         spec, enabled = parse_job(document, stored, self.defaults)
-        spec = scoped_job(spec, stored.spec if stored else None, actor)
         if spec.inputs or spec.is_workflow:
             from engine.model.jobs.inputs_document import check_new_values  # few jobs have any
 
@@ -399,11 +402,12 @@ class Jobs:
         news, problems = [], []
         for position, document in enumerate(documents):
             try:
-                spec, enabled = self._parse(document, actor)
+                spec, enabled = self._parse(document)
                 if shared:
                     identity = shared[position]
                     spec = structs.replace(spec, written=identity.written)
                 else:
+                    spec = scoped_job(spec, None, actor, document)
                     check_request(spec)
                     identity = ReplicatedJobData(job_id(request_id, position), 1)
                     spec = self._with_written_fields(spec, document)

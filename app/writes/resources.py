@@ -220,7 +220,7 @@ class Resources:
         if kind.name != "rule":
             return written
         stored = self._view.resource(key_of(kind.name, written.namespace, written.name))
-        return scoped_rule(written, stored, actor)
+        return scoped_rule(written, stored, actor, is_explicit="namespaces" in document)
 
     async def _unmatched_holds(
         self, written: Sequence[ValidatedResource], jobs: Collection[str] = ()
@@ -316,7 +316,7 @@ class Resources:
         try:
             saved = await self.save(
                 kind,
-                config,
+                {"namespaces": None, **config} if kind.name == "rule" else config,
                 if_version=stored.version if stored else 0,
                 actor=actor,
                 request_id=request_id,

@@ -1,16 +1,19 @@
 """Decides which namespaces a selector means if it names none, such as a tag or a bare job name.
 
-For a caller whose permission covers the whole cluster, it means all namespaces. For anyone else it
-means their own, which is written into the stored document. What is stored therefore never depends
-on who saved it, and a stored selector of all namespaces is never narrowed.
+For a caller who may make the same change in every namespace, it means all namespaces. For anyone
+else it means their own, which is written into the stored document. A document that omits the field
+keeps the stored scope, whoever saves it. An explicit value is stored or refused, never replaced.
 """
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
 from msgspec import structs
 
+from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import JobSpec
@@ -20,40 +23,72 @@ from engine.model.pause import Scope, ScopeKind
 from engine.model.resource import Resource, key_of
 
 
-def _means_own_namespace(actor: str, permission: str, *, was_cluster_wide: bool = False) -> bool:
-    return not (was_cluster_wide or access_of(actor).namespaces_with(permission).is_everywhere)
+def _has_everywhere(actor: str, *permissions: str) -> bool:
+    return all(access_of(actor).namespaces_with(name).is_everywhere for name in permissions)
 
 
-def scoped_rule(rule: ValidatedResource, stored: Resource | None, actor: str) -> ValidatedResource:
+def scoped_rule(
+    rule: ValidatedResource, stored: Resource | None, actor: str, *, is_explicit: bool
+) -> ValidatedResource:
     """Return an alert rule with the `namespaces` that its selectors mean.
 
-    A document without that field keeps the stored value, so that an administrator who applies a
-    team's file does not send the team the alerts of all others.
+    `is_explicit` is whether the document has that field, even if it is empty or null.
+
+    Raises:
+        Refused: a team explicitly widens a rule to all namespaces.
     """
     spec = RuleSpec.model_construct(**rule.body)
-    if not spec.is_cluster_wide or not all(map(NAME.fullmatch, spec.named_namespaces)):
+    if spec.namespaces:
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
-    is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
-    was_cluster_wide = before.is_cluster_wide if before else is_default
-    if before and before.namespaces and "namespaces" not in rule.written_fields:
+    can_fill_in = not is_explicit and all(map(NAME.fullmatch, spec.named_namespaces))
+    if can_fill_in and before and before.namespaces:
         own = tuple(before.namespaces)
-    elif _means_own_namespace(actor, "execution:read", was_cluster_wide=was_cluster_wide):
+    elif _may_omit_namespaces(rule, spec, before, actor):
+        return rule
+    elif can_fill_in:
         own = (rule.namespace,)
     else:
-        return rule
+        message = f"{actor} may not write alert rules and read runs in all that this rule selects"
+        hint = f"list the namespaces that the rule covers, such as [{rule.namespace}]"
+        raise Refused("FORBIDDEN", message, (Problem("namespaces", message, hint),))
     namespaces = [*dict.fromkeys((*own, *sorted(spec.named_namespaces)))]
     return rule._replace(body=rule.body | {"namespaces": namespaces})
 
 
-def scoped_job(spec: JobSpec, before: JobSpec | None, actor: str) -> JobSpec:
-    """Return a job with the `namespace` that the filters of its report mean, if it has one."""
+def _may_omit_namespaces(
+    rule: ValidatedResource, spec: RuleSpec, before: RuleSpec | None, actor: str
+) -> bool:
+    """Return whether the caller may write rules in all namespaces that an edit adds to a rule."""
+    is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
+    if before.is_cluster_wide if before else is_default:
+        return True
+    permission = "rule:update" if before else "rule:create"
+    if spec.is_cluster_wide:
+        return _has_everywhere(actor, permission, "execution:read")
+    earlier = before.named_namespaces if before and not before.namespaces else set()
+    writable = access_of(actor).namespaces_with(permission)
+    return all(name in writable for name in spec.named_namespaces - earlier - {rule.namespace})
+
+
+def scoped_job(
+    spec: JobSpec, before: JobSpec | None, actor: str, written: Mapping[str, Any]
+) -> JobSpec:
+    """Return a job with the `namespace` that the filters of its report mean, if it has one.
+
+    `written` is the document or the patch that the caller sent.
+    """
     if spec.report is None or spec.report.scope:
         return spec
-    was_cluster_wide = bool(before and before.report and not before.report.scope)
-    if not _means_own_namespace(actor, "execution:read", was_cluster_wide=was_cluster_wide):
+    if "namespace" in ((written.get("dispatch") or {}).get("report") or {}):
         return spec
-    return structs.replace(spec, report=structs.replace(spec.report, namespace=spec.namespace))
+    stored = before.report if before else None
+    permission = "job:update" if before else "job:create"
+    if stored and (stored.namespace or not stored.scope):
+        namespace = stored.namespace
+    else:
+        namespace = "" if _has_everywhere(actor, permission, "execution:read") else spec.namespace
+    return structs.replace(spec, report=structs.replace(spec.report, namespace=namespace))
 
 
 def scoped_pause(scope: Scope, actor: str) -> Scope:
@@ -63,7 +98,7 @@ def scoped_pause(scope: Scope, actor: str) -> Scope:
         InvalidDocument: the caller may pause jobs in several namespaces, and named none of them.
     """
     is_open = scope.kind is ScopeKind.TAG and not scope.namespace
-    if not (is_open and _means_own_namespace(actor, "pause:create")):
+    if not is_open or _has_everywhere(actor, "pause:create"):
         return scope
     own = access_of(actor).namespaces_with("pause:create")
     if own.others or len(own.names) > 1:

@@ -57,6 +57,7 @@ class Versions:
                 if_version=job.version,
                 comment=f"rollback to version {version}",
                 said={},
+                is_restored=True,
                 is_move=any(config["schedule"] in (span.schedule, span.tried) for span in job.past),
             )
         except InvalidDocument as error:

@@ -38,7 +38,12 @@ class EditForm(ResourceForm):
         self.draft = yaml_draft_for(f"edit {kind} {ref_of(stored)}", text)
 
     def values(self) -> dict[str, Any]:
-        return super().values() | {name: self.stored[name] for name in ("name", "namespace")}
+        values = super().values() | {name: self.stored[name] for name in ("name", "namespace")}
+        if self.kind.name == "rule":  # an empty list widens the rule, so send it only if cleared
+            namespaces = values.pop("namespaces", [])
+            if namespaces or self.stored.get("namespaces"):
+                values["namespaces"] = namespaces
+        return values
 
     def save(self, document: Mapping[str, Any], *, replace: bool = True) -> dict[str, Any]:
         """Replace the resource, unless it has been changed since the user began to edit it."""

@@ -222,6 +222,8 @@ def _channels(
     Without `names`, they are the channels in `default` and in the namespace of the incident's jobs.
     """
     namespaces = {incident.namespace}
+    if incident.kind is AlertKind.ALARM:
+        namespaces.add("")  # a rule that receives the cluster's alarms receives all of them
     if incident.jobs and not is_shared(incident):
         jobs = (job_in(view, incident, job_id) for job_id in incident.jobs)
         namespaces = {job.namespace for job in jobs if job} or {""}

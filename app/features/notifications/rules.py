@@ -66,8 +66,19 @@ class Rule(NamedTuple):
         alert that they report. A deadline for a job therefore does not silence its failures.
         """
         return self.covers(job) and not any(
-            _reports(override.spec, kind) and override.covers(job) for override in self.overrides
+            override.replaces_default(job, kind) for override in self.overrides
         )
+
+    def replaces_default(self, job: Job, kind: AlertKind) -> bool:
+        """Return whether the rule `default` leaves this kind of alert for a job to this rule.
+
+        A team's rule, which has `namespaces`, can watch another team's jobs but not take their
+        alerts away.
+        """
+        is_teams = self.spec.namespaces and self.namespace != GLOBAL_CHANNEL_NAMESPACE
+        if is_teams and job.namespace != self.namespace:
+            return False
+        return _reports(self.spec, kind) and self.covers(job)
 
 
 def _reports(spec: RuleSpec, kind: AlertKind) -> bool:

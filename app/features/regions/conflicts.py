@@ -94,7 +94,9 @@ async def _write(view: View, gate: Gate, conflict: Conflict, context: dict[str, 
         document, _ = job_in(body)
         if isinstance(resource, Job):
             comment = f"the edit of {conflict.region}"
-            await gate.jobs.update(resource.id, document, comment=comment, **context)
+            await gate.jobs.update(
+                resource.id, document, comment=comment, is_restored=True, **context
+            )
         else:
             await gate.jobs.create([document], **context)
     elif kind == CALENDAR:

@@ -87,6 +87,9 @@ def routes_of(kind: Kind) -> ApiRouter:
         async def attempted(attempt: str) -> Reply[Document]:
             stored = find_resource(services_of(request), kind, ref)
             patched = merged(kind.document(stored), changes)
+            if kind.name == "rule":  # omitting this field keeps its value, and null resets it
+                patched.pop("namespaces", None)
+                patched |= {name: changes[name] for name in changes.keys() & {"namespaces"}}
             edit = Edit(attempt, if_version or stored.version, comment)
             return await _replace(request, kind, ref, patched, edit)
 

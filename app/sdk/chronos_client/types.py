@@ -8276,7 +8276,7 @@ class Rule(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces. If you may not read all runs of the cluster, the
+    """Limits the rule to these namespaces. If you may not write rules in all namespaces, the
     default is the rule's own namespace.
     """
     after: NotRequired[int]
@@ -8359,7 +8359,7 @@ class RuleRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces. If you may not read all runs of the cluster, the
+    """Limits the rule to these namespaces. If you may not write rules in all namespaces, the
     default is the rule's own namespace.
     """
     after: NotRequired[int]

@@ -64,8 +64,8 @@ class RuleSpec(Spec):
         Names,
         Field(
             description=(
-                "Limits the rule to these namespaces. If you may not read all runs of the "
-                "cluster, the default is the rule's own namespace."
+                "Limits the rule to these namespaces. If you may not write rules in all "
+                "namespaces, the default is the rule's own namespace."
             ),
             json_schema_extra=reference_schema("namespace"),
         ),

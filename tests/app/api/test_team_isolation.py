@@ -14,6 +14,7 @@ from app.features.triggers.writes import EventWrites
 from engine.core import limits
 from engine.core.limits.limit import Limit, Scope
 from engine.guard.namespace_set import NamespaceSet
+from engine.model.incident import AlertKind
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
@@ -80,6 +81,67 @@ async def test_alert_rules_cover_the_namespace_of_a_team_and_all_for_an_administ
     for selectors in ({"jobs": ["backup", "a/*"]}, {"jobs": ["*/backup"]}, {"namespaces": ["a"]}):
         response = await teams.call("b", "rules", {"name": "x", "namespace": "b"} | selectors)
         assert response.status_code == 403
+
+
+async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
+    await teams.ok("root", "users", {"name": "bea", "roles": ["viewer"]})
+    team = {"name": "b", "namespaces": ["b"], "members": {"bea": "operator"}}
+    await teams.ok("root", "teams", team)
+    key = await teams.ok("root", "keys", {"name": "beas", "owner": "bea"})
+    teams.keys["bea"] = bearer(key["secret"])
+    await teams.ok("root", "rules", {"name": "default"})
+
+    def left_to_default():
+        (rule,) = [rule for rule in rules_of(teams.view) if rule.key == "rule/default/default"]
+        jobs = (teams.view.job(f"{team}/backup") for team in "ab")
+        return "".join(job.namespace for job in jobs if rule.applies_to(job, AlertKind.FAILED))
+
+    for name, jobs, covered in (("own", ["backup"], "b"), ("other", ["a/backup"], "a")):
+        await teams.ok("bea", "rules", {"name": name, "namespace": "b", "jobs": jobs})
+        assert (teams.covered(f"b/{name}"), left_to_default()) == (covered, "a")
+    for wide in ({"jobs": ["*/backup"]}, {"namespaces": []}):
+        assert (await teams.call("bea", "rules/b/own", wide, "PATCH")).status_code == 403
+    earlier = {"name": "earlier", "namespace": "b", "jobs": ["backup"]}
+    await teams.ok("root", "rules", earlier)  # stored as releases store it
+    await teams.ok("bea", "rules/b/earlier", earlier, "PUT")
+    assert (teams.covered("b/earlier"), left_to_default()) == ("ab", "")
+
+    dispatch = {"type": "report", "report": {"kind": "weekly"}}
+    job = {"name": "weekly", "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
+    assert (await teams.ok("bea", "jobs", job))["dispatch"]["report"]["namespace"] == "b"
+    assert (await teams.ok("bea", "pauses", {"scope": "tag:team:data"}))["namespace"] == "b"
+
+
+async def test_an_explicit_scope_is_stored_or_refused_and_an_omitted_one_is_kept(teams):
+    async def roll_back(path):
+        assert teams.door.history.wait_for(teams.door.store.index, 60)
+        await teams.ok("root", path)
+
+    path = "rules/b/r"
+    await teams.ok("root", "rules", {"name": "r", "namespace": "b", "jobs": ["backup"]})
+    for empty in (None, []):
+        await teams.ok("root", path, {"namespaces": ["b"]}, "PATCH")
+        assert (await teams.call("b", path, {"namespaces": empty}, "PATCH")).status_code == 403
+        assert (await teams.ok("root", path, {"after": 2}, "PATCH"))["namespaces"] == ["b"]
+        assert (await teams.ok("root", path, {"namespaces": empty}, "PATCH"))["namespaces"] == []
+    await teams.ok("root", path, {"namespaces": ["b"]}, "PATCH")
+    await roll_back(f"{path}/-/rollback/1")
+    assert teams.covered("b/r") == "ab"
+
+    def report(**fields):
+        return {"dispatch": {"type": "report", "report": {"kind": "weekly"} | fields}}
+
+    path, job = "jobs/b/weekly", {"name": "weekly", "namespace": "b", "schedule": "@daily"}
+    await teams.ok("b", "jobs", job | report())
+    await teams.ok("root", "apply", {"documents": [{"kind": "job"} | job | report()]})
+    assert teams.view.job("b/weekly").version == 1
+    for empty in (None, ""):
+        assert (await teams.call("b", path, report(namespace=empty), "PATCH")).status_code == 403
+        await teams.ok("root", path, report(namespace=empty), "PATCH")
+        assert teams.view.job("b/weekly").spec.report.scope == ""
+        await teams.ok("root", path, report(namespace="b"), "PATCH")
+    await roll_back(f"jobs/{teams.view.job('b/weekly').id}/rollback/2")
+    assert teams.view.job("b/weekly").spec.report.scope == ""
 
 
 async def test_report_jobs_and_tag_pauses_cover_the_namespace_of_a_team(teams):

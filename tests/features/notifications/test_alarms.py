@@ -39,7 +39,9 @@ def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team
     for team in ("a", "b"):
         story.define("channel", f"chat-{team}", team)
         story.define("channel", f"pager-{team}", team)
-        story.define("rule", "all", team, on=["alarm"], channels=[f"chat-{team}"])
+        story.define(
+            "rule", "all", team, on=["alarm"], namespaces=[team], channels=[f"chat-{team}"]
+        )
         story.define(
             "rule", "own", team, on=["alarm"], jobs=[f"{team}/*"], channels=["pager-" + team]
         )
@@ -48,6 +50,15 @@ def test_a_namespaces_alarm_reaches_its_team_and_the_operators_but_no_other_team
     (incident,) = story.view.incidents()
     needs = AnswerIncident(id=incident.id).required_permissions(story.view)
     assert (incident.namespace, [*needs]) == ("a", [Need("incident:update", "a")])
+
+
+def test_a_rule_for_the_clusters_alarms_receives_those_of_every_namespace():
+    story = NotifierScenario()
+    story.define("rule", "default", enabled=False)
+    story.define("channel", "pager", "platform")
+    story.define("rule", "alarms", "platform", on=["alarm"], channels=["pager"])
+    alarms = [Alarm(AlarmCode.CHANNEL_FAILING, "failing", "ops", team) for team in ("", "a")]
+    assert notify(story, *alarms) == [("pager", "opened")] * 2
 
 
 def test_a_rule_that_is_limited_to_a_namespace_reports_no_other_alarms():
