@@ -67,7 +67,7 @@ def test_a_subject_a_display_name_and_a_file_name_arrive_as_written(box, text):
 
 
 @pytest.mark.parametrize(
-    "to", ["a@x.org;b@x.org", "a@x.org+b@x.org", "a@x.org,,b@x.org,", "a@x.org,B+<b@x.org>;"]
+    "to", ["a@x.org;b@x.org", "a@x.org%20b@x.org", "a@x.org,,b@x.org,", "a@x.org,B+<b@x.org>;"]
 )
 def test_a_stray_separator_loses_no_recipient(box, to):
     send(f"smtp://127.0.0.1:{box.port}?to={to}", NOTE)
