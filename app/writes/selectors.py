@@ -59,11 +59,13 @@ def scoped_rule(
 def _may_omit_namespaces(
     rule: ValidatedResource, spec: RuleSpec, before: RuleSpec | None, actor: str
 ) -> bool:
-    """Return whether the caller may write rules in all namespaces that an edit adds to a rule."""
+    """Return whether a rule may be stored without `namespaces`, and so cover all it selects."""
     is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
     if before.is_cluster_wide if before else is_default:
         return True
     permission = "rule:update" if before else "rule:create"
+    if not all(map(NAME.fullmatch, spec.named_namespaces)) and not (before and before.namespaces):
+        return _has_everywhere(actor, "execution:read")  # `*/backup` says what it means
     if spec.is_cluster_wide:
         return _has_everywhere(actor, permission, "execution:read")
     earlier = before.named_namespaces if before and not before.namespaces else set()

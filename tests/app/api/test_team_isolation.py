@@ -101,6 +101,8 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
         assert (teams.covered(f"b/{name}"), left_to_default()) == (covered, "a")
     for wide in ({"jobs": ["*/backup"]}, {"namespaces": []}):
         assert (await teams.call("bea", "rules/b/own", wide, "PATCH")).status_code == 403
+    await teams.ok("bea", "rules", {"name": "all", "namespace": "b", "jobs": ["*/backup"]})
+    assert teams.covered("b/all") == "ab"
     earlier = {"name": "earlier", "namespace": "b", "jobs": ["backup"]}
     await teams.ok("root", "rules", earlier)  # stored as releases store it
     await teams.ok("bea", "rules/b/earlier", earlier, "PUT")
