@@ -18,7 +18,7 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
 from engine.model.jobs.job import JobSpec
 from engine.model.kinds import NAME, ValidatedResource
-from engine.model.kinds.rule import DEFAULT_RULE, RuleSpec
+from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec
 from engine.model.pause import Scope, ScopeKind
 from engine.model.resource import Resource, key_of
 
@@ -41,18 +41,22 @@ def scoped_rule(
     if spec.namespaces:
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
-    can_fill_in = not is_explicit and all(map(NAME.fullmatch, spec.named_namespaces))
+    named = set(filter(NAME.fullmatch, spec.named_namespaces))
+    has_patterns = named != spec.named_namespaces
+    can_fill_in = not is_explicit and not has_patterns
     if can_fill_in and before and before.namespaces:
         own = tuple(before.namespaces)
     elif _may_omit_namespaces(rule, spec, before, actor):
         return rule
     elif can_fill_in:
         own = (rule.namespace,)
+    elif has_patterns and not is_explicit:  # storing it requires read access to all namespaces
+        own = (ANY_NAMESPACE,)
     else:
         message = f"{actor} may not write alert rules and read runs in all that this rule selects"
         hint = f"list the namespaces that the rule covers, such as [{rule.namespace}]"
         raise Refused("FORBIDDEN", message, (Problem("namespaces", message, hint),))
-    namespaces = [*dict.fromkeys((*own, *sorted(spec.named_namespaces)))]
+    namespaces = [*dict.fromkeys((*own, *sorted(named)))]
     return rule._replace(body=rule.body | {"namespaces": namespaces})
 
 
@@ -61,11 +65,9 @@ def _may_omit_namespaces(
 ) -> bool:
     """Return whether a rule may be stored without `namespaces`, and so cover all it selects."""
     is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
-    if before.is_cluster_wide if before else is_default:
+    if (before.is_cluster_wide and not before.namespaces) if before else is_default:
         return True
     permission = "rule:update" if before else "rule:create"
-    if not all(map(NAME.fullmatch, spec.named_namespaces)) and not (before and before.namespaces):
-        return _has_everywhere(actor, "execution:read")  # `*/backup` says what it means
     if spec.is_cluster_wide:
         return _has_everywhere(actor, permission, "execution:read")
     earlier = before.named_namespaces if before and not before.namespaces else set()

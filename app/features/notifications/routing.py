@@ -174,7 +174,7 @@ def _reported_jobs(view: View, rule: Rule, incident: Incident, now: Instant) -> 
     if kind in _RULE_SPECIFIC_KINDS:
         return [] if incident.key.startswith(f"{kind}:{rule.key}:") else None
     if not incident.jobs:
-        if spec.namespaces and incident.namespace not in spec.namespaces:
+        if not spec.covers_namespace(incident.namespace):
             return None
         # A rule that selects jobs reports only its own namespace's alarms, and only if `on` is set.
         is_own = incident.namespace == rule.namespace and not spec.has_default_alerts

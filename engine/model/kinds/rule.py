@@ -29,6 +29,8 @@ from engine.timing.zones import find_zone
 
 DEFAULT_RULE: Final = key_of("rule", "default", "default")
 """Key of the default alert rule. Unless a user defines it, it covers all jobs and channels."""
+ANY_NAMESPACE: Final = "*"
+"""In `namespaces`, marks a team's rule that watches the jobs of all teams."""
 _TIME: Final = re.compile(r"\s*([01]?\d|2[0-3]):([0-5]\d)\s*")
 _OPT_IN_ALERTS: Final = (
     AlertKind.FINDING,
@@ -64,8 +66,8 @@ class RuleSpec(Spec):
         Names,
         Field(
             description=(
-                "Limits the rule to these namespaces. If you may not write rules in all "
-                "namespaces, the default is the rule's own namespace."
+                "Limits the rule to these namespaces, or * for any. If you may not write rules in "
+                "all namespaces, the default is the rule's own namespace."
             ),
             json_schema_extra=reference_schema("namespace"),
         ),
@@ -184,10 +186,10 @@ class RuleSpec(Spec):
 
     @model_validator(mode="after")
     def _check_namespaces(self) -> RuleSpec:
-        if not all(map(NAME.fullmatch, self.namespaces)):
-            raise ValueError("namespaces must list names, without wildcards")
-        missing = sorted(filter(NAME.fullmatch, self.named_namespaces.difference(self.namespaces)))
-        if self.namespaces and missing:
+        if not all(NAME.fullmatch(name) or name == ANY_NAMESPACE for name in self.namespaces):
+            raise ValueError("namespaces must list names or *, without other wildcards")
+        named = filter(NAME.fullmatch, self.named_namespaces)
+        if missing := sorted(name for name in named if not self.covers_namespace(name)):
             raise ValueError(f"jobs names the namespace {missing[0]}; add it to namespaces")
         return self
 
@@ -205,17 +207,23 @@ class RuleSpec(Spec):
     @property
     def is_cluster_wide(self) -> bool:
         """Whether the alert rule could match a job of any namespace."""
+        if self.namespaces:
+            return ANY_NAMESPACE in self.namespaces
         is_explicit = all(NAME.fullmatch(text.rpartition("/")[0]) for text in self.jobs)
-        return not (self.namespaces or (self.jobs and is_explicit and not self.tags))
+        return not (self.jobs and is_explicit and not self.tags)
 
     @property
     def has_default_alerts(self) -> bool:
         """Whether the alert rule reports the same types of alerts as one without `on`."""
         return set(self.on) == set(_DEFAULT_ALERTS)
 
+    def covers_namespace(self, name: str) -> bool:
+        """Return whether `namespaces` admits a namespace."""
+        return not self.namespaces or name in self.namespaces or ANY_NAMESPACE in self.namespaces
+
     def covers(self, job: Job) -> bool:
         """Return whether the alert rule applies to a job."""
-        if self.namespaces and job.namespace not in self.namespaces:
+        if not self.covers_namespace(job.namespace):
             return False
         return selects(self.jobs, self.tags, job.id, f"{job.namespace}/{job.name}", job.spec.tags)
 
