@@ -13,10 +13,10 @@ import socket
 import subprocess
 import threading
 import time
-from collections import defaultdict, deque
-from collections.abc import Callable
+from collections import defaultdict
 from contextlib import suppress
-from typing import Any, BinaryIO, Final, NamedTuple, cast
+from hashlib import sha256
+from typing import Any, BinaryIO, Final, cast
 
 import structlog
 
@@ -40,6 +40,7 @@ RESPONSE_TIMEOUT_S: Final = 10.0
 RETRY_DELAYS_S: Final = (0, 0, 0.1, 0.2, 0.5, 1, 2, 4)
 """The pause before each try. A helper's failure is not the expression's, so it is replaced."""
 OVERRUN_MEMORY_S: Final = 30
+"""How long an overrun is remembered. An evaluation near the time limit may succeed later."""
 _KILLED: Final = (-signal.SIGKILL, -signal.SIGTERM)
 _ERRORS: Final = {kind.__name__: kind for kind in (ExpressionError, MissingValue, OverBudget)}
 
@@ -92,43 +93,16 @@ class _Helper:
         return self._process.wait()
 
 
-class _Overrun(NamedTuple):
-    """An evaluation that exceeded its memory or time, and the size of its variables."""
-
-    until: float
-    text: str
-    size: int
-    reason: str
-
-
-class _Namespace:
-    """A namespace's turn at the helpers, and its recent overruns."""
-
-    def __init__(self) -> None:
-        self.lock = threading.Lock()
-        self.overruns: deque[_Overrun] = deque()
-
-    def refuse_repeat(self, text: str, size: int, now: float) -> None:
-        """Raise `OverBudget` if an expression just overran twice with no more data than this.
-
-        A thousand events with the same fault then cost little more than two.
-        """
-        while self.overruns and self.overruns[0].until <= now:
-            self.overruns.popleft()
-        reasons = [past.reason for past in self.overruns if past.text == text and past.size <= size]
-        if len(reasons) > 1:
-            raise OverBudget(f"was not evaluated, because with this much data it {reasons[-1]}")
-
-
 class ExpressionSandbox:
     """Enforces the budgets of expressions. Any thread may use it."""
 
-    def __init__(self, now: Callable[[], float] = time.monotonic):
+    def __init__(self) -> None:
         self._lock = threading.Lock()
         self._slots = threading.Semaphore(HELPERS_MAX)
         self._idle: list[_Helper] = []
-        self._namespaces = defaultdict[str, _Namespace](_Namespace)
-        self._now = now
+        self._turns = defaultdict[str, threading.Lock](threading.Lock)
+        self._overruns: dict[bytes, tuple[str, float]] = {}
+        """The reason and expiry of each recent overrun, by the digest of its request."""
         atexit.register(self.stop)
 
     def stop(self) -> None:
@@ -142,22 +116,34 @@ class ExpressionSandbox:
         work = current_work.get() or Work("")
         if work.cpu_us > limits.EXPRESSIONS_TIME.maximum:
             raise OverBudget.of(limits.EXPRESSIONS_TIME)
+        request = marshal.dumps((text, names, variables), 2)  # version 2 ignores object identity
         with self._lock:
-            namespace = self._namespaces[work.namespace]
-        with namespace.lock:
-            namespace.refuse_repeat(text, len(variables), self._now())
+            turn = self._turns[work.namespace]
+        with turn:
+            self._refuse_repeat(request)
             try:
                 with self._slots:
-                    kind, result, cpu_us = self._response(marshal.dumps((text, names, variables)))
+                    kind, result, cpu_us = self._response(request)
             except OverBudget as error:
                 log.warning("expression over budget", namespace=work.namespace, error=str(error))
-                until = self._now() + OVERRUN_MEMORY_S
-                namespace.overruns.append(_Overrun(until, text, len(variables), str(error)))
+                expiry = time.monotonic() + OVERRUN_MEMORY_S
+                with self._lock:
+                    self._overruns[sha256(request).digest()] = str(error), expiry
                 raise
         work.cpu_us += cpu_us
         if kind:
             raise _ERRORS[kind](result)
         return result
+
+    def _refuse_repeat(self, request: bytes) -> None:
+        """Repeat a recent overrun, so that a thousand identical ones cost no more than one."""
+        if not self._overruns:
+            return
+        digest, now = sha256(request).digest(), time.monotonic()
+        with self._lock:
+            self._overruns = {key: past for key, past in self._overruns.items() if past[1] > now}
+            if digest in self._overruns:
+                raise OverBudget(self._overruns[digest][0])
 
     def _response(self, request: bytes) -> Any:
         """Return a helper's response to a request.

@@ -560,7 +560,7 @@ OTHER_TESTS = {
     ),
     "EXPRESSION_MEMORY": (
         "app/node/test_expression_sandbox.py",
-        "test_a_repeated_overrun_is_refused_only_with_as_much_data",
+        "test_only_an_identical_overrun_is_not_evaluated_again",
     ),
     "EXPRESSION_TIME": (
         "app/node/test_expression_sandbox.py",

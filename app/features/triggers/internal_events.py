@@ -2,7 +2,7 @@
 
 Events are read from the history, starting after the entry that an earlier leader reached. A change
 of leader therefore loses none, and events that are read again start nothing twice. A namespace
-whose queue of events is full falls behind alone, and catches up from its own position.
+whose queue is full, or whose filters are slow, falls behind alone and catches up from its position.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from itertools import count
 from typing import Final
 
@@ -38,6 +39,8 @@ from engine.state.subscriptions import END
 log = structlog.get_logger(__name__)
 
 POLL_INTERVAL_S: Final = 0.25
+OFFER_TIMEOUT_S: Final = 1.0
+"""How long other namespaces wait for one to accept its events."""
 CATCH_UP_POLLS: Final = 8
 """Number of polls after which events are offered again to a namespace that had no room."""
 CHECKPOINT_ENTRIES: Final = 10_000
@@ -76,15 +79,19 @@ class InternalEventReader:
     async def run(self) -> None:
         """Pass new internal events to triggers, until cancelled."""
         self.restore_positions()
-        for poll in count():
-            await asyncio.sleep(POLL_INTERVAL_S)
-            try:
-                while await self.forward_events():
-                    pass
-                if poll % CATCH_UP_POLLS == 0:
-                    await self.catch_up()
-            except ChronosError as error:
-                log.warning("internal events not processed; retrying", error=str(error))
+        catching_up: dict[str, asyncio.Task[None]] = {}
+        async with asyncio.TaskGroup() as tasks:
+            for poll in count():
+                await asyncio.sleep(POLL_INTERVAL_S)
+                with _retried_later():
+                    while await self.forward_events():
+                        pass
+                catching_up = {name: task for name, task in catching_up.items() if not task.done()}
+                for name in self._behind.keys() - catching_up.keys():
+                    if self._behind[name] >= self._after:
+                        del self._behind[name]
+                    elif poll % CATCH_UP_POLLS == 0:
+                        catching_up[name] = tasks.create_task(self.catch_up(name))
 
     async def forward_events(self) -> bool:
         """Pass the next internal events to triggers, and return whether there may be more."""
@@ -99,25 +106,30 @@ class InternalEventReader:
         if reached == self._after:
             return False
         for namespace, events in self._by_namespace(entries, since_us).items():
-            if namespace not in self._behind and not await self._offer(namespace, events):
+            if namespace not in self._behind and not await self._offer_briefly(namespace, events):
                 self._behind[namespace] = self._after
         self._after = reached
         if reached.entry - self._store.view.job_completions_index >= CHECKPOINT_ENTRIES:
             await self._record_positions()
         return True
 
-    async def catch_up(self) -> None:
-        """Pass to each namespace that is behind as many of its events as it has room for."""
-        for namespace in tuple(self._behind):
+    async def catch_up(self, namespace: str) -> None:
+        """Pass to a namespace that is behind as many of its events as it has room for."""
+        with _retried_later():
             while (after := self._behind[namespace]) < self._after:
                 entries, reached = await asyncio.to_thread(events_after, self._history, after)
                 events = self._by_namespace(entries, since_us=0).get(namespace)
                 if reached == after or (events and not await self._offer(namespace, events)):
-                    break
+                    return
                 self._behind[namespace] = reached
-                await self.forward_events()  # a long backlog must not delay the other namespaces
-            else:
-                del self._behind[namespace]
+
+    async def _offer_briefly(self, namespace: str, events: list[Event]) -> bool:
+        """Offer events, but give up if that takes long. Offering them again is safe."""
+        try:
+            return await asyncio.wait_for(self._offer(namespace, events), OFFER_TIMEOUT_S)
+        except TimeoutError:
+            log.warning("internal events postponed", namespace=namespace, error="slow triggers")
+            return False
 
     async def _offer(self, namespace: str, events: list[Event]) -> bool:
         """Pass events to the triggers of their namespace, and return whether it had room.
@@ -169,6 +181,14 @@ class InternalEventReader:
         )
         first = min(since, default=None)
         return None if first is None else first - EDIT_LOOKBACK_US
+
+
+@contextmanager
+def _retried_later() -> Iterator[None]:
+    try:
+        yield
+    except ChronosError as error:
+        log.warning("internal events not processed; retrying", error=str(error))
 
 
 def _internal_events(events: Iterable[Event]) -> Iterator[Event]:

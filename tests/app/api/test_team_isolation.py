@@ -3,16 +3,20 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from contextlib import contextmanager
 
 import anyio
 import pytest
 
 from app.features.notifications.rules import rules_of
+from app.features.triggers import internal_events
+from app.features.triggers import writes as trigger_writes
 from app.features.triggers.internal_events import InternalEventReader
 from app.features.triggers.writes import EventWrites
 from engine.core import limits
 from engine.core.limits.limit import Limit, Scope
+from engine.core.supervisor import spawn
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
 from tests.engine.state.test_caps import CASES as STATE_CASES
@@ -99,10 +103,14 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
     for name, jobs, covered in (("own", ["backup"], "b"), ("other", ["a/backup"], "a")):
         await teams.ok("bea", "rules", {"name": name, "namespace": "b", "jobs": jobs})
         assert (teams.covered(f"b/{name}"), left_to_default()) == (covered, "a")
-    for wide in ({"jobs": ["*/backup"]}, {"namespaces": []}):
-        assert (await teams.call("bea", "rules/b/own", wide, "PATCH")).status_code == 403
     await teams.ok("bea", "rules", {"name": "all", "namespace": "b", "jobs": ["*/backup"]})
-    assert teams.covered("b/all") == "ab"
+    assert (teams.covered("b/all"), left_to_default()) == ("ab", "a")
+    for name in ("own", "all"):
+        widened = await teams.call("bea", f"rules/b/{name}", {"namespaces": []}, "PATCH")
+        assert widened.status_code == 403
+    for wide in ({"jobs": ["*/backup"]}, {"namespaces": ["*"]}):
+        rule = {"name": "wide", "namespace": "b"} | wide
+        assert (await teams.call("b", "rules", rule)).status_code == 403
     earlier = {"name": "earlier", "namespace": "b", "jobs": ["backup"]}
     await teams.ok("root", "rules", earlier)  # stored as releases store it
     await teams.ok("bea", "rules/b/earlier", earlier, "PUT")
@@ -210,13 +218,48 @@ async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader
         door.finish(run.id)
         assert door.history.wait_for(door.store.index, 60)
         await reader.forward_events()
-    await reader.catch_up()
+    await reader.catch_up("b")
     assert teams.waiting() == ["a", "b"]
     start_due_batches(door)
     reader = new_leader()
     reader.restore_positions()
-    await reader.catch_up()
+    await reader.catch_up("b")
     assert teams.waiting() == ["b"]
+
+
+async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeypatch):
+    door, released, match = teams.door, threading.Event(), trigger_writes._match_trigger
+
+    def match_slowly_in_b(listener, *arguments):
+        if listener.resource.namespace == "b":
+            released.wait(60)
+        return match(listener, *arguments)
+
+    async def wait_until_waiting(namespaces):
+        async with asyncio.timeout(50):
+            while teams.waiting() != namespaces:  # noqa: ASYNC110
+                await asyncio.sleep(0.01)
+
+    monkeypatch.setattr(trigger_writes, "_match_trigger", match_slowly_in_b)
+    monkeypatch.setattr(internal_events, "POLL_INTERVAL_S", 0.01)
+    monkeypatch.setattr(internal_events, "OFFER_TIMEOUT_S", 0.05)
+    reader = InternalEventReader("n", door.store, door.history, door.gate.writer(EventWrites))
+    task = spawn("internal events", reader.run)
+    try:
+        for team in "ba":
+            trigger = {"name": "next", "job": "backup", "event_types": ["chronos.job.succeeded"]}
+            await teams.ok(team, "triggers", trigger | {"namespace": team})
+            await teams.ok(team, f"jobs/{team}/backup/trigger")
+            (run,) = teams.view.open_executions()
+            door.begin(run.id)
+            door.finish(run.id)
+        await wait_until_waiting(["a"])
+        released.set()
+        await wait_until_waiting(["a", "b"])
+    finally:
+        released.set()
+        task.cancel()
+        await asyncio.wait([task])
 
 
 async def test_teams_can_save_queries_under_the_same_name(teams):

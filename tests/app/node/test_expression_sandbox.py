@@ -6,7 +6,7 @@ import psutil
 import pytest
 
 from app.node import expression_sandbox
-from app.node.expression_sandbox import OVERRUN_MEMORY_S, ExpressionSandbox
+from app.node.expression_sandbox import ExpressionSandbox
 from engine.model.expressions import expression
 from engine.model.expressions.errors import MissingValue, OverBudget
 from engine.model.expressions.expression import Work, evaluate
@@ -16,17 +16,16 @@ SLOW = "item.all(a, !inputs.text.matches('[a-z]*[0-9]'))"
 
 
 @pytest.fixture
-def clock(monkeypatch):
-    """Evaluate in a sandbox, and return a list that holds its time."""
-    now = [0.0]
-    sandbox = ExpressionSandbox(lambda: now[0])
+def sandbox(monkeypatch):
+    """Make expressions run in a new sandbox."""
+    sandbox = ExpressionSandbox()
     monkeypatch.setattr(expression_sandbox, "run", sandbox.run)
     monkeypatch.setattr(expression, "_evaluator", expression_sandbox.__name__)
-    yield now
+    yield sandbox
     sandbox.stop()
 
 
-def test_the_helper_starts_on_first_use_and_is_replaced_if_it_dies(clock):
+def test_the_helper_starts_on_first_use_and_is_replaced_if_it_dies(sandbox):
     before = set(psutil.Process().children())
     assert evaluate("item.n", {"item": {"n": 1}}) == 1
     assert set(psutil.Process().children()) <= before
@@ -39,24 +38,23 @@ def test_the_helper_starts_on_first_use_and_is_replaced_if_it_dies(clock):
         evaluate("item + item", {"item": "a" * 3_000_000})
 
 
-def test_an_expression_that_exceeds_its_time_fails(clock):
+def test_an_expression_that_exceeds_its_time_fails(sandbox):
     with pytest.raises(OverBudget, match="1s for the CPU time"):
         evaluate(SLOW, {"item": [0] * 9_000, "inputs": {"text": "a" * 2_000_000}})
 
 
-def test_a_repeated_overrun_is_refused_only_with_as_much_data(clock):
-    text = f"item == [] || {LARGE_STRING}"
-    with Work("a"):
-        for reason in ("^(?!.*not evaluated).*128 MiB",) * 2 + ("not evaluated.*128 MiB",):
-            with pytest.raises(OverBudget, match=reason):
-                evaluate(text, {"item": [1]})
-        assert evaluate(text, {"item": []}) is True
-        clock[0] += OVERRUN_MEMORY_S
-        with pytest.raises(OverBudget, match=r"^(?!.*not evaluated).*128 MiB"):
-            evaluate(text, {"item": [1]})
+def test_only_an_identical_overrun_is_not_evaluated_again(sandbox):
+    text = f"item != [1] || {LARGE_STRING}"
+    with pytest.raises(OverBudget, match="128 MiB"):
+        evaluate(text, {"item": [1]})
+    assert evaluate(text, {"item": [1, 2]}) is True
+    [helper] = sandbox._idle
+    with pytest.raises(OverBudget, match="128 MiB"):
+        evaluate(text, {"item": [1]})
+    assert sandbox._idle == [helper]
 
 
-def test_the_time_of_all_evaluations_is_limited_for_each_piece_of_work(clock, set_limit):
+def test_the_time_of_all_evaluations_is_limited_for_each_piece_of_work(sandbox, set_limit):
     set_limit("EXPRESSIONS_TIME", 1)
     for _ in range(3):
         with Work("a"):
@@ -65,7 +63,7 @@ def test_the_time_of_all_evaluations_is_limited_for_each_piece_of_work(clock, se
                 evaluate("1 + 3", {})
 
 
-def test_helpers_that_fail_are_replaced_without_failing_the_expression(clock, monkeypatch):
+def test_helpers_that_fail_are_replaced_without_failing_the_expression(sandbox, monkeypatch):
     faults = [signal.SIGKILL, signal.SIGTERM, signal.SIGKILL]
 
     class Failing(expression_sandbox._Helper):
