@@ -14,11 +14,11 @@ from app.writes.executions import Executions, FindContexts, FindExecution
 from app.writes.fire_times import FireTimes
 from app.writes.jobs import CheckJobs, Jobs
 from app.writes.level import ClusterLevel
+from app.writes.namesakes import FindHistory, FindVersion
 from app.writes.policies import Policies
 from app.writes.proposer import OnForbidden, Proposer
-from app.writes.references import FindHistory
 from app.writes.resources import CheckHolds, Confirm, Resources, confirm_nothing
-from app.writes.versions import FindVersion, Versions
+from app.writes.versions import Versions
 from engine.core.clock import Clock
 from engine.core.ids import ExecutionId, Instant
 from engine.history.queries.resource_versions import ResourceHistory
@@ -86,12 +86,12 @@ class Gate:
         self.jobs = Jobs(
             proposer, view, self.fires, level, policies, clock, defaults or Defaults(), check_jobs
         )
-        self.versions = Versions(self.jobs, view, find_version)
+        self.versions = Versions(self.jobs, view, find_version, find_history)
         self.executions = Executions(
             proposer, view, find_execution, find_contexts, found_upto, policies, level
         )
         self.resources = Resources(
-            proposer, view, keyring, policies, confirm, check_holds, find_history
+            proposer, view, keyring, policies, confirm, check_holds, find_history, find_version
         )
         self._writers: dict[Callable[[Gate], Any], Any] = {}
 

@@ -3,19 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from datetime import datetime
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from difflib import get_close_matches
 from functools import partial
-from itertools import takewhile
-from typing import Final
+from typing import Any, Final
 
+from app.writes.namesakes import (
+    FindHistory,
+    FindVersion,
+    approver_outlived,
+    reference_outlived,
+)
 from app.writes.policies import add_warning
 from engine.core.errors import Problem
+from engine.core.ids import Instant
 from engine.guard.caller import access_of, actor_name_of
 from engine.guard.need import Need
 from engine.guard.roles import BUILT_IN
-from engine.history.queries.resource_versions import ResourceHistory
 from engine.model.expressions.expression import strings_in
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS, ValidatedResource
@@ -26,11 +30,11 @@ from engine.model.references import (
     ROLE,
     USER,
     Effect,
-    Reference,
+    approver_keys_of,
     approvers_of,
     references_to,
 )
-from engine.model.resource import Resource, key_of
+from engine.model.resource import REPOSITORY, Resource, key_of
 from engine.state.messages import Command, Rejected
 from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.resources import ApplyResources
@@ -38,9 +42,8 @@ from engine.state.referrers import used_by_hidden
 from engine.state.rules.references import may_select
 from engine.state.view import View
 
-FindHistory = Callable[[str], ResourceHistory]
-"""Function that returns the versions of the resource with a key."""
 _TYPO_SIMILARITY: Final = 0.8
+_SELECTORS: Final = (Effect.FOLLOW, Effect.EXTEND)
 _EVENT_EXPRESSIONS: Final = ("filter", "key", "without")
 
 
@@ -103,50 +106,132 @@ def _misspelled_role(name: str) -> str:
 
 
 async def outdated_references(
-    view: View, find_history: FindHistory, written: Sequence[ValidatedResource]
+    view: View,
+    find_history: FindHistory,
+    find_version: FindVersion,
+    written: Sequence[ValidatedResource],
 ) -> tuple[tuple[str, str], ...]:
-    """Find the references that new users and roles would inherit from deleted namesakes.
+    """Find the references that new users, roles, teams and keys would inherit from namesakes.
 
     Earlier releases left them behind. Only the history can tell them from references that were
     written ahead of their target. A member who uses single sign-on needs no user, and stays.
 
     Returns:
-        Pairs of a referrer's key and the new resource's key.
+        Pairs of a referrer's key or job ID, and the new resource's key.
     """
     keys = {key_of(item.kind, item.namespace, item.name) for item in written}
     outdated = []
     for item in written:
         key = key_of(item.kind, item.namespace, item.name)
-        if item.kind not in (USER, ROLE) or view.resource(key):
+        if item.kind not in (USER, ROLE, "team", "key") or view.resource(key):
             continue
         if item.kind == USER and view.identity(item.name):
             continue
-        holders = view.resources("team" if item.kind == USER else "")
-        for holder, reference in references_to(item.kind, holders):
-            is_candidate = holder.key not in keys and item.name in reference.names(holder.body)
-            if is_candidate and await asyncio.to_thread(
-                _outlived, find_history, holder, reference, key
-            ):
-                outdated.append((holder.key, key))
-                message = (
-                    f"an earlier {item.kind} {item.name} was deleted; "
-                    f"this one does not take its place in the {reference.field} of a {holder.kind}"
-                )
-                add_warning(item.kind, ("", item.name), "name", message)
+        others = [holder for holder in _holders(view, item.kind) if holder.key not in keys]
+        for referrer, place in await asyncio.to_thread(
+            list, _outdated_places(view, find_history, find_version, others, key)
+        ):
+            outdated.append((referrer, key))
+            message = (
+                f"an earlier {item.kind} {item.name} was deleted; "
+                f"this one does not take its place in the {place}"
+            )
+            add_warning(item.kind, ("", item.name), "name", message)
     return tuple(outdated)
 
 
-def _outlived(find_history: FindHistory, holder: Resource, reference: Reference, key: str) -> bool:
-    """Return whether a resource has named a key ever since before that was deleted."""
-    deleted = find_history(key).deleted
-    if deleted is None:
-        return False
-    versions = takewhile(
-        lambda version: key in reference.keys(holder.namespace, version["config"]),
-        find_history(holder.key).versions,
+def _holders(view: View, kind: str) -> Sequence[Resource]:
+    """Return the resources that can grant access to a user, or can have a role."""
+    return view.resources("team" if kind == USER else "") if kind in (USER, ROLE) else ()
+
+
+def _outdated_places(
+    view: View,
+    find_history: FindHistory,
+    find_version: FindVersion,
+    holders: Iterable[Resource],
+    key: str,
+) -> Iterator[tuple[str, str]]:
+    """Yield the key or ID of all that has named a key since before its deletion, and the field."""
+    kind, _, name = key.split("/")
+    deleted_us = find_history(key).last_deleted_us
+    if not deleted_us:
+        return
+    for holder, reference in references_to(kind, holders):
+        if name in reference.names(holder.body) and reference_outlived(
+            find_history(holder.key).versions, reference, name, deleted_us
+        ):
+            yield holder.key, f"{reference.field} of a {holder.kind}"
+    for job in view.jobs():
+        if key in approver_keys_of(job) and approver_outlived(
+            find_version, job.id, job.version, key, deleted_us
+        ):
+            yield job.id, "approvers of a workflow"
+
+
+def unmatched_selectors(
+    kind: str, body: Mapping[str, Any], jobs: Iterable[Job]
+) -> list[tuple[str, str]]:
+    """Return the field and text of a resource's selectors that have no wildcard and no job."""
+    selectors = [
+        (reference.field, name)
+        for reference in REFERENCES.get(kind, ())
+        if reference.effect in _SELECTORS
+        for name in reference.names(body)
+        if set("*?[").isdisjoint(name)
+    ]
+    for job in jobs:
+        if not selectors:
+            break
+        names = _names_of(job)
+        selectors = [(field, name) for field, name in selectors if name not in names]
+    return selectors
+
+
+def _names_of(job: Job) -> set[str]:
+    """Return the ways in which a selector can name a job or its steps without a wildcard."""
+    names = (job.name, *(f"{job.name}.{step}" for step in job.spec.steps))
+    return {prefix + name for prefix in ("", f"{job.namespace}/") for name in names}
+
+
+def warn_about_restored_selectors(
+    view: View, restored: Resource, before: Resource | None, version_us: Instant, actor: str
+) -> None:
+    """Warn about restored selectors whose job has been renamed, deleted or replaced since."""
+    jobs = (job for job in view.jobs() if is_visible(actor, job))
+    kept = unmatched_selectors(restored.kind, before.body, ()) if before else []
+    kept_names = {name for _, name in kept}
+    same = (
+        job
+        for job in jobs
+        if job.created_at <= version_us or not kept_names.isdisjoint(_names_of(job))
     )
-    deleted_at = datetime.fromisoformat(deleted["at"])
-    return any(datetime.fromisoformat(version["created_at"]) < deleted_at for version in versions)
+    for field, name in unmatched_selectors(restored.kind, restored.body, same):
+        message = f"{name} matches no job, or one that is newer than the restored version; edit it"
+        add_warning(restored.kind, (restored.namespace, restored.name), field, message)
+
+
+def _managed_by_git(view: View) -> list[Resource]:
+    """Return the resources that enabled repositories define, and that can have references."""
+    repositories = filter(view.is_active, view.resources(REPOSITORY))
+    keys = (key for repository in repositories for key in view.sync_state(repository.name).things)
+    return [*filter(None, map(view.resource, keys))]
+
+
+def git_referrers(view: View, target: Resource) -> list[Resource]:
+    """Return the resources from Git that lose their reference to a resource when it is deleted."""
+    managed = _managed_by_git(view) if target.kind in (USER, ROLE) else ()
+    return [
+        resource
+        for resource, reference in references_to(target.kind, managed)
+        if target.name in reference.names(resource.body)
+    ]
+
+
+def warn_about_git(subject: Job | Resource, referrers: Iterable[Resource], actor: str) -> None:
+    """Warn that a sync will write a renamed or deleted name back into these resources."""
+    predicate = "is managed by Git, and a sync restores the old name in it; edit the repository"
+    _warn(subject, referrers, actor, predicate)
 
 
 def warn_about_approvals(view: View, deleted: Resource, actor: str) -> None:
@@ -168,6 +253,15 @@ def warn_about_selectors(view: View, before: Job, job: Job, actor: str) -> None:
     ]
     left += (other for other in view.jobs() if other.spec.report and other.spec.report.job == name)
     _warn(job, left, actor, f"names {name}, and no longer covers this job")
+    outdated_names = _names_of(before) - _names_of(job)
+    managed = (
+        resource
+        for resource, reference in references_to(JOB, _managed_by_git(view))
+        if reference.effect in _SELECTORS
+        and may_select(resource, before, job)
+        and not outdated_names.isdisjoint(reference.names(resource.body))
+    )
+    warn_about_git(job, managed, actor)
     listeners = [*view.resources("trigger"), *view.resources("subscription")]
     outdated = (listener for listener in listeners if _has_outdated_literal(listener, before, job))
     predicate = f"refers to {name} in an expression, and may no longer match its events; edit it"

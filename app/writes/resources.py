@@ -12,14 +12,17 @@ from typing import Any
 from msgspec import structs
 
 from app.node.keyring import Keyring
+from app.writes.namesakes import FindHistory, FindVersion, restored_resource, saved_at
 from app.writes.policies import Policies
 from app.writes.proposer import Proposer
 from app.writes.references import (
-    FindHistory,
+    git_referrers,
     is_visible,
     outdated_references,
     role_problems,
     warn_about_approvals,
+    warn_about_git,
+    warn_about_restored_selectors,
 )
 from app.writes.refused import Refused, refused
 from app.writes.selectors import scoped_rule
@@ -59,6 +62,7 @@ class Resources:
         confirm: Confirm,
         check_holds: CheckHolds,
         find_history: FindHistory,
+        find_version: FindVersion,
     ):
         self._proposer = proposer
         self._view = view
@@ -67,6 +71,7 @@ class Resources:
         self._confirm = confirm
         self._check_holds = check_holds
         self._find_history = find_history
+        self._find_outdated = partial(outdated_references, view, find_history, find_version)
 
     async def save(
         self,
@@ -105,7 +110,7 @@ class Resources:
             draft = structs.replace(draft, own=dict(own))
         if previous_version:
             draft = structs.replace(draft, previous_version=previous_version)
-        outdated = await outdated_references(self._view, self._find_history, [written])
+        outdated = await self._find_outdated([written])
         return await self._commit_draft(draft, actor, request_id, comment, outdated)
 
     async def save_internal_data(
@@ -210,7 +215,7 @@ class Resources:
         ]
         if not dry_run and {*results} - {"unchanged"}:
             drafts = tuple(map(self._draft, written, stored))
-            outdated = await outdated_references(self._view, self._find_history, written)
+            outdated = await self._find_outdated(written)
             command = ApplyResources(save=drafts, outdated=outdated)
             await self._proposer.propose(command, actor, request_id)
         return results
@@ -297,7 +302,8 @@ class Resources:
                 stored.
         """
         stored = self._view.resource(key)
-        config = next(version["config"] for version in versions if version["version"] == number)
+        earlier = [version for version in versions if version["version"] <= number]
+        config = await asyncio.to_thread(restored_resource, self._find_history, key, earlier)
         since = {
             name
             for version in versions
@@ -325,6 +331,9 @@ class Resources:
         except InvalidDocument as error:
             message = f"version {number} cannot be restored: {error.problems[0]}"
             raise Refused("CONFLICT", message, tuple(error.problems)) from error
+        await asyncio.to_thread(
+            warn_about_restored_selectors, self._view, saved, stored, saved_at(earlier[0]), actor
+        )
         return saved, changed_secrets
 
     async def delete(
@@ -339,7 +348,9 @@ class Resources:
         keys = self._view.resources("key") if resource.kind == "user" else ()
         user_keys = (key.key for key in keys if key.body.get("owner") == resource.name)
         command = ApplyResources(delete=(resource.key, *user_keys), comment=comment)
+        managed = git_referrers(self._view, resource)
         await self._proposer.propose(command, actor, request_id)
+        warn_about_git(resource, managed, actor)
         await asyncio.to_thread(warn_about_approvals, self._view, resource, actor)
 
     def check_unused(self, resource: Resource, change: ApplyResources, actor: str) -> None:

@@ -34,7 +34,7 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
     if approvers and actor not in people and (actor not in approvers or own_key in deleted):
         message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
         if deleted:
-            message += "; an approver was deleted, and that name counts again after the next edit"
+            message += "; an approver was deleted, and counts again only if it is removed and added"
         raise Refused("FORBIDDEN", message)
 
 

@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-from typing import Any
+import asyncio
 
 from app.writes.jobs import Jobs
+from app.writes.namesakes import FindHistory, FindVersion, restored_job
 from app.writes.refused import Refused, known_job
 from engine.core.errors import InvalidDocument
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Job
 from engine.state.view import View
-
-FindVersion = Callable[[str, int], dict[str, Any] | None]
 
 
 class Versions:
@@ -22,12 +20,14 @@ class Versions:
         jobs: applies the edit.
         view: the state with the jobs.
         find: returns a job's recorded version, by job ID and number, from this node's history.
+        find_history: returns the earlier versions of a resource.
     """
 
-    def __init__(self, jobs: Jobs, view: View, find: FindVersion):
+    def __init__(self, jobs: Jobs, view: View, find: FindVersion, find_history: FindHistory):
         self._jobs = jobs
         self._view = view
         self._find = find
+        self._find_history = find_history
 
     async def rollback(
         self, ref: str, version: int, *, actor: str, request_id: str
@@ -44,7 +44,9 @@ class Versions:
         recorded = self._find(job.id, version)
         if recorded is None:
             raise Refused("NOT_FOUND", f"job {job.name} has no version {version}")
-        config = dict(recorded["config"])
+        config = await asyncio.to_thread(
+            restored_job, self._find_history, self._find, job, recorded
+        )
         config["enabled"] = job.enabled
         # the meaning in versions that predate this field
         config.setdefault("window_start", "fixed")

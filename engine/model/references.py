@@ -18,7 +18,7 @@ from engine.model.credentials.references import parse_vault_reference
 from engine.model.resource import CONNECTION, SECRET, SEMAPHORE, VAULT, Resource, key_of
 
 if TYPE_CHECKING:
-    from engine.model.jobs.job import JobSpec
+    from engine.model.jobs.job import Job, JobSpec
 
 JOB: Final = "job"
 CHANNEL: Final = "channel"
@@ -73,6 +73,10 @@ class Reference(NamedTuple):
     def keys(self, namespace: str, body: Mapping[str, Any]) -> list[str]:
         """Return the keys of what a resource in a namespace names in this field."""
         return [key_named(self.kind, name, namespace) for name in self.names(body)]
+
+    def once_deleted(self, name: str) -> dict[str, list[str]]:
+        """Return the argument of `rewrite` that removes or marks the name of a deleted target."""
+        return {name: [DELETED_PREFIX + name] if self.effect is Effect.MARK else []}
 
     def rewrite(self, body: Mapping[str, Any], names: Mapping[str, Sequence[str]]) -> Any:
         """Return the list or map in this field, with each key of `names` replaced by its values."""
@@ -215,6 +219,29 @@ def report_channel_keys(spec: JobSpec) -> tuple[str, ...]:
 
 def approvers_of(spec: JobSpec) -> set[str]:
     """Return the users, teams and API keys that a workflow's approval steps name."""
-    nodes = spec.target.options["nodes"].values() if spec.target and spec.is_workflow else ()
+    options = spec.target.options if spec.target and spec.is_workflow else {}
+    return {name for step in approval_steps(options) for name in step["approvers"]}
+
+
+def approval_steps(options: Mapping[str, Any]) -> list[dict[str, Any]]:
+    """Return the `config` of each approval step that names approvers, from a workflow's options."""
+    nodes = options.get("nodes", {}).values()
     steps = (node.get("config", {}) for node in nodes if node["type"] == "approval")
-    return {name for step in steps for name in step.get("approvers", ())}
+    return [step for step in steps if step.get("approvers")]
+
+
+def approver_keys(name: str) -> tuple[str, ...]:
+    """Return the keys of what an approver's name can mean.
+
+    >>> approver_keys("ann"), approver_keys("key:ci")
+    (('user//ann', 'team//ann'), ('key//ci',))
+    """
+    if name.startswith("key:"):
+        return (key_of("key", "", name.removeprefix("key:")),)
+    return key_of(USER, "", name), key_of("team", "", name)
+
+
+def approver_keys_of(*versions: Job) -> set[str]:
+    """Return the keys of all that the approvers in these versions of a workflow can mean."""
+    names = (name for version in versions for name in approvers_of(version.spec))
+    return {key for name in names for key in approver_keys(name)}

@@ -130,8 +130,8 @@ class State:
             there are `@reboot` jobs.
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
             resource key.
-        deleted_approvers: by workflow, the keys of the approvers that were deleted since its last
-            edit. Their names do not count, even if they exist again.
+        deleted_approvers: by workflow, the keys of the approvers that were deleted. Their names
+            do not count, even if they exist again, until an edit adds them anew.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
         repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for

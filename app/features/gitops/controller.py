@@ -19,6 +19,7 @@ from app.features.gitops.plan import (
     known_files,
     plan_sync,
     version_of,
+    warn_about_unmatched_selectors,
 )
 from app.features.gitops.removal import remove
 from app.features.gitops.sync_warnings import with_warnings
@@ -185,6 +186,7 @@ class GitOpsController:
                 # differs.
                 await self._note(repository, commit, kept=kept_now, fault=message)
             return
+        await asyncio.to_thread(warn_about_unmatched_selectors, view, plan)
         notes = with_warnings(plan.ignored, plan.warnings)
         ignored = notes if view.level() >= 4 and notes != synced.ignored else None
         is_changed = kept_now or plan.removed or ignored is not None or synced.commit != commit

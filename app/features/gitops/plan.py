@@ -10,6 +10,7 @@ from app.features.gitops.digests import enabled_in, file_of, full_digest, is_sam
 from app.features.gitops.documents import KUBERNETES, SYMLINK
 from app.features.gitops.messages import RepositoryEntry
 from app.features.gitops.sync_warnings import WARNINGS_MAX, stored_warnings
+from app.writes.references import unmatched_selectors
 from engine.core.errors import InvalidDocument, Problem
 from engine.model.document_keys import JOB, document_key
 from engine.model.jobs.job import Document, Job
@@ -210,6 +211,16 @@ def _other_owners(view: View, repository: str) -> dict[str, str]:
         if other.name != repository and other.body.get("enabled", True)
         for key in view.sync_state(other.name).things
     }
+
+
+def warn_about_unmatched_selectors(view: View, plan: Plan) -> None:
+    """Add a warning for each selector of an applied commit that names a job that does not exist."""
+    jobs = view.jobs()
+    for key, path in plan.paths.items():
+        if resource := view.resource(key):
+            for name, selector in unmatched_selectors(resource.kind, resource.body, jobs):
+                reason = f"{selector} in the {name} of {key} matches no job"
+                plan.warn(Problem(path, reason, "if the job was renamed, write its new name"))
 
 
 def live_resource(view: View, key: str) -> Job | Resource | None:

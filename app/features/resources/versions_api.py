@@ -116,7 +116,8 @@ async def _version_history(request: Request, kind: Kind, ref: str) -> ResourceHi
 
 
 def _versions_document(past: ResourceHistory) -> ResourceVersions:
-    return cast(ResourceVersions, {**past._asdict(), "total": len(past.versions)})
+    document = {"versions": past.versions, "deleted": past.deleted, "total": len(past.versions)}
+    return cast(ResourceVersions, document)
 
 
 def _version(kind: Kind, ref: str, past: ResourceHistory, number: int) -> ResourceVersion:

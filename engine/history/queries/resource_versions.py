@@ -7,6 +7,7 @@ from typing import NamedTuple
 import orjson
 
 from engine.core.clock import rfc3339
+from engine.core.ids import Instant
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.job import Document
@@ -17,15 +18,17 @@ class ResourceHistory(NamedTuple):
 
     versions: list[Document]
     deleted: Document | None
+    last_deleted_us: Instant = 0
+    """When a resource of this name was last deleted, even if it has been created again."""
 
 
 def resource_history(history: Readable, key: str) -> ResourceHistory:
     """Return the version history of the resource with this key (see `key_of`)."""
     kind, namespace, name = key.split("/")
+    parameters = {"kind": kind, "namespace": namespace, "name": name}
     with history.cursor() as db:
-        rows = db.execute(
-            sql("resource_versions"), {"kind": kind, "namespace": namespace, "name": name}
-        ).fetchall()
+        rows = db.execute(sql("resource_versions"), parameters).fetchall()
+        [(last_deleted_us,)] = db.execute(sql("resource_last_deleted"), parameters).fetchall()
     versions, deleted = list[Document](), None
     for change, version, config, fields, recorded_us, author, comment in rows:
         if change == "deleted":
@@ -41,4 +44,4 @@ def resource_history(history: Readable, key: str) -> ResourceHistory:
                 "comment": comment,
             }
         )
-    return ResourceHistory(versions, deleted)
+    return ResourceHistory(versions, deleted, last_deleted_us)

@@ -18,6 +18,7 @@ from engine.model.credentials.recognition import (
     is_credential,
     is_literal,
     looks_generated,
+    may_name_credential,
     member_name,
 )
 from engine.model.credentials.redaction import HIDDEN, is_sensitive, redacted_body, redacted_url
@@ -55,7 +56,7 @@ def literal_secrets(value: Any, name: str = "", path: tuple[object, ...] = ()) -
     if isinstance(value, Mapping):
         label = next((item for key, item in value.items() if str(key).lower() in _LABELS), "")
         for key, item in value.items():
-            is_labeled = str(key).lower() in _LABELED and is_sensitive(str(label))
+            is_labeled = str(key).lower() in _LABELED and may_name_credential(str(label))
             item_name = str(label) if is_labeled else member_name(name, str(key))
             yield from literal_secrets(item, item_name, (*path, key))
     elif isinstance(value, list | tuple):
@@ -87,7 +88,7 @@ def _embeds_secret(text: str, *, is_code: bool) -> bool:
         if is_literal(user.partition(":")[2]) or looks_generated(user):
             return True
     for name in _ASSIGNED_NAME.finditer(text):
-        if is_sensitive(name[1]) and (value := _ASSIGNED_VALUE.match(text, name.end())):
+        if may_name_credential(name[1]) and (value := _ASSIGNED_VALUE.match(text, name.end())):
             bare = "" if is_code else value["bare"]
             if is_credential(name[1], value["quoted"] or bare or ""):
                 return True

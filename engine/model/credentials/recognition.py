@@ -21,17 +21,30 @@ _CREDENTIAL: Final = re.compile(
 """Matches the words of a name that means a credential whatever its value is."""
 _ORDINARY: Final = re.compile(
     r"(?:^key|\b(?:arn|email|endpoint|file|host|(?<!session )id|name|path|ref|region|type|uri|url"
-    r"|user|username|version)|\b(?:continuation|eos|idempotency|max|next|page|stop|sync) token)$"
+    r"|user|username|version|algorithm|fingerprint|prefix)"
+    r"|\b(?:continuation|eos|idempotency|max|next|page|stop|sync) token"
+    r"|\b(?:final|first|last|multi|second|single|third) pass)$"
 )
 """Matches the words of a name that only describes a credential, or means another kind of token."""
+_NAMED_PASSWORD: Final = re.compile(
+    r"\bpassword (?!auth|change|col|enc|env|expir|field|format|hash|hint|label|method|mode|param"
+    r"|policy|prompt|reset|rotation|rule|scheme|source|stat|strength|var)\w+$"
+)
+"""Matches `password` and a word that tells whose it is, rather than how passwords are handled."""
+_KEY_AND_SUFFIX: Final = re.compile(r"(.+keys?) .+")
 _COLLECTION: Final = re.compile(r"(?:passwords|secrets|credentials|keys)$", re.IGNORECASE)
 _NO_SECRET: Final = re.compile(
     r"(?i:|[01]|null|none|true|false|yes|no|on|off|include|omit|required|basic|bearer)"
-    r"|/[a-z]+/[\w./-]+|\$[A-Z_]+|\$\(.*|\$\{\w+\}|\{\{[^{}]*(?:\}\})?"
+    r"|/[a-z]+/[\w./-]+|\$[A-Z]*_[A-Z_]*|\$\(.*|\$\{\w+\}|\{\{[^{}]*(?:\}\})?"
 )
 """Matches switches, file paths, and the placeholders of shells and templates."""
 _TOKEN: Final = re.compile(r"[\w+=%-]+")
 _RUN: Final = re.compile(r"[A-Za-z0-9]{8,}")
+_VARIABLE: Final = re.compile(r"\$[A-Z]+")
+_BASE64: Final = re.compile(r"(?=.*[A-Z])(?=.*[a-z])[A-Za-z0-9+/]{22,}={0,2}")
+_CLASS_CHANGE: Final = re.compile(r"(?=[a-z][A-Z0-9]|[A-Z][0-9]|[0-9][A-Za-z]|[A-Z]{2}[a-z])")
+_CLASS_CHANGES_MIN: Final = 0.2
+"""Changes between cases and digits per character. Random base64 has about 0.5, a path few."""
 _KEY_LENGTH_MIN: Final = 16
 
 
@@ -43,14 +56,30 @@ def is_credential(name: str, value: str) -> bool:
     >>> is_credential("project_key", "OPS"), is_credential("stripe_key", "sk_4eC39HqLyjWDarjt")
     (False, True)
     """
-    if not is_sensitive(name) or not is_literal(value):
+    if not may_name_credential(name) or not is_literal(value):
         return False
     words = " ".join(words_of(name))
-    if _ORDINARY.search(words) or _NO_SECRET.fullmatch(value):
+    is_variable = _VARIABLE.fullmatch(value) and is_sensitive(value)
+    is_count = words.endswith("cookies") and value.isdigit()
+    if _ORDINARY.search(words) or _NO_SECRET.fullmatch(value) or is_variable or is_count:
         return False
     if _CREDENTIAL.search(words):
         return True
-    return looks_generated(value) and (not words.endswith("key") or len(value) >= _KEY_LENGTH_MIN)
+    if _NAMED_PASSWORD.search(words) and " " not in value and not value[0].isdigit():
+        return True
+    stem = words if is_sensitive(name) else _key_stem(name)
+    is_any_key = stem.endswith("key") and not _CREDENTIAL.search(stem)
+    return looks_generated(value) and (not is_any_key or len(value) >= _KEY_LENGTH_MIN)
+
+
+def may_name_credential(name: str) -> bool:
+    """Return whether a name is sensitive, or is a key's name with a suffix: `api_key_eu`."""
+    return is_sensitive(name) or ("key" in name.lower() and is_sensitive(_key_stem(name)))
+
+
+def _key_stem(name: str) -> str:
+    match = _KEY_AND_SUFFIX.fullmatch(" ".join(words_of(name)))
+    return match[1] if match else ""
 
 
 def is_literal(value: str) -> bool:
@@ -59,7 +88,11 @@ def is_literal(value: str) -> bool:
 
 
 def looks_generated(value: str) -> bool:
-    """Return whether a value is one word that has a long run of mixed letters and digits."""
+    """Return whether a value is random base64, or a word with a long run of letters and digits."""
+    if _BASE64.fullmatch(value):
+        changes = len(_CLASS_CHANGE.findall(value))
+        if changes >= len(value) * _CLASS_CHANGES_MIN:
+            return True
     runs = _RUN.findall(value) if _TOKEN.fullmatch(value) else []
     return any(not run.isalpha() and not run.isdigit() for run in runs)
 

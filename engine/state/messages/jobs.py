@@ -291,6 +291,7 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     """A job was edited and has a new version. `before` is the previous version.
 
     `former` is also the previous version, but is only set if open runs still use it.
+    `is_restored` means that a canary's rollback has brought back an earlier spec.
     """
 
     KINDS = ("job_updated",)
@@ -302,6 +303,7 @@ class JobUpdated(Event, frozen=True, kw_only=True):
     comment: str
     former: Job | None = None
     before: Job | None = None
+    is_restored: bool = False
 
     def to_document(self, reading: EventContext) -> Document:
         description = f"version {self.job.version}" + (f": {self.comment}" if self.comment else "")

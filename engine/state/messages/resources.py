@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from msgspec import field
 
+from engine.core.ids import JobId
 from engine.core.value import Record
 from engine.guard.delegation import (
     action_needs,
@@ -72,7 +73,7 @@ class ApplyResources(Command, frozen=True, kw_only=True):
     """Save and delete resources atomically. A resource that others need is not deleted.
 
     `outdated` lists references that earlier releases left behind, which a new resource must not
-    inherit: the key of each referrer, and the key that it names.
+    inherit: the key or job ID of each referrer, and the key that it names.
     """
 
     LEVEL = 3
@@ -95,7 +96,7 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         if any(draft.previous_version for draft in self.save):
             return 5, "a resource that replaces a saved query"
         if self.outdated:
-            return 5, "a user or role whose name a deleted one has left in other resources"
+            return 5, "a name that a deleted user, role, team or key has left in other documents"
         for draft in self.save:
             for name in LEVEL_4_FIELDS.get(draft.kind, ()):
                 if name in draft.body or name in draft.sealed:
@@ -175,6 +176,8 @@ class ResourceSaved(Event, frozen=True, kw_only=True):
     fields: tuple[str, ...] = ()
     comment: str = ""
     before: Resource | None = None
+    outdated_workflows: tuple[JobId, ...] = ()
+    """The workflows whose approver of this name is an earlier, deleted resource."""
 
     def to_document(self, reading: EventContext) -> Document:
         resource = self.resource

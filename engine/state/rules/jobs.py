@@ -51,7 +51,7 @@ from engine.state.rules.endings import (
     supersede,
 )
 from engine.state.rules.owners import disown, note_lost_target, own_job
-from engine.state.rules.references import follow_job, release_job
+from engine.state.rules.references import follow_job, release_job, update_deleted_approvers
 from engine.state.rules.regions import restart_handoff
 from engine.state.rules.registry import Context, Decision, decides, evolves
 from engine.state.rules.resources import reject_missing_references
@@ -347,7 +347,7 @@ def updated(state: State, event: JobUpdated) -> None:
     _unindex(state, old)
     _store(state, job, event.next_us)
     requeue_waiting_runs(state, job, old)
-    state.deleted_approvers.pop(job.id, None)
+    update_deleted_approvers(state, event, old)
     if _is_renamed(old, job):
         release_dependents(state, job.id)
     if job.spec.dependencies != old.spec.dependencies:

@@ -11,23 +11,24 @@ from typing import Any
 
 from msgspec import structs
 
+from engine.core.ids import JobId
 from engine.guard.caller import actor_name_of
 from engine.guard.roles import BUILT_IN
 from engine.model.jobs.job import Job
 from engine.model.kinds import KINDS
 from engine.model.kinds.discussion import AUTHOR_DELETED, COMMENTS, DISCUSSION
 from engine.model.references import (
-    DELETED_PREFIX,
     JOB,
     ROLE,
     Effect,
     Reference,
-    approvers_of,
+    approver_keys_of,
     references_to,
 )
 from engine.model.resource import EXPERIMENT, Resource
 from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Event
+from engine.state.messages.jobs import JobUpdated
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.referrers import LEVEL
 from engine.state.rules.owners import disown, note_deleted_owner, note_lost_target
@@ -71,8 +72,7 @@ def remove_references(
             yield from delete_resource(state, resource, comment, context)
             yield from release_resource(state, resource, context)
         elif reference.effect in (Effect.REMOVE, Effect.MARK):
-            marked = [DELETED_PREFIX + name] if reference.effect is Effect.MARK else []
-            yield from _rewrite(resource, reference, {name: marked}, comment, context)
+            yield from _rewrite(resource, reference, reference.once_deleted(name), comment, context)
 
 
 def forget_name(state: State, resource: Resource) -> None:
@@ -80,13 +80,34 @@ def forget_name(state: State, resource: Resource) -> None:
     actor = actor_name_of(resource)
     if state.level < LEVEL or not (actor or resource.kind == "team"):
         return
-    for key, worker in state.workers.known.items():
-        if actor and worker.by == actor:  # it loses its runs once it counts as silent
-            state.workers.known[key] = structs.replace(worker, by="")
+    for workers in (state.workers.known, state.workers.stopped):
+        for key, worker in workers.items():
+            if actor and worker.by == actor:  # it loses its runs once it counts as silent
+                workers[key] = structs.replace(worker, by="")
     for job in state.jobs.values():
-        deleted = state.deleted_approvers.get(job.id, ())
-        if (actor or resource.name) in approvers_of(job.spec) and resource.key not in deleted:
-            state.deleted_approvers[job.id] = (*deleted, resource.key)
+        if resource.key in approver_keys_of(job, *state.former.get(job.id, ())):
+            note_deleted_approver(state, job.id, resource.key)
+
+
+def note_deleted_approver(state: State, workflow: JobId, key: str) -> None:
+    """Record that a workflow's approver was deleted, so that the next of its name is not one."""
+    deleted = state.deleted_approvers.get(workflow, ())
+    if key not in deleted:
+        state.deleted_approvers[workflow] = (*deleted, key)
+
+
+def update_deleted_approvers(state: State, event: JobUpdated, before: Job) -> None:
+    """Forget the deleted approvers that an edit adds again, or that no version in use names.
+
+    An edit that merely repeats a name, as Git and other regions do, does not make it count again.
+    """
+    job = event.job
+    if deleted := state.deleted_approvers.pop(job.id, ()):
+        named = approver_keys_of(job, *state.former.get(job.id, ()))
+        if not event.is_restored:
+            named -= approver_keys_of(job) - approver_keys_of(before)
+        for key in filter(named.__contains__, deleted):
+            note_deleted_approver(state, job.id, key)
 
 
 def follow_job(state: State, before: Job, job: Job, context: Context) -> Iterator[Event]:

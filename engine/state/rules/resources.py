@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from engine.core.ids import JobId
 from engine.model.credentials.references import is_local, parse_vault_reference
 from engine.model.jobs.job import JobSpec
 from engine.model.references import JOB_REFERENCES
@@ -36,6 +37,7 @@ from engine.state.rules.owners import own_resource
 from engine.state.rules.references import (
     delete_resource,
     forget_name,
+    note_deleted_approver,
     release_resource,
     remove_references,
 )
@@ -70,6 +72,7 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
                 fields=_changed_fields(stored, resource),
                 comment=command.comment,
                 before=stored,
+                outdated_workflows=() if stored else _outdated_workflows(state, command, key),
             )
             yield from own_resource(state, resource, stored, context)
             stored = resource
@@ -80,6 +83,10 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
     for resource in gone:
         yield from release_resource(state, resource, context)
     return Accepted(value=versions)
+
+
+def _outdated_workflows(state: State, command: ApplyResources, key: str) -> tuple[JobId, ...]:
+    return tuple(job for job, named in command.outdated if named == key and job in state.jobs)
 
 
 def _refusal(
@@ -148,6 +155,8 @@ def _changed_fields(stored: Resource | None, resource: Resource) -> tuple[str, .
 def saved(state: State, event: ResourceSaved) -> None:
     """Store a new or updated resource, and update the state that derives from it."""
     state.resources[event.resource.key] = event.resource
+    for workflow in event.outdated_workflows:
+        note_deleted_approver(state, workflow, event.resource.key)
     if event.resource.kind == NAMESPACE:
         set_quotas(state, event.resource)
     elif event.resource.kind in LISTENERS:

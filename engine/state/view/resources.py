@@ -124,7 +124,7 @@ class ResourceView(ScheduleView, InsightView):
             return reject_in_use(self._state, target, LEVEL, deleted_with, is_visible)
 
     def deleted_approvers(self, workflow: Job) -> tuple[str, ...]:
-        """Return the keys of a workflow's approvers that were deleted since its last edit."""
+        """Return the keys of a workflow's approvers that were deleted since they were added."""
         return self._state.deleted_approvers.get(workflow.id, ())
 
     def is_active(self, resource: Resource) -> bool:

@@ -204,3 +204,32 @@ def test_regions_share_the_jobs_that_earlier_releases_shared(webhook, is_shared)
     job = known("job_a", parse_job(document)[0])
     with nullcontext() if is_shared else pytest.raises(HoldsSecret):
         body_of(job)
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "is_secret"),
+    [
+        ("storage_key", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", True),
+        ("api_key_prod", "sk4eC39HqLyjWDarjtT1zdp7dc", True),
+        ("API_KEY_EU", "hunter2hunter2", True),
+        ("form", "user=ann&stripe_key_eu=sk4eC39HqLyjWDarjtT1zdp7dc", True),
+        ("password_reporting", "hunter-two", True),
+        ("password", "$UMMER", True),
+        ("db_pass", "fast", True),
+        ("storage_key", "exports/2026/a.csv", False),
+        ("storage_key", "Reports/2026/Q1/SalesByRegion", False),
+        ("storage_key", "builds/4f9a0c1d2e3b4a5f6c7d/output", False),
+        ("api_key_header", "X-Api-Key", False),
+        ("cache_key_eu", "report20261230daily", False),
+        ("encryption_key_algorithm", "aes256gcm", False),
+        ("password_policy", "strict", False),
+        ("password_length", 12, False),
+        ("password", "$PGPASSWORD", False),
+        ("password", "$DB_LOGIN", False),
+        ("cookies", 12, False),
+        ("bypass", "cache", False),
+        ("first_pass", "fast", False),
+    ],
+)
+def test_an_ambiguous_name_is_judged_by_its_value(name, value, is_secret):
+    assert any(literal_secrets({name: value})) is is_secret

@@ -332,7 +332,7 @@ def test_a_new_key_inherits_neither_workers_nor_resources(machine):
     ("kind", "name", "actor"),
     [("user", "old", "old"), ("key", "key:old", "key:old"), ("team", "old", "ann")],
 )
-def test_the_next_of_a_name_is_no_approver_until_the_workflow_is_edited(machine, kind, name, actor):
+def test_the_next_of_a_name_is_no_approver_until_it_is_added_again(machine, kind, name, actor):
     fields = {"members": {"ann": "viewer"}} if kind == "team" else {}
     key = create(machine, kind, "old", **fields)
     machine.workflow({"sign": {"type": "approval", "config": {"approvers": [name]}}})
@@ -341,11 +341,17 @@ def test_the_next_of_a_name_is_no_approver_until_the_workflow_is_edited(machine,
     machine.delete(key)
     create(machine, kind, "old", **fields)
     assert decode_state(encode_state(machine.state)).deleted_approvers == {workflow.id: (key,)}
+
+    def save(spec):
+        machine.ok(UpdateJob(id=workflow.id, spec=spec, enabled=True, next_us=None, comment="ok"))
+
+    save(workflow.spec)
     with pytest.raises(Refused, match="an approver was deleted"):
         check_approver(machine.view, workflow, "sign", actor)
-    machine.ok(
-        UpdateJob(id=workflow.id, spec=workflow.spec, enabled=True, next_us=None, comment="ok")
-    )
+    options = workflow.spec.target.options | {"nodes": {"sign": {"type": "approval"}}}
+    target = structs.replace(workflow.spec.target, options=options)
+    save(structs.replace(workflow.spec, target=target))
+    save(workflow.spec)
     check_approver(machine.view, workflow, "sign", actor)
 
 
@@ -384,3 +390,13 @@ def test_a_suspended_reference_still_blocks_its_own_team(machine):
     suspend(machine, "job_nightly")
     machine.ok(DeleteJob(id="job_remote"))
     assert is_refused(machine, DeleteJob(id="job_old"), "default/nightly")
+
+
+def test_a_new_key_does_not_inherit_the_name_of_a_stopped_worker(machine):
+    key = create(machine, "key", "ci")
+    machine.actor = "key:ci"
+    machine.join()
+    workers = machine.state.workers
+    workers.stopped, workers.known = workers.known, {}
+    machine.delete(key)
+    assert [worker.by for worker in workers.stopped.values()] == [""]

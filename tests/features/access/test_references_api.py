@@ -7,6 +7,8 @@ import json
 import pytest
 
 from app.features.notifications.rules import rules_of
+from app.writes.refused import Refused
+from app.writes.step_approvals import check_approver
 from engine.state.entry import Entry, encode
 from engine.state.messages.resources import ApplyResources
 from tests.features.access.test_owners_api import JOB, PAYROLL, URL, teams
@@ -146,3 +148,62 @@ async def test_a_misspelled_role_is_refused_and_a_later_one_is_accepted(teams):
         {"kind": "role", "name": "veiwer"},
     ]
     await teams.post("apply", {"documents": documents})
+
+
+@pytest.mark.parametrize("is_team_deleted", [False, True])
+async def test_a_rollback_does_not_restore_a_deleted_member(teams, is_team_deleted):
+    members = {"cy": "operator", "eve": "operator"}
+    await create_user(teams, "cy")
+    await teams.post("teams", {"name": "t", "namespaces": ["alpha"], "members": members})
+    await create_user(teams, "eve")
+    if is_team_deleted:
+        await teams.ok("DELETE", "teams/t")
+    await teams.ok("DELETE", "users/cy")
+    await create_user(teams, "cy")
+    restored = await teams.call("POST", "teams/t/-/rollback/1")
+    assert "the user cy of version 1 was deleted" in restored.headers[WARNINGS]
+    assert not await may_run_payroll(teams, "cy")
+    assert await may_run_payroll(teams, "eve"), "a team may be created before its members"
+
+
+async def test_a_rollback_does_not_give_a_key_a_new_role_or_owner(teams):
+    role = {"name": "custom", "permissions": ["job:read"]}
+    await teams.post("roles", role)
+    await teams.post("keys", {"name": "k", "roles": ["custom", "viewer"]})
+    await teams.ok("DELETE", "roles/custom")
+    await teams.post("roles", role)
+    restored = await teams.post("keys/k/-/rollback/1", None)
+    assert restored["resource"]["roles"] == ["deleted:custom", "viewer"]
+
+    await teams.ok("DELETE", "users/ann")
+    await create_user(teams, "ann")
+    refused = await teams.call("POST", "keys/ann-laptop/-/rollback/1")
+    assert (refused.status_code, "create a new key" in refused.text) == (409, True)
+
+
+async def test_a_rollback_warns_about_the_old_name_of_a_job(teams):
+    await teams.post("rules", {"name": "r", "namespace": "alpha", "jobs": ["alpha/payroll"]})
+    await teams.ok("PATCH", "jobs/alpha/payroll", {"name": "pay"})
+    assert WARNINGS not in (await teams.call("POST", "rules/alpha/r/-/rollback/2")).headers
+    restored = await teams.call("POST", "rules/alpha/r/-/rollback/1")
+    assert "alpha/payroll matches no job" in restored.headers[WARNINGS]
+
+
+@pytest.mark.parametrize("path", ["upgrade", "rollback"])
+async def test_a_new_user_is_not_the_approver_of_an_earlier_version(teams, path):
+    def workflow(approver):
+        step = {"type": "approval", "config": {"approvers": [approver]}}
+        return {"name": "w", "namespace": "alpha", "nodes": {"sign": step}}
+
+    await teams.post("workflows", workflow("ann"))
+    if path == "upgrade":
+        delete_as_earlier_release(teams, "user//ann", "key//ann-laptop")
+        assert "approvers of a workflow" in (await create_user(teams, "ann")).headers[WARNINGS]
+    else:
+        await teams.ok("PUT", "workflows/alpha/w", workflow("bob"))
+        await teams.ok("DELETE", "users/ann")
+        await create_user(teams, "ann")
+        restored = await teams.call("POST", "jobs/alpha/w/rollback/1")
+        assert "the approver ann of version 1 was deleted" in restored.headers[WARNINGS]
+    with pytest.raises(Refused, match="must be approved by"):
+        check_approver(teams.view, teams.view.job("alpha/w"), "sign", "ann")

@@ -49,3 +49,16 @@ async def test_a_job_is_not_deleted_while_a_skipped_document_has_its_name(tmp_pa
         assert (await node.look())["state"] == "synced"
         forge.commit({"a.yaml": None})
         assert ((await node.now())["state"], node.jobs()) == ("failing", {"a", "b"})
+
+
+async def test_a_rename_warns_about_the_selectors_in_a_repository(tmp_path):
+    rule = "kind: rule\nname: r\njobs: [default/a, 'other-*']\n"
+    async with synced_repository(tmp_path) as (forge, node):
+        forge.commit({"a.yaml": job("a"), "b.yaml": job("b"), "r.yaml": rule})
+        status = await node.look()
+        assert (status["error"], status["warnings"]) == ("", [])
+        renamed = await node.client.patch("/api/v1/jobs/default/a?dry_run=true", json={"name": "c"})
+        assert "the rule default/r is managed by Git" in renamed.headers["X-Chronos-Warnings"]
+        forge.commit({"a.yaml": job("c")})
+        (warning,) = (await node.now())["warnings"]
+        assert "default/a in the jobs of rule/default/r matches no job" in warning
