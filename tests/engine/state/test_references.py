@@ -12,11 +12,13 @@ from app.writes.refused import Refused
 from app.writes.step_approvals import check_approver
 from engine.guard.directory import Directory
 from engine.guard.need import Need
+from engine.model.jobs.canary import CanaryRule
 from engine.model.kinds import KINDS
 from engine.model.kinds.key import KeySpec
 from engine.model.ownership import Ownership
 from engine.model.references import KINDS_USED_BY_JOBS, REFERENCES, Effect
 from engine.state.messages import Rejected
+from engine.state.messages.canaries import EndCanary
 from engine.state.messages.jobs import DeleteJob, UpdateJob
 from engine.state.messages.owners import Review, ReviewOwners, TransferOwnership
 from engine.state.messages.resources import ApplyResources, Draft
@@ -400,3 +402,16 @@ def test_a_new_key_does_not_inherit_the_name_of_a_stopped_worker(machine):
     workers.stopped, workers.known = workers.known, {}
     machine.delete(key)
     assert [worker.by for worker in workers.stopped.values()] == [""]
+
+
+def test_a_canary_rollback_does_not_restore_a_deleted_approver(machine):
+    key = create(machine, "user", "old")
+    machine.workflow({"sign": {"type": "approval", "config": {"approvers": ["old"]}}})
+    workflow = machine.state.jobs["job_nightly"]
+    options = workflow.spec.target.options | {"nodes": {"sign": {"type": "approval"}}}
+    target = structs.replace(workflow.spec.target, options=options)
+    spec, rule = structs.replace(workflow.spec, target=target), CanaryRule(steps=(50,))
+    machine.ok(UpdateJob(id=workflow.id, spec=spec, enabled=True, next_us=None, canary=rule))
+    machine.delete(key)
+    machine.ok(EndCanary(job_id=workflow.id, version=2, is_promoted=False))
+    assert machine.view.deleted_approvers(workflow) == (key,)
