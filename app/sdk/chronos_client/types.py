@@ -8276,8 +8276,8 @@ class Rule(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces. If you may not write rules in all namespaces, the
-    default is the rule's own namespace.
+    """Limits the rule to these namespaces, or * for any. If you may not write rules in all
+    namespaces, the default is the rule's own namespace.
     """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
@@ -8359,8 +8359,8 @@ class RuleRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces. If you may not write rules in all namespaces, the
-    default is the rule's own namespace.
+    """Limits the rule to these namespaces, or * for any. If you may not write rules in all
+    namespaces, the default is the rule's own namespace.
     """
     after: NotRequired[int]
     """The number of consecutive failed or missed runs that raises an alert."""
