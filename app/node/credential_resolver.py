@@ -60,11 +60,9 @@ class CredentialResolver:
         self._http = http
         self._identity = identity or NodeIdentityPolicy()
         self.vaults = Vaults(self._vault, self._local_secret, clock, http, self.cloud_login)
+        self.reach = self._identity.restricting(view.reach)
+        """Returns the hosts that a namespace may call from this node, or None for any."""
         self.egress = Egress(http, self.reach, self.connection, self.cloud_login, self._identity)
-
-    def reach(self, namespace: str) -> EgressPolicy | None:
-        """Return the hosts that a namespace may call from this node, or None if it may call any."""
-        return self._identity.restricted(namespace, self._view.reach(namespace))
 
     def secret(self, name: str) -> Secret:
         """Return the named secret. Implements `OpenSecret`."""

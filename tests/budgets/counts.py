@@ -96,6 +96,9 @@ def calls_per_fire(counted):
     different sizes discards a count that is an exact multiple of N, or is not, by accident.
     """
     start = int(time.time()) + 3 * HOUR_S
+    # Finding a fire time in the next month takes a few more calls.
+    while time.gmtime(start).tm_mon != time.gmtime(start + 28 * HOUR_S).tm_mon:
+        start += HOUR_S
     with target() as server:
         server.server.RequestHandlerClass.wbufsize = -1  # each response arrives in one piece
         first, second, third = (

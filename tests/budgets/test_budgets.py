@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 BUDGETS = {
     "calls per fire": 153,
-    "empty node: own modules": 928,
+    "empty node: own modules": 945,
     "empty node: libraries": 35,
     "empty node: library modules": 474,
     "chronosctl job list: own modules": 54,

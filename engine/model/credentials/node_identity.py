@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
-from typing import Final, NamedTuple
+from collections.abc import Callable, Collection, Mapping
+from typing import Final, NamedTuple, TypeAlias
 
 from engine.model.credentials.hosts import host_port_of
 from engine.model.egress import EgressPolicy
+
+RulesOf: TypeAlias = Callable[[str], EgressPolicy | None]
 
 STRICT_SETTING: Final = "dispatcher.node_identity.strict"
 _METADATA_SERVERS: Final = (
@@ -63,8 +65,11 @@ class NodeIdentityPolicy(NamedTuple):
             "connection or auth: node on the vault"
         )
 
-    def restricted(self, namespace: str, rules: EgressPolicy | None) -> EgressPolicy | None:
-        """Return a namespace's egress rules as they apply on this node."""
-        if not self.is_strict:
-            return rules
-        return (rules or EgressPolicy(namespace))._replace(metadata_servers=self.metadata_servers)
+    def restricting(self, rules_of: RulesOf) -> RulesOf:
+        """Return a function that gives a namespace's egress rules as they apply on this node."""
+
+        def strict_rules_of(namespace: str) -> EgressPolicy:
+            rules = rules_of(namespace) or EgressPolicy(namespace)
+            return rules._replace(metadata_servers=self.metadata_servers)
+
+        return strict_rules_of if self.is_strict else rules_of
