@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from app.writes.refused import Refused
-from engine.guard.caller import KEY_NAME_PREFIX
 from engine.model.jobs.job import Job
+from engine.model.references import approver_keys
 from engine.model.resource import key_of
 from engine.model.targets.workflow import Approval
 from engine.model.workflows.workflow import Graph, graph_of, jobs_within
@@ -26,12 +26,10 @@ def check_approver(view: View, workflow: Job, node: str, actor: str) -> None:
         return
     approvers = Approval.model_validate(step.config).approvers
     deleted = view.deleted_approvers(workflow)
-    team_keys = {key_of("team", "", name) for name in approvers}.difference(deleted)
-    teams = filter(None, map(view.resource, team_keys))
+    names = [name for name in approvers if set(approver_keys(name)).isdisjoint(deleted)]
+    teams = filter(None, (view.resource(key_of("team", "", name)) for name in names))
     people = {member for team in teams for member in team.body.get("members", ())}
-    is_key = actor.startswith(KEY_NAME_PREFIX)
-    own_key = key_of("key" if is_key else "user", "", actor.removeprefix(KEY_NAME_PREFIX))
-    if approvers and actor not in people and (actor not in approvers or own_key in deleted):
+    if approvers and actor not in people and actor not in names:
         message = f"the step {node} must be approved by {', '.join(approvers)}, and not by {actor}"
         if deleted:
             message += "; an approver was deleted, and counts again only if it is removed and added"

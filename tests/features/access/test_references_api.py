@@ -207,3 +207,12 @@ async def test_a_new_user_is_not_the_approver_of_an_earlier_version(teams, path)
         assert "the approver ann of version 1 was deleted" in restored.headers[WARNINGS]
     with pytest.raises(Refused, match="must be approved by"):
         check_approver(teams.view, teams.view.job("alpha/w"), "sign", "ann")
+
+
+async def test_a_new_team_does_not_approve_in_place_of_a_deleted_user(teams):
+    step = {"type": "approval", "config": {"approvers": ["ann"]}}
+    await teams.post("workflows", {"name": "w", "namespace": "alpha", "nodes": {"sign": step}})
+    await teams.ok("DELETE", "users/ann")
+    await teams.post("teams", {"name": "ann", "namespaces": ["alpha"], "members": {"cy": "viewer"}})
+    with pytest.raises(Refused, match="an approver was deleted"):
+        check_approver(teams.view, teams.view.job("alpha/w"), "sign", "cy")
