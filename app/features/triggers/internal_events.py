@@ -66,6 +66,8 @@ class InternalEventReader:
         self._after = LogPosition(0, END)
         self._behind: dict[str, LogPosition] = {}
         self._since_us: Instant | None = None
+        self._recorded: tuple[Instant, set[str]] | None = None
+        """The last edit of a trigger and the namespaces behind, when positions were recorded."""
 
     def restore_positions(self) -> None:
         """Continue from the positions that the previous leader recorded."""
@@ -95,9 +97,9 @@ class InternalEventReader:
 
     async def forward_events(self) -> bool:
         """Pass the next internal events to triggers, and return whether there may be more."""
-        since_us = self._listened_since()
-        if since_us is None:
+        if not (edits := self._edits_of_listeners()):
             return False
+        since_us = min(edits) - EDIT_LOOKBACK_US
         if since_us != self._since_us:  # do not scan years of history for the first trigger
             start = await asyncio.to_thread(entry_before, self._history, since_us)
             self._after = max(self._after, LogPosition(start, END))
@@ -109,8 +111,12 @@ class InternalEventReader:
             if namespace not in self._behind and not await self._offer_briefly(namespace, events):
                 self._behind[namespace] = self._after
         self._after = reached
-        if reached.entry - self._store.view.job_completions_index >= CHECKPOINT_ENTRIES:
+        # Otherwise the next leader would give an edited trigger old events, or skip held ones.
+        current = max(edits), set(self._behind)
+        unrecorded = reached.entry - self._store.view.job_completions_index
+        if current != self._recorded or unrecorded >= CHECKPOINT_ENTRIES:
             await self._record_positions()
+            self._recorded = current
         return True
 
     async def catch_up(self, namespace: str) -> None:
@@ -137,7 +143,13 @@ class InternalEventReader:
         Other triggers do not get them, because their authors may have no access to the namespace.
         """
         try:
-            await self._events.take(events, actor="", namespace=namespace, on_unfit=_report)
+            await self._events.take(
+                events,
+                actor="",
+                namespace=namespace,
+                on_unfit=_report,
+                lookback_us=EDIT_LOOKBACK_US,
+            )
         except Refused as refusal:
             if refusal.code != "RATE_LIMITED":
                 raise
@@ -169,18 +181,16 @@ class InternalEventReader:
             except Exception as error:
                 _report(entry.event, error)
 
-    def _listened_since(self) -> Instant | None:
-        """Return since when triggers have listened to internal events, or None if none does."""
-        since = (
+    def _edits_of_listeners(self) -> list[Instant]:
+        """Return when each trigger that listens to internal events was last saved."""
+        return [
             trigger.updated_us
             for trigger in self._store.view.resources("trigger")
             if any(
                 text.startswith(CLUSTER_EVENT_PREFIX)
                 for text in trigger.body.get("event_types", ())
             )
-        )
-        first = min(since, default=None)
-        return None if first is None else first - EDIT_LOOKBACK_US
+        ]
 
 
 @contextmanager

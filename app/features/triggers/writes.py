@@ -6,6 +6,7 @@ import asyncio
 from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
+from datetime import datetime
 from fnmatch import fnmatchcase
 from functools import cache
 from itertools import chain, repeat, starmap
@@ -19,7 +20,7 @@ from app.writes.gathering import ENTRY_BYTES, ENTRY_EVENTS, RequestBatcher
 from app.writes.proposer import DECIDE_TRIES
 from app.writes.refused import Refused, refused
 from engine.core import limits
-from engine.core.clock import SECOND_US, rfc3339
+from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.containment import contained, describe_error, report_item_failure
 from engine.core.errors import InvalidDocument, NotReady
 from engine.core.ids import (
@@ -171,6 +172,7 @@ class EventWrites:
         dry_run: bool = False,
         can_redirect: bool = False,
         on_unfit: OnInvalidEvent | None = None,
+        lookback_us: int | None = None,
     ) -> list[list[TriggerOutcome]]:
         """Deliver events to the triggers in the namespaces where the caller may send events.
 
@@ -179,6 +181,7 @@ class EventWrites:
             actor: the caller who sends them.
             namespace: limits delivery to the triggers in this namespace.
             only: limits delivery to the trigger with this key.
+            lookback_us: if set, a trigger gets no event from longer than this before its creation.
             dry_run: report what would happen, without doing it.
             can_redirect: whether a sender gets the result, and so can be directed to the region in
                 which a job may run. Otherwise the run fails here, which raises an alert.
@@ -201,7 +204,7 @@ class EventWrites:
         sender = str(actor) if self._level.has_run_contexts else ""
         async with self._matching[_namespace_of_trigger(only) if only else namespaces]:
             fates, passed, ignored = await asyncio.to_thread(
-                self._match, events, sender, namespaces, only, on_unfit, can_redirect
+                self._match, events, sender, namespaces, only, on_unfit, can_redirect, lookback_us
             )
         if not (passed or dry_run):
             for outcome in chain.from_iterable(fates):
@@ -256,6 +259,7 @@ class EventWrites:
         only: str,
         on_unfit: OnInvalidEvent | None,
         can_redirect: bool,
+        lookback_us: int | None = None,
     ) -> tuple[
         list[list[TriggerOutcome]],
         list[tuple[int, int, _MatchedEvent]],
@@ -285,6 +289,8 @@ class EventWrites:
                     listener.resource.key == only if only else not listener.spec.has_own_source
                 )
                 if not is_asked or listener.resource.namespace not in namespaces:
+                    continue
+                if lookback_us and _time_of(event) < listener.resource.created_us - lookback_us:
                     continue
                 try:
                     if (intake := intakes.get(listener.name)) is None:
@@ -422,6 +428,10 @@ class EventWrites:
 
 def _namespace_of_trigger(key: str) -> NamespaceSet:
     return NamespaceSet(frozenset((namespace_of(key),)))
+
+
+def _time_of(event: Event) -> Instant:
+    return from_datetime(datetime.fromisoformat(event["time"]))
 
 
 def _encode(event: Event) -> str:

@@ -239,7 +239,8 @@ def hear(state: State, command: HearJobs, context: Context) -> Decision:
 
     Never refused, because completions that are read again are recognized as duplicates.
     """
-    if command.upto > state.batches.heard:
+    is_new = context.level >= 5 and dict(command.behind) != state.batches.behind
+    if command.upto > state.batches.heard or (is_new and command.upto == state.batches.heard):
         yield JobsHeard(upto=command.upto, behind=command.behind)
     return Accepted()
 

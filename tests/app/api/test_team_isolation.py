@@ -200,7 +200,7 @@ async def test_a_full_backlog_refuses_only_the_events_of_its_namespace(teams, se
 async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader(
     teams, monkeypatch, set_limit
 ):
-    monkeypatch.setattr("app.features.triggers.internal_events.CHECKPOINT_ENTRIES", 1)
+    monkeypatch.setattr(internal_events, "EDIT_LOOKBACK_US", 1)
     set_limit("WAITING_EVENT_RUNS", 1)
     door, types = teams.door, ["chronos.job.succeeded"]
     for team in "ab":
@@ -221,6 +221,9 @@ async def test_job_chains_wait_only_in_a_full_namespace_and_survive_a_new_leader
     await reader.catch_up("b")
     assert teams.waiting() == ["a", "b"]
     start_due_batches(door)
+    await teams.ok("b", "triggers/b/next", {"description": "edited"}, "PATCH")
+    await teams.ok("b", "triggers", trigger | {"name": "later"})  # gets no earlier event
+    set_limit("WAITING_EVENT_RUNS", 10)
     reader = new_leader()
     reader.restore_positions()
     await reader.catch_up("b")
