@@ -138,6 +138,8 @@ def _add_common_errors(path: str, operation: Document) -> None:
     """Add the error responses that any route can return, and remove FastAPI's own 422."""
     responses = operation["responses"]
     responses.pop("422", None)
+    if "requestBody" in operation:
+        responses.setdefault("413", _error_response(413))
     if is_open(path):
         operation["security"] = []
         return

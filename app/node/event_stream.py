@@ -118,6 +118,7 @@ class LiveHub:
         self._followers: set[Follower] = set()
         self._horizon = EventPosition(0, 0)
         self._has_overflowed = False
+        self._must_render = False
         self._stopped = False
         self._thread = supervised_thread("live", self._run, is_stopped=lambda: self._stopped)
 
@@ -149,6 +150,11 @@ class LiveHub:
             self._waiting.append((self._event_count, committed))
             self._has_pending.set()
 
+    def release_entries(self) -> None:
+        """Render the queued log entries soon. Their events are small, but they can be large."""
+        self._must_render = True
+        self._has_pending.set()
+
     def record_restore(self, index: int) -> None:
         """Record that a snapshot replaced the entries up to `index`, whose events are unknown."""
         with self._lock:
@@ -158,11 +164,12 @@ class LiveHub:
         while not self._stopped:
             self._has_pending.wait()
             self._has_pending.clear()
-            if self.followers:
+            if not self.followers:
+                self._trim()
+            if self.followers or self._must_render:
+                self._must_render = False
                 if self._render_pending():
                     self._wake_all()
-            else:
-                self._trim()
 
     def _render_pending(self) -> bool:
         """Render all queued log entries as live events, and return whether there were any."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Final
 
 from app.auth.audit_events import AccessAuditor, AccessEvent
 from app.config.component_settings import peer_tokens, raft_config, retention
@@ -33,8 +34,11 @@ from engine.raft.membership import (
 from engine.raft.pysync.node import RaftNode
 from engine.raft.replica import Replica
 from engine.raft.store import RaftStore
+from engine.state.messages import Committed
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.cluster import Roster
+
+COMPACTION_BYTES: Final = 64 << 20
 
 
 def open_node_membership(config: Config) -> StoredMembership:
@@ -132,6 +136,8 @@ class Replication:
             on_fatal=on_fatal,
             on_membership=self._on_membership,
         )
+        self._released_bytes = 0
+        self.replica.subscribe(self._release_memory)
         self.store = RaftStore(self.raft, self.replica, self.clock)
         self.leader_calls = LeaderClient(
             self.raft, address=raft.address, tokens=tokens, peers=self.peers
@@ -170,6 +176,13 @@ class Replication:
     def note_use(self, name: str) -> None:
         """Record in the audit log that a secret stored on this machine was used."""
         self.attempts.note(AccessEvent("use_secret", self.id, target=f"secret/{name}"))
+
+    def _release_memory(self, _committed: Committed) -> None:
+        """Compact the log and the live events, whose own limits count entries instead of bytes."""
+        if self.replica.tail.added_bytes - self._released_bytes >= COMPACTION_BYTES:
+            self._released_bytes = self.replica.tail.added_bytes
+            self.live.release_entries()
+            self.raft.force_snapshot()
 
     # Accessors for the parts that are created before the view exists.
 

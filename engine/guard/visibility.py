@@ -73,6 +73,7 @@ _ROWS: Final = {
     "workflow_steps": "{runs}",
     "workflow_records": "{runs}",
     "run_contexts": "{runs}",
+    "run_context_parts": "{runs}",
     "events": "{runs}",
     "journal": "{shared_runs}",
     "undelivered": "{runs}",

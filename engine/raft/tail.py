@@ -28,6 +28,8 @@ class Tail:
     def __init__(self) -> None:
         self._lines: deque[Line] = deque()
         self._size = 0
+        self.added_bytes = 0
+        """The size of all entries that were ever added."""
         self._begins_after = 0
         self._lock = threading.Lock()
 
@@ -42,6 +44,7 @@ class Tail:
         with self._lock:
             self._lines.append(line)
             self._size += len(line.raw)
+            self.added_bytes += len(line.raw)
             while self._size > BYTES_MAX:
                 evicted = self._lines.popleft()
                 self._size -= len(evicted.raw)

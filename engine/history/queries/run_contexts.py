@@ -37,10 +37,14 @@ def contexts_of(history: Readable, runs: Collection[ExecutionId]) -> dict[Execut
 
     For a run from before log format level 5, it is rebuilt from what was recorded.
     """
-    contexts = {
-        run: msgspec.convert(msgspec.json.decode(data) | columns, RunContext)
+    stored = {
+        run: msgspec.json.decode(data) | columns
         for run, columns, data in _rows(history, "run_contexts", runs)
     }
+    split = [run for run, fields in stored.items() if "has_parts" in fields]
+    for run, text in _rows(history, "run_context_parts", split):
+        stored[run]["sealed"] += text
+    contexts = {run: msgspec.convert(fields, RunContext) for run, fields in stored.items()}
     origins = [_Origin(*row) for row in _rows(history, "run_origins", {*runs} - contexts.keys())]
     sources = {origin.replay_of or origin.parent for origin in origins} - {""}
     earlier = contexts_of(history, sources) if sources else {}

@@ -15,6 +15,7 @@ from engine.history.storage.schema import (
     INJECTIONS,
     JOURNAL,
     REPLAY_CHANGES,
+    RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
     UNDELIVERED,
     WORKFLOW_RECORDS,
@@ -147,7 +148,10 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
         """  # noqa: S608  # trusted SQL
 
     return {
-        **{table: with_the_run(table) for table in (REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS)},
+        **{
+            table: with_the_run(table)
+            for table in (REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS)
+        },
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",

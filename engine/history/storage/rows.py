@@ -29,6 +29,7 @@ from engine.history.storage.changes import incident_changes, resource_change
 from engine.history.storage.row_values import Row, Rows, make_row
 from engine.history.storage.run_rows import (
     attempt_row,
+    context_part_rows,
     context_row,
     execution_row,
     imported_rows,
@@ -171,7 +172,9 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += 1
             if event.execution.context is not UNSET:
                 rows["run_contexts"].append(context_row(head, count, event))
-                count += 1
+                parts = context_part_rows(head, count + 1, event)
+                rows["run_context_parts"] += parts
+                count += 1 + len(parts)
             if event.execution.exposure is not UNSET:
                 count += _project_label(head, count, event, rows)
         elif type(event) is FiresSkipped:

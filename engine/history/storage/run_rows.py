@@ -47,6 +47,9 @@ class _JobColumns(msgspec.Struct, frozen=True, gc=False):
 _job_columns_cache: dict[JobId, _JobColumns] = {}
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
+PART_LENGTH: Final = 4_000
+"""Checkpoints and exports fail unless thousands of consecutive values fit in memory at once."""
+
 
 def _cached_job_columns(job: Job) -> _JobColumns:
     """Return a job's cached column values for the history rows of its runs.
@@ -106,6 +109,17 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
     )
 
 
+def context_part_rows(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> list[Row]:
+    """Return the rows with a finished run's encrypted values, if `context_row` leaves them out."""
+    run, sealed = event.execution, event.execution.full_context.sealed
+    starts = range(0, len(sealed), PART_LENGTH) if len(sealed) > PART_LENGTH else ()
+    owner = run.id, run.job_id, event.job.namespace
+    return [
+        make_row(head, position + number, (*owner, sealed[start : start + PART_LENGTH]))
+        for number, start in enumerate(starts)
+    ]
+
+
 def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     """Return the row with a finished run's context. Fields without a column are in `data`."""
     run, context = event.execution, event.execution.full_context
@@ -114,6 +128,8 @@ def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded)
     names = ("work", "cause", "initiator", "requested_by", "first_run")
     values = msgspec.to_builtins(context).items()
     data = {name: value for name, value in values if name not in (*names, "fire_us")}
+    if len(context.sealed) > PART_LENGTH:
+        data |= {"sealed": "", "has_parts": True}
     if run.captures_output and run.part is None and event.result and event.result.output:
         data["output"] = clean_text(event.result.output)
     columns = (*(getattr(context, name) for name in names), msgspec.json.encode(data).decode())

@@ -449,10 +449,16 @@ RUN_CONTEXTS: Final = Table(
     ),
 )
 
+RUN_CONTEXT_PARTS: Final = Table(
+    "run_context_parts",
+    "The encrypted events and values of a run, in order, if they are too long for run_contexts",
+    (*RUN_CONTEXTS.columns[:6], Column("text", "VARCHAR", "One part of the encrypted text")),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
-    *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS),
+    *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS),
 )
 """The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 

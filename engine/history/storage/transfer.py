@@ -19,6 +19,7 @@ from engine.history.storage.schema import (
     INJECTIONS,
     JOB_VERSIONS,
     REPLAY_CHANGES,
+    RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
     STORED,
     WORKFLOW_RECORDS,
@@ -41,7 +42,7 @@ RELEASED: Final = (
     *(FINDINGS, REPLAY_CHANGES),
 )
 """The history tables as they were in the first release."""
-_ADDED_IN: Final = {WORKFLOW_RECORDS: 10, INJECTIONS: 10, RUN_CONTEXTS: 11}
+_ADDED_IN: Final = {WORKFLOW_RECORDS: 10, INJECTIONS: 10, RUN_CONTEXTS: 11, RUN_CONTEXT_PARTS: 11}
 """The schema version of each table that a peer of the second release does not know."""
 _MAGIC: Final = b"CHRH"
 

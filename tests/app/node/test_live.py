@@ -39,6 +39,13 @@ def has_published(hub: LiveHub, index: int) -> bool:
     return hub.newest.entry == index
 
 
+def test_released_entries_are_rendered_without_a_reader(hub: LiveHub) -> None:
+    hub.on_committed(created(1))
+    hub.release_entries()
+    wait_for(lambda: not hub._waiting)
+    assert has_published(hub, 1)
+
+
 def test_every_event_is_described_with_a_known_kind() -> None:
     entries = [
         *story(),

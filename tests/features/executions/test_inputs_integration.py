@@ -167,13 +167,15 @@ def test_a_workflow_reads_an_event_whose_data_the_history_omits(node):
         nodes = {"a": step("http", **webhook(host, body="${{ event.data.i }} ${{ inputs.i }}"))}
         create(node, "evented", inputs={"i": "${{ event.data.i }}"}, nodes=nodes, enabled=True)
         post(node, "triggers", name="evented", job="evented", event_types=["order"])
-        data = {"i": 7, "rest": "private" * 2_000}
+        data = {"i": 7, "rest": "private" * 20_000}
         post(node, "events", specversion="1.0", id="e1", source="shop", type="order", data=data)
         wait_for(lambda: received)
         [first] = node.request("GET", "/api/v1/workflows/default/evented/runs")["runs"]
         assert rerun(node, ended(node, first["id"]))["context"]["events"] == ["e1"]
     assert bodies(received) == ["7 7"] * 2
     assert "private" not in str(post(node, "sql", sql="SELECT data FROM run_contexts"))
+    longest = "SELECT max(length(text)) FROM run_context_parts"
+    assert wait_for(lambda: post(node, "sql", sql=longest)["rows"][0][0]) == 4_000
 
 
 def test_fire_times_get_their_dates_and_the_values_of_their_schedule(node):

@@ -63,6 +63,7 @@ def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode
     assert table_of(runs, "runs").ids == [failed]
 
     next(button for button in app.button if button.label == "Open in SQL").click().run()
+    assert node.door.history.wait_for_export(node.door.store.index, 120)
     result = node.client.request(
         "POST", "/api/v1/sql", document={"sql": node.pages.went[-1][1]["sql"]}
     )

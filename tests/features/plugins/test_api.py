@@ -206,11 +206,12 @@ async def test_an_invalid_module_is_rejected_with_a_reason(
         b"": "is empty",
         b"#!/bin/sh": "is not a WebAssembly module",
         module('(memory (export "memory") 1)'): "exports none of the hooks",
-        b"\0asm" + bytes(8 << 20): "is larger than 8388608 bytes",
     }.items():
         refused = await client.post(f"{PATH}/-/modules", content=data)
         assert refused.status_code == 400, refused.text
         assert reason in refused.text
+    large = await client.post(f"{PATH}/-/modules", content=b"\0asm" + bytes(8 << 20))
+    assert (large.status_code, "8 MiB" in large.text) == (413, True)
     lost = await client.post(PATH, json={"name": "lost", "module": "0" * 64})
     assert "was not found on any reachable node" in lost.text
     keeping.cancel()

@@ -14,6 +14,16 @@ CREATE TABLE run_contexts (
     data JSON
 );
 
+CREATE TABLE run_context_parts (
+    raft_index BIGINT,
+    raft_pos INTEGER,
+    recorded_at TIMESTAMP,
+    execution_id VARCHAR,
+    job_id VARCHAR,
+    namespace VARCHAR,
+    text VARCHAR
+);
+
 -- These aggregates now follow the view of runs, so they are computed again.
 DELETE FROM load_quarters;
 DELETE FROM load_hours;
