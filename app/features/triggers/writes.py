@@ -46,6 +46,8 @@ from engine.state.rules.sequences import PARTIAL_MATCH_MARKER
 from engine.state.view import View
 
 OnInvalidEvent = Callable[[Event, Exception], None]
+BURST_US: Final = 30_000_000
+"""A namespace may send at once what `limits.EVENT_RATE` allows in this time."""
 IN_FLIGHT_BYTES_MAX: Final = 8 << 20
 """Maximum size of a namespace's events in flight on a node. A single request may exceed it."""
 CACHED_TYPES_MAX: Final = 10_000
@@ -159,6 +161,7 @@ class EventWrites:
         self._listeners = _Listeners(gate.view, gate.view.resource_changes)
         self.schemas = Schemas(gate.view)
         self._in_flight_bytes = Counter[str]()
+        self._paced_until_us: dict[str, int] = {}
         # One team's slow filters must not occupy all threads of the shared pool.
         self._matching = defaultdict[NamespaceSet, asyncio.Lock](asyncio.Lock)
 
@@ -361,9 +364,20 @@ class EventWrites:
             raise Refused("RATE_LIMITED", _TOO_FAST)
         in_flight[namespace] += size
         try:
+            await self._pace(namespace, size)
             return await self._batchers[namespace].take(request)
         finally:
             in_flight[namespace] -= size
+
+    async def _pace(self, namespace: str, size: int) -> None:
+        """Wait until a namespace may write so many more bytes of events."""
+        now = self._clock.monotonic_us()
+        earliest = now - BURST_US
+        until = max(self._paced_until_us.get(namespace, earliest), earliest)
+        until += size * 1_000_000 // limits.EVENT_RATE.maximum
+        self._paced_until_us[namespace] = until
+        if until > now:
+            await asyncio.sleep((until - now) / 1e6)
 
     async def _propose(self, requests: list[_Request]) -> list[_Runs]:
         """Write several callers' events to the Raft log, and return each caller's results."""

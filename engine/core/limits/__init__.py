@@ -215,6 +215,10 @@ _waiting_events = partial(
 )
 WAITING_EVENT_RUNS: Final = _waiting_events(20_000, "runs")
 WAITING_EVENT_BYTES: Final = _waiting_events(64 * MIB, BYTES)
+EVENT_RATE: Final = _namespace(
+    3 * MIB, BYTES, "the events of a namespace each second, after a burst; more must wait", code=""
+)
+"""The log and the history hold several copies of each event in memory until they are compacted."""
 RESOURCES: Final = _namespace(10_000, "resources", "a namespace", hint="delete some of them")
 PAUSES: Final = _namespace(1_000, "pauses", "a namespace", hint="end some of them")
 BACKFILLS: Final = _namespace(

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from contextlib import contextmanager
+from functools import partial
 
 import anyio
 import pytest
@@ -265,6 +266,19 @@ async def test_a_slow_filter_delays_only_its_own_teams_job_chains(teams, monkeyp
         await asyncio.wait([task])
 
 
+async def test_only_the_team_above_its_event_rate_waits(teams, set_limit):
+    set_limit("EVENT_RATE", 100)
+    sending = {}
+    for team, data in (("b", "x" * 100_000), ("a", "")):
+        await teams.ok(team, "triggers", {"name": "t", "namespace": team, "job": "backup"})
+        event = {"id": "1", "source": "/", "type": "x", "data": data}
+        sending[team] = spawn("sender", partial(teams.call, team, "events", event), may_return=True)
+    await sending["a"]
+    assert (teams.waiting(), sending["b"].done()) == (["a"], False)
+    sending["b"].cancel()
+    await asyncio.wait(sending.values())
+
+
 async def test_teams_can_save_queries_under_the_same_name(teams):
     for team in "ab":
         query = {"name": "q", "namespace": team, "sql": f"SELECT '{team}'"}
@@ -321,4 +335,4 @@ async def test_only_the_team_at_a_sql_limit_is_refused(teams, monkeypatch, set_l
     ],
 )
 def test_a_case_exceeds_each_limit_of_a_namespace(name):
-    assert name in {*SQL_CASES, *(case[0] for case in STATE_CASES)}
+    assert name in {"EVENT_RATE", *SQL_CASES, *(case[0] for case in STATE_CASES)}
