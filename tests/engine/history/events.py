@@ -251,8 +251,9 @@ def undelivered() -> EventsUndelivered:
 
 
 def with_context(attempt: AttemptEnded, end: ExecutionEnded) -> tuple[AttemptEnded, ExecutionEnded]:
-    """Give a run inputs."""
-    run = structs.replace(end.execution, context=end.execution.full_context.with_inputs({"n": 1}))
+    """Give a run inputs, and encrypted values that are stored in parts."""
+    context = structs.replace(end.execution.full_context, inputs={"n": 1}, sealed="x" * 5_000)
+    run = structs.replace(end.execution, context=context)
     return attempt, structs.replace(end, execution=run)
 
 
