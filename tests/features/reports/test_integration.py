@@ -38,9 +38,8 @@ def fetch_report(node: Node, kind: str, query: str = "") -> dict[str, Any]:
 
 def report_condition(report: dict[str, Any]) -> str:
     """Return the SQL condition that selects the runs of a report."""
-    began = "coalesce(started_at, scheduled_time)"
     return (
-        f"{began} >= TIMESTAMP '{report['since'][:19]}' AND {began} < TIMESTAMP "
+        f"completed_at >= TIMESTAMP '{report['since'][:19]}' AND completed_at < TIMESTAMP "
         f"'{report['until'][:19]}' AND raft_index <= {report['upto']} AND status != 'skipped'"
     )
 
@@ -102,7 +101,7 @@ def test_days_use_the_requested_time_zone(node: Node) -> None:
     ((runs,),) = sql_rows(
         node,
         f"SELECT count(*) FROM executions WHERE {report_condition(report)} "
-        "AND coalesce(started_at, scheduled_time) + INTERVAL 9 HOUR "
+        "AND completed_at + INTERVAL 9 HOUR "
         f"< TIMESTAMP '{table(report, 'days')[1][0]}'",
     )
     assert table(report, "days")[0][1] == runs
