@@ -11,6 +11,7 @@ import asyncio
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from functools import partial
 from itertools import count
 from typing import Final
 
@@ -23,6 +24,7 @@ from engine.core.clock import SECOND_US
 from engine.core.containment import report_item_failure
 from engine.core.errors import ChronosError
 from engine.core.ids import Instant
+from engine.core.supervisor import spawn
 from engine.history.queries.journal import (
     JournalEvent,
     LogPosition,
@@ -82,7 +84,7 @@ class InternalEventReader:
         """Pass new internal events to triggers, until cancelled."""
         self.restore_positions()
         catching_up: dict[str, asyncio.Task[None]] = {}
-        async with asyncio.TaskGroup() as tasks:
+        try:
             for poll in count():
                 await asyncio.sleep(POLL_INTERVAL_S)
                 with _retried_later():
@@ -93,7 +95,13 @@ class InternalEventReader:
                     if self._behind[name] >= self._after:
                         del self._behind[name]
                     elif poll % CATCH_UP_POLLS == 0:
-                        catching_up[name] = tasks.create_task(self.catch_up(name))
+                        work = partial(self.catch_up, name)
+                        catching_up[name] = spawn(
+                            "job-events-catch-up", work, item=name, may_return=True
+                        )
+        finally:
+            for task in catching_up.values():
+                task.cancel()
 
     async def forward_events(self) -> bool:
         """Pass the next internal events to triggers, and return whether there may be more."""
