@@ -31,7 +31,7 @@ _VALUES: Final = "*"
 
 
 class Effect(Enum):
-    """What a reference does when its target is renamed, moved or deleted."""
+    """The effect on a reference when its target is renamed, moved or deleted."""
 
     REQUIRE = auto()
     """Refuses the change. The target must also exist when the reference is saved."""

@@ -44,7 +44,7 @@ POLL_INTERVAL_S: Final = 0.25
 OFFER_TIMEOUT_S: Final = 1.0
 """How long other namespaces wait for one to accept its events."""
 CATCH_UP_POLLS: Final = 8
-"""Number of polls after which events are offered again to a namespace that had no room."""
+"""Number of polls after which events are offered again to a namespace that is behind."""
 CHECKPOINT_ENTRIES: Final = 10_000
 """Number of log entries after which the read position is recorded in the Raft log."""
 EDIT_LOOKBACK_US: Final = 5 * SECOND_US

@@ -17,7 +17,7 @@ MIB: Final = 1 << 20
 
 
 class Scope(StrEnum):
-    """What a limit is counted for, and so who is affected when it is reached."""
+    """The unit for which a limit is counted, which decides who is affected when it is reached."""
 
     REQUEST = "request"
     DOCUMENT = "document"

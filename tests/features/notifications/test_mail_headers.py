@@ -85,3 +85,14 @@ def test_any_text_is_read_back_as_it_was_written(pieces):
     text = f"a{''.join(pieces)}z"
     mail = _build_mail(note_with(text), "host", ("", "a@x.org"), [("", "b@x.org")])
     check(mail.as_bytes(), " ".join(text.split()))
+
+
+@pytest.mark.parametrize(
+    ("name", "shown"),
+    [("=?utf-8?q?J=C3=B6rg?=", "Jörg"), ("=?utf-8?q?Hi=0D=0AReply-To=3A_x?=", "Hi Reply-To: x")],
+)
+def test_a_display_name_in_encoded_words_is_decoded_but_adds_no_header(box, name, shown):
+    send(f"smtp://127.0.0.1:{box.port}?to=a@x.org&from={quote(name)}<b@x.org>", note_with("a"))
+    check(box.contents[-1], "a")
+    sender = message_from_bytes(box.contents[-1], policy=policy.default)["From"]
+    assert sender.addresses[0].display_name == shown

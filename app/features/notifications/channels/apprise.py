@@ -96,7 +96,7 @@ def escaped_message(address: str, note: NotificationContent) -> dict[str, str]:
     """Return the escaped title and body of a notification for Apprise.
 
     Apprise escapes formatting for most services, but never mentions. It also encodes the subject
-    of an email by itself, but leaves text that looks like an encoded word as it is.
+    of an email, but leaves text that looks like an encoded word as it is.
     """
     is_markdown = address.partition(":")[0].lower() in MARKDOWN_SCHEMES
     escape = escape_markdown if is_markdown else break_mentions_and_links

@@ -152,7 +152,14 @@ def _mailboxes(address: str, parameter: str) -> list[tuple[str, str]]:
     """Return the display names and email addresses in a parameter of a channel's address."""
     texts = (" ".join(text.split()) for text in mail_parameter(address, parameter))
     lists = [_SPACE_BETWEEN_ADDRESSES.sub(r"\1,", text) for text in texts]
-    return [pair for pair in email.utils.getaddresses(lists, **_LENIENT) if pair[1]]
+    pairs = [pair for pair in email.utils.getaddresses(lists, **_LENIENT) if pair[1]]
+    return [(_display_name(name, ",".join(lists)), mailbox) for name, mailbox in pairs]
+
+
+def _display_name(name: str, written: str) -> str:
+    """Decode a name that is written as RFC 2047 encoded words. In quotes, it is literal text."""
+    is_unquoted = re.search(f"{re.escape(name)} ?<", written)
+    return str(POLICY.header_factory("Comments", name)) if is_unquoted else name
 
 
 def _build_mail(
