@@ -51,6 +51,7 @@ from tests.bench.replay import replay
 from tests.bench.scale import scale
 from tests.bench.search import search
 from tests.bench.shares import shares
+from tests.bench.soak import soak
 from tests.bench.sources import sources
 from tests.bench.start import start
 from tests.bench.table import Row
@@ -106,6 +107,7 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "reads": lambda _quick: reads(),
     "memory": lambda quick: memory(10_000) if quick else chain(memory(10_000, 100_000), peer()),
     "million": lambda _quick: memory(1_000_000),
+    "soak": lambda quick: soak(50_000 if quick else 1_000_000),
     "growth": lambda _quick: growth((100, 1_000, 10_000, 100_000, 1_000_000)),
     "scale": lambda _quick: scale(),
     "console": lambda _quick: console(),
@@ -159,6 +161,7 @@ SLOW = {
     "search",
     "questions",
     "shares",
+    "soak",
     "sources",
     "notifications",
     "workers",
