@@ -18,8 +18,9 @@ RUN := env -u PYTHONDONTWRITEBYTECODE $(PY)
 # unrelated environment variable of that name from enabling them.
 COMMANDS :=
 NODE_SETTINGS := $(if $(COMMANDS),CHRONOS_DISPATCHER__COMMANDS__MODES="$(COMMANDS)")
-# Some shells export a variable of this name.
+# The assignments keep unrelated environment variables of these names from having an effect.
 GROUP :=
+NAMES :=
 # Without bytecode, every process that a test starts would compile all modules again.
 PYTEST := env -u PYTHONDONTWRITEBYTECODE $(PY) -m tests.kit.reaper \
 	$(PY) -m pytest -ra -n auto --dist loadfile --no-loadscope-reorder
@@ -81,8 +82,8 @@ docs: setup         ## the manual as a static site, in data/var/site
 cluster: $(RUN_STAMP) ## three nodes on loopback and the console on top
 	@$(NODE_SETTINGS) $(RUN) -m app cluster
 
-bench: setup        ## the benchmark table
-	@$(PY) -m tests.bench
+bench: setup        ## comparisons with the previous release and baselines (needs Go): NAMES="cron add" runs other benchmarks
+	@$(RUN) -m $(if $(NAMES),tests.bench $(NAMES),tests.bench.compare)
 
 torture: setup      ## nodes under faults, and whether a fire got lost: MINUTES=5 SEED=1 NODES=3 KEEP=
 	@$(PY) -m tests.torture --minutes $(or $(MINUTES),5) --seed $(or $(SEED),1) \

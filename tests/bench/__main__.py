@@ -2,7 +2,7 @@
 
 Usage: `python -m tests.bench [name ...] [--quick]`. Each benchmark is bounded, uses loopback and
 cleans up after itself. Results from different machines are not comparable, but ratios within one
-run are.
+run are. `tests.bench.compare` has the comparisons with the previous release and with baselines.
 """
 
 from __future__ import annotations
@@ -17,7 +17,6 @@ from tests.bench.airflow import airflow_executable, compare_with_airflow
 from tests.bench.anomalies import anomalies
 from tests.bench.baselines import baselines
 from tests.bench.brokers import messages
-from tests.bench.burst import burst, burst_scaling, policy_overhead
 from tests.bench.canaries import canaries
 from tests.bench.capacity import capacity
 from tests.bench.claims import claims
@@ -41,7 +40,6 @@ from tests.bench.large_response import large_response
 from tests.bench.memory import memory, peer
 from tests.bench.notebooks import notebooks
 from tests.bench.notifications import notification_latency
-from tests.bench.peers import compare_bursts, compare_steady_load, harness
 from tests.bench.plugin_examples import plugin_examples
 from tests.bench.plugins import plugins
 from tests.bench.questions import questions
@@ -53,7 +51,6 @@ from tests.bench.search import search
 from tests.bench.shares import shares
 from tests.bench.soak import soak
 from tests.bench.sources import sources
-from tests.bench.start import start
 from tests.bench.table import Row
 from tests.bench.trace_export import trace_export_overhead
 from tests.bench.webhooks import webhooks
@@ -67,10 +64,6 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "dispatch": lambda quick: dispatch(2_000 if quick else 10_000),
     "large-response": lambda quick: large_response(100 if quick else 1_000),
     "brokers": lambda quick: messages(2_000, is_quick=True) if quick else messages(10_000),
-    "burst-1000": lambda _quick: burst(1_000),
-    "burst-10000": lambda _quick: burst(10_000),
-    "burst-scaling": lambda _quick: burst_scaling(10_000, 100_000),
-    "policies": lambda quick: policy_overhead(10_000, 1 if quick else 5),
     "shares": lambda quick: shares(2_000, 1) if quick else shares(10_000, 5),
     "workflows": lambda quick: workflows(50, 500) if quick else workflows(1_000, 10_000),
     "airflow": lambda quick: (
@@ -95,7 +88,6 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     "forecast-tuning": lambda _quick: forecast_coverage(held_out=False),
     "exporting": lambda quick: trace_export_overhead(1 if quick else 3),
     "replay": lambda quick: replay(200, 10) if quick else replay(),
-    "start": lambda _quick: start(),
     "events": lambda quick: events(1_000, 5, 500) if quick else events(10_000, 60, 10_000),
     "sources": lambda quick: sources(2_000 if quick else 30_000),
     "kubernetes": lambda quick: kubernetes_jobs(100, 15) if quick else kubernetes_jobs(1_000, 60),
@@ -119,8 +111,6 @@ BENCHES: dict[str, Callable[[bool], Iterator[Row]]] = {
     ),
     "webhooks": lambda quick: webhooks(1_000 if quick else 10_000),
     "workers": lambda quick: workers(300, 300, 10) if quick else workers(1_000, 1_000, 60),
-    "peers": lambda quick: compare_bursts(1 if quick else 3),
-    "peers-steady": lambda quick: compare_steady_load(1 if quick else 3),
 }
 SLOW = {
     "airflow",
@@ -128,8 +118,6 @@ SLOW = {
     "anomalies-tuning",
     "baselines",
     "brokers",
-    "burst-10000",
-    "burst-scaling",
     "canaries",
     "demo",
     "depots",
@@ -148,10 +136,7 @@ SLOW = {
     "million",
     "notebooks",
     "reads",
-    "peers",
-    "peers-steady",
     "plugin-examples",
-    "policies",
     "recommendations",
     "recommendations-scale",
     "recommendations-tuning",
@@ -177,8 +162,7 @@ def main(arguments: list[str]) -> int:
     options = parser.parse_args(arguments)
     if unknown := [name for name in options.names if name not in BENCHES]:
         parser.error(f"unknown: {', '.join(unknown)}; known: {', '.join(BENCHES)}")
-    unavailable = dict.fromkeys(("peers", "peers-steady"), harness() is None)
-    unavailable["airflow"] = airflow_executable() is None
+    unavailable = {"airflow": airflow_executable() is None}
     unavailable |= dict.fromkeys(("anomalies", "anomalies-tuning"), not JOB_HISTORIES.exists())
     unavailable |= dict.fromkeys(
         ("recommendations", "recommendations-tuning"), not JOB_HISTORIES.exists()

@@ -119,8 +119,9 @@ def unstarted_chronos(
         cluster = Cluster(Path(stack.enter_context(scratch_folder())), nodes)
         for node in cluster.nodes:
             node.source = candidate.source
-        # PYTHONPATH makes a node's helper processes use the same source tree.
-        stack.enter_context(patch.dict(os.environ, environment, PYTHONPATH=str(candidate.source)))
+        # This makes the helper processes and chronosctl use the nodes' source tree.
+        path = f"{candidate.source}{os.pathsep}{candidate.source / 'app' / 'launcher'}"
+        stack.enter_context(patch.dict(os.environ, environment, PYTHONPATH=path))
         if candidate.has_features:
             stack.enter_context(_authentication_and_tracing())
         chronos = Chronos(cluster)
@@ -158,11 +159,11 @@ def _document(number: int, job: Job) -> Document:
 def _authentication_and_tracing() -> Iterator[None]:
     from tests.kit.collector import Collector  # its libraries would lower the nodes' PSS
 
-    key = secrets.token_hex(16)
+    key, collector = secrets.token_hex(16), Collector()
     settings = {
         "CHRONOS_AUTH__TYPE": "api_key",
         "CHRONOS_AUTH__KEYS": json.dumps([{"name": "bench", "key": key}]),
-        "CHRONOS_TRACES__ENDPOINT": Collector().http(),
+        "CHRONOS_TRACES__ENDPOINT": collector.http(),
     }
     HTTP.headers["X-API-Key"] = key
     try:
@@ -170,6 +171,7 @@ def _authentication_and_tracing() -> Iterator[None]:
             yield
     finally:
         del HTTP.headers["X-API-Key"]
+        collector.close()
 
 
 def _create_feature_resources(leader: Node) -> None:
