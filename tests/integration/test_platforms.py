@@ -31,11 +31,13 @@ def environment(tmp_path_factory):
 def hide_linux(environment):
     """Apply `posix_only.py` to every process, including shims, which start without `site`."""
     (packages,) = environment.glob("lib/python*/site-packages")
-    for folder in (packages, packages / "chronos_cron"):
-        shutil.copy(ROOT / "tests/kit/posix_only.py", folder)
-    for file in (packages / "posix_only.pth", packages / "chronos_cron/engine/__init__.py"):
-        file.unlink(missing_ok=True)  # it is a hard link into the installer's cache
-        file.write_text("import posix_only\n")
+    shutil.copy(ROOT / "tests/kit/posix_only.py", packages)
+    (packages / "posix_only.pth").write_text("import posix_only\n")
+    first_module = packages / "chronos_cron/engine/core/system/libc.py"  # of the fork server
+    source = first_module.read_text()
+    first_module.unlink()  # it is a hard link into the installer's cache
+    load = f"import sys; sys.path.append({str(packages)!r}); import posix_only\n"
+    first_module.write_text(source + load)
 
 
 @pytest.fixture(scope="module", params=["linux", "posix"])

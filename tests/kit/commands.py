@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import psutil
 
-from engine.dispatch.commands import CommandSettings, Order, Ran, run
+from engine.dispatch.commands import CommandSettings, Order, Ran
+from engine.dispatch.commands.runner import CommandRunner
 from tests.kit.programs import require_program
 
 ALL = CommandSettings(modes=("host", "sandbox"), users=("*",))
@@ -26,6 +28,12 @@ def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
         secrets=options.pop("secrets", {}),
         options={"run": line, **options},
     )
+
+
+async def run(order: Order, settings: CommandSettings, *arguments: Any) -> Ran:
+    """Run a command with a fork server of its own."""
+    with closing(CommandRunner(settings)) as runner:
+        return await runner.run(order, *arguments)
 
 
 async def run_line(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:

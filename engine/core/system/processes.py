@@ -1,6 +1,6 @@
 """Lists and signals processes, and ties their lives to that of their parent.
 
-The shim of every command imports this module, so it imports only what loads quickly.
+The fork server of commands imports this module, so it imports only what is small.
 """
 
 from __future__ import annotations
@@ -53,6 +53,14 @@ def _read_proc(pid: int) -> Stat:
     with open(f"/proc/{pid}/stat", "rb") as file:
         state, parent, group, session, *rest = file.read().rpartition(b")")[2].split()
     return Stat(int(parent), int(group), int(session), state, started=rest[15])
+
+
+def start_time(pid: int) -> bytes:
+    """Return a process's `Stat.started`. It is empty if the process or `/proc` does not exist."""
+    try:
+        return _read_proc(pid).started
+    except (OSError, ValueError):
+        return b""
 
 
 def _run_ps() -> dict[int, Stat]:
@@ -124,9 +132,9 @@ def _signal_process(pid: int, stat: Stat, number: int) -> None:
     os.kill(pid, number)
 
 
-def become_subreaper() -> bool:
+def become_subreaper(*, is_enabled: bool = True) -> bool:
     """Adopt orphaned descendants from now on. Return False if the system cannot do that."""
-    return _prctl(_PR_SET_CHILD_SUBREAPER, 1)
+    return _prctl(_PR_SET_CHILD_SUBREAPER, is_enabled)
 
 
 def exit_with_parent(parent: int) -> None:

@@ -1,7 +1,7 @@
 """Running commands for jobs: the request, the machine's limits and the result.
 
-Nodes and workers both execute commands with `run`. The request (an `Order`) is sent between them as
-JSON.
+Nodes and workers both execute commands with a `CommandRunner`. The request (an `Order`) is sent
+between them as JSON.
 """
 
 from __future__ import annotations
@@ -14,6 +14,5 @@ from engine.dispatch.commands.order import (
     RunOrder,
     order_of,
 )
-from engine.dispatch.commands.run import run
 
-__all__ = ["CommandSettings", "OnOutput", "Order", "Ran", "RunOrder", "order_of", "run"]
+__all__ = ["CommandSettings", "OnOutput", "Order", "Ran", "RunOrder", "order_of"]

@@ -14,6 +14,7 @@ from typing import Final, NamedTuple
 
 from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.order import CommandSettings, Order
+from engine.dispatch.commands.shim import FIRST_FILE
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 
@@ -61,7 +62,7 @@ class Account(NamedTuple):
 class Launch(NamedTuple):
     """Everything needed to start a command's process.
 
-    `environment` is its complete environment, and `files` are descriptors that stay open for it.
+    `environment` is its complete environment, and it receives `files` from `FIRST_FILE` upwards.
     The process joins a control group by writing its ID to `cgroup_file`, if that is set.
     `script_folder` is a temporary directory that is removed when the command ends.
     """
@@ -134,7 +135,7 @@ def host_launch(order: Order, command: Command, settings: CommandSettings) -> La
                 arguments=[*start, *interpreter, str(path)], script_folder=str(path.parent)
             )
     file = anonymous_file(command.script.encode())
-    return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{file}"], files=(file,))
+    return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{FIRST_FILE}"], files=(file,))
 
 
 def _save_script(script: bytes, account: Account) -> Path:

@@ -133,7 +133,7 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
 RunOrder: TypeAlias = Callable[[Order, OnOutput, LeaseEnd], Awaitable[Ran]]
 """A function that runs a command order, and terminates the command if it is cancelled.
 
-It is either `run` with this machine's settings, or a function that forwards the order to a worker
+It is either this machine's `CommandRunner.run`, or a function that forwards the order to a worker
 with matching labels.
 """
 

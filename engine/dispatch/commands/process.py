@@ -9,28 +9,19 @@ import math
 import os
 import shutil
 import signal
-import socket
-import subprocess
-import sys
 from collections.abc import Callable
 from typing import Any, Final, NamedTuple, TypeAlias
 
-import engine
+from engine.core.system.descriptors import send_descriptors
 from engine.core.system.files import anonymous_file
-from engine.core.system.processes import descendants, send
+from engine.core.system.processes import descendants, send, start_time
 from engine.dispatch.commands import shim
 from engine.dispatch.commands.launch import Launch
 from engine.dispatch.commands.order import LeaseEnd
+from engine.dispatch.commands.shim_pool import ShimHandle
 
 RENEW_S: Final = 0.25
 """How often the shim is sent the current expiry time of the command's lease."""
-_IMPORT_SHIM: Final = (
-    "import sys; sys.path += sys.argv[1:3]; import shim; shim.main(*map(int, sys.argv[3:]))"
-)
-"""Unlike a script, an imported module is not compiled again for every command."""
-_SHIM_PATH: Final = (os.path.dirname(shim.__file__), os.path.dirname(engine.__path__[0]))
-"""The shim is imported without its package, which takes long to load."""
-_SHIM_ARGUMENTS: Final = ("-I", "-S", "-B", "-c", _IMPORT_SHIM, *_SHIM_PATH)
 
 
 def no_lease() -> float:
@@ -50,6 +41,7 @@ class Exit(NamedTuple):
     reason: str = ""
     error: str = ""
     has_survivors: bool = False
+    is_shim_lost: bool = False
 
     @property
     def is_timeout(self) -> bool:
@@ -68,6 +60,8 @@ class Exit(NamedTuple):
             return (
                 "some of the command's processes could not be terminated and may still be running"
             )
+        if self.is_shim_lost:
+            return "terminated because the process that supervised it was killed"
         return "terminated because its machine lost contact with the cluster" * self.is_expired
 
 
@@ -75,8 +69,9 @@ class Process:
     """A running command, started immediately on the current event loop.
 
     Args:
+        handle: the shim that runs the command.
         launch: the command to start. Its `files` are closed here, and its script is removed.
-        stdin: the descriptor of the command's standard input.
+        input_text: the command's standard input.
         timeout_s: seconds after which the command is terminated.
         lock_file: a file that stays locked until the command has ended. Empty for none.
         lease: the command is terminated when this expires, even if Chronos itself is suspended.
@@ -94,8 +89,9 @@ class Process:
 
     def __init__(
         self,
+        handle: ShimHandle,
         launch: Launch,
-        stdin: int,
+        input_text: str,
         timeout_s: float,
         lock_file: str,
         lease: LeaseEnd,
@@ -104,7 +100,9 @@ class Process:
     ):
         self._loop = asyncio.get_running_loop()
         self._ended = asyncio.Event()
+        self.id, self._shim_started, self._control = handle
         self._lease = lease
+        self._lease_sent = lease()
         self._script_folder = launch.script_folder
         self._report = b""
         self._renewal: asyncio.TimerHandle | None = None
@@ -124,28 +122,22 @@ class Process:
                     os.fchown(writing, launch.account.uid, launch.account.gid)
                 return reading, writing
 
+            stdin = _input_file(input_text)
+            always.callback(os.close, stdin)
             self.reading, stderr = pipe()
             self.stdout, stdout = pipe() if separate_stdout else (None, stderr)
-            self._control, remote = socket.socketpair()
-            on_error.enter_context(self._control)
-            always.enter_context(remote)
-            # The shim holds these open, so SIGPIPE cannot cut a cleanup short if this program dies.
             readers = [end for end in (self.reading, self.stdout) if end is not None]
-            limits = {"timeout_s": timeout_s, "lock_file": lock_file, "lease_until": lease()}
-            spec = anonymous_file(marshal.dumps(_spec(launch) | limits | {"readers": readers}))
+            limits = {
+                "timeout_s": timeout_s,
+                "lock_file": lock_file,
+                "lease_until": self._lease_sent,
+            }
+            spec = anonymous_file(marshal.dumps(_spec(launch) | limits))
             always.callback(os.close, spec)
-            self._shim = subprocess.Popen(
-                [sys.executable, *_SHIM_ARGUMENTS, str(remote.fileno()), str(spec)],
-                stdin=stdin,
-                stdout=stdout,
-                stderr=stderr,
-                cwd="/",
-                start_new_session=True,
-                pass_fds=(remote.fileno(), spec, *readers, *launch.files),
+            send_descriptors(
+                self._control, 0, [spec, stdin, stdout, stderr, *launch.files, *readers]
             )
             on_error.pop_all()
-        self.id = self._shim.pid
-        self._control.setblocking(False)
         self._loop.add_reader(self._control, self._receive)
         if lease is not no_lease:
             self._renew()
@@ -160,7 +152,7 @@ class Process:
 
     def kill(self) -> None:
         """Send SIGKILL to all of the command's processes."""
-        if not self._ended.is_set():
+        if not self._ended.is_set() and self._has_own_id():
             send(descendants(self.id), signal.SIGKILL)
 
     def close(self) -> None:
@@ -170,12 +162,16 @@ class Process:
             self._finish()
 
     def _renew(self) -> None:
-        self._send(b"%f\n" % self._lease())
+        if (until := self._lease()) != self._lease_sent and self._send(b"%f\n" % until):
+            self._lease_sent = until
         self._renewal = self._loop.call_later(RENEW_S, self._renew)
 
-    def _send(self, message: bytes) -> None:
-        with contextlib.suppress(OSError):  # the shim has exited
+    def _send(self, message: bytes) -> bool:
+        try:
             self._control.send(message)
+        except OSError:  # the shim has exited, or is not reading
+            return False
+        return True
 
     def _receive(self) -> None:
         try:
@@ -198,8 +194,10 @@ class Process:
         else:
             self._kill_session()
             self._remove_script()
-            self.exit = Exit(status=-signal.SIGKILL)
-        self._shim.wait()
+            self.exit = Exit(status=-signal.SIGKILL, is_shim_lost=True)
+        if os.getpid() == 1:  # it inherits the shims of a fork server that has died
+            with contextlib.suppress(ChildProcessError):
+                os.waitpid(self.id, 0)
         self._ended.set()
 
     def _remove_script(self) -> None:
@@ -207,15 +205,22 @@ class Process:
             shutil.rmtree(self._script_folder, ignore_errors=True)
 
     def _kill_session(self) -> None:
-        """Kill the process session of the shim that supervises the command.
+        """Kill the shim, and the processes that descend from it or are in its session."""
+        if self._has_own_id():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(self.id, signal.SIGKILL)
+            send(descendants(self.id), signal.SIGKILL)
 
-        The session's id cannot be reused, as the shim is not reaped yet.
-        """
-        os.kill(self.id, signal.SIGKILL)
-        send(descendants(self.id), signal.SIGKILL)
+    def _has_own_id(self) -> bool:
+        """Return whether no other process has the shim's ID. None can while its session exists."""
+        return start_time(self.id) in (b"", self._shim_started)
 
 
 StartProcess: TypeAlias = Callable[[Launch], Process]
+
+
+def _input_file(text: str) -> int:
+    return anonymous_file(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
 
 
 def _spec(launch: Launch) -> dict[str, Any]:
@@ -225,11 +230,10 @@ def _spec(launch: Launch) -> dict[str, Any]:
     return {
         "arguments": launch.arguments,
         "environment": launch.environment,
-        "files": launch.files,
+        "files": len(launch.files),
         "user": user,
         "grace_s": launch.grace_s,
         "script_folder": launch.script_folder,
         "is_sandbox": launch.is_sandbox,
         "cgroup_file": launch.cgroup_file,
-        "parent": os.getpid(),
     }

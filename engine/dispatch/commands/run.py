@@ -5,16 +5,14 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Final
 
-from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.launch import Launch, Refused, host_launch
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.process import Process, no_lease
 from engine.dispatch.commands.sandboxed import SandboxedCommand
+from engine.dispatch.commands.shim_pool import ShimPool
 from engine.dispatch.commands.stdout import StdoutReader
 from engine.model.targets.command import Command
 
@@ -23,7 +21,11 @@ OUTPUT_DRAIN_S: Final = 0.5
 
 
 async def run(
-    order: Order, settings: CommandSettings, on_output: OnOutput, lease: LeaseEnd = no_lease
+    order: Order,
+    settings: CommandSettings,
+    shims: ShimPool,
+    on_output: OnOutput,
+    lease: LeaseEnd = no_lease,
 ) -> Ran:
     """Run a command and return its result. A failing command never raises an exception.
 
@@ -34,16 +36,19 @@ async def run(
     Args:
         order: the command to run.
         settings: what this machine allows. A disallowed command returns a failed `Ran`.
+        shims: provides the process that supervises the command.
         on_output: receives the output as it arrives.
         lease: returns the time until which the command may run.
     """
     try:
         command = _check_mode(order, settings).filled(order.namespace, order.secrets)
-        with _input(command.input) as stdin:
+        async with shims.acquire() as shim:
 
             def start(launch: Launch) -> Process:
                 limits = order.timeout_us / 1e6, settings.lock_file, lease
-                return Process(launch, stdin, *limits, separate_stdout=order.captures_output)
+                return Process(
+                    shim, launch, command.input, *limits, separate_stdout=order.captures_output
+                )
 
             if command.mode == "sandbox":
                 box = SandboxedCommand(order, command, settings, start)
@@ -126,13 +131,3 @@ async def _connect(pipe: int, reader: asyncio.Protocol) -> asyncio.ReadTransport
     file = os.fdopen(pipe, "rb", buffering=0)
     transport, _ = await asyncio.get_running_loop().connect_read_pipe(lambda: reader, file)
     return transport
-
-
-@contextmanager
-def _input(text: str) -> Iterator[int]:
-    """Provide a descriptor with the text for a command's standard input."""
-    file = anonymous_file(text.encode()) if text else os.open(os.devnull, os.O_RDONLY)
-    try:
-        yield file
-    finally:
-        os.close(file)

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
+from engine.dispatch.commands.shim_pool import ShimPool
 
 KILL_WAIT_S: Final = 7.0
 """Longest wait after an earlier command's grace period. It has had SIGKILL and cannot run code."""
@@ -58,16 +59,26 @@ class RunningCommands:
 
 
 class CommandRunner:
-    """Runs the commands that `settings` allow, on one event loop."""
+    """Runs the commands that `settings` allow, on one event loop. Its owner must close it."""
 
     def __init__(self, settings: CommandSettings):
         self._settings = settings
         self._commands = RunningCommands()
+        self._shims = ShimPool()
+
+    def expect(self) -> None:
+        """Prepare for a command that is about to start."""
+        if self._settings.modes:
+            self._shims.expect()
+
+    def close(self) -> None:
+        """Stop the fork server. Running commands are not affected."""
+        self._shims.close()
 
     async def run(self, order: Order, on_output: OnOutput, lease: LeaseEnd = no_lease) -> Ran:
         """Run a command once its predecessors on this machine have ended."""
         async with self._commands.admit(order, lease):
-            return await run(order, self._settings, on_output, lease)
+            return await run(order, self._settings, self._shims, on_output, lease)
 
 
 def _are_related(first: Order, second: Order) -> bool:

@@ -24,6 +24,7 @@ from engine.dispatch.commands.launch import (
 )
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.dispatch.commands.seccomp import seccomp_filter
+from engine.dispatch.commands.shim import FIRST_FILE
 from engine.model.targets.command import HOST_SYSTEM_PATHS, Command
 
 SYSTEM_PATH: Final = "/usr/bin:/bin:/usr/sbin:/sbin"
@@ -44,6 +45,8 @@ MIB: Final = 1 << 20
 _STACK_MIB: Final = 8
 """The address space that a thread reserves for its stack, and mostly leaves unused."""
 _SCRIPT: Final = "/run/chronos/script"
+_STATUS_FD, _ARGUMENTS_FD, _SECCOMP_FD, _SCRIPT_FD = (str(FIRST_FILE + n) for n in range(4))
+"""The numbers under which bubblewrap receives the launch's files."""
 
 
 def sandbox_launch(
@@ -86,16 +89,16 @@ def sandbox_launch(
     program, scripts = [command.shell, "-c", command.script], []
     if interpreter := interpreter_of(command):
         program, scripts = [*interpreter, _SCRIPT], [anonymous_file(command.script.encode())]
-        options = ["--perms", "0500", "--file", str(scripts[0]), _SCRIPT, *options]
+        options = ["--perms", "0500", "--file", _SCRIPT_FD, _SCRIPT, *options]
     calls = anonymous_file(seccomp_filter())
     # Passed in a file: they include the environment, and any user can read a command line.
     arguments = anonymous_file("\0".join(options).encode())
     line = [
-        *(wrap, "--args", str(arguments), "--seccomp", str(calls), "--json-status-fd", str(status)),
+        *(wrap, "--args", _ARGUMENTS_FD, "--seccomp", _SECCOMP_FD, "--json-status-fd", _STATUS_FD),
         *("--", *_prlimit_arguments(command, is_bounded)),
         *program,
     ]
-    files = (arguments, calls, *scripts)
+    files = (status, arguments, calls, *scripts)
     return Launch(line, {"PATH": SYSTEM_PATH}, account, order.grace_s, files, is_sandbox=True)
 
 

@@ -53,9 +53,7 @@ class SandboxedCommand:
             raise
         members = self._group.members_file if self._group else ""
         try:
-            self.process = start(
-                launch._replace(files=(status_writer, *launch.files), cgroup_file=members)
-            )
+            self.process = start(launch._replace(cgroup_file=members))
         except BaseException:
             self.close()
             raise

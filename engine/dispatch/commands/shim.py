@@ -4,10 +4,10 @@ On Linux the shim is a child subreaper, so every descendant of the command stays
 even after `setsid` or a double fork. That needs neither root nor control groups. Elsewhere it
 cannot find a process that did both, but reports it if it holds the command's output open.
 
-The shim outlives the node or worker that started it, and terminates the command when that parent
-dies, asks for it, or lets the command's lease expire. `process.py` is the parent's side.
+The shim outlives the node or worker that owns it, and terminates the command when that owner dies,
+requests it, or lets the command's lease expire. `process.py` is the owner's side.
 
-It runs in a new interpreter for every command, so it imports only what loads quickly.
+Every shim is a fork of `fork_server.py`, so this module imports only what is small.
 """
 
 from __future__ import annotations
@@ -16,23 +16,31 @@ import fcntl
 import marshal
 import os
 import select
+import sys
 import time
 
+from engine.core.system.descriptors import receive_descriptors
 from engine.core.system.processes import Stat, become_subreaper, descendants, processes, send
 
 TYPE_CHECKING = False
 if TYPE_CHECKING:
     import signal
-    from typing import Any
+    import socket
+    from typing import Any, NoReturn
 else:
     import _signal as signal  # `signal` imports `enum`, which takes as long as all the rest
 
 GRACE_S = 3.0
-"""The most that remains of a grace period once the parent has died, as its restart must wait."""
+"""The most that remains of a grace period once the owner has died, as its restart must wait."""
 GIVE_UP_S = 0.5
 """Time after SIGKILL until processes that the shim may not signal are reported as survivors."""
 POLL_S = 0.05
-PARENT_POLL_S = 1.0
+OWNER_POLL_S = 1.0
+FIRST_FILE = 40
+"""The descriptor at which a command finds the first of its extra files. The others follow it.
+
+Scripts rarely use these numbers for their own files, and the shim's descriptors are all lower.
+"""
 TERMINATE = b"-1\n"
 """Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
@@ -42,12 +50,16 @@ class Shim:
     """Supervises one command: enforces its timeout and lease, and terminates its processes.
 
     Args:
-        control: a socket connected to the parent process.
-        spec: the command's arguments, environment, user and limits, as written by the parent.
+        control: a socket connected to the owner.
+        owner_lock: a file that is locked for as long as the owner is alive.
+        spec: the command's arguments, environment, user and limits, as written by the owner.
+        output: the read end of the command's output pipe.
     """
 
-    def __init__(self, control: int, spec: dict[str, Any]):
+    def __init__(self, control: int, owner_lock: int, spec: dict[str, Any], output: int):
         self._control = control
+        self._owner_lock = owner_lock
+        self._output = output
         self._spec = spec
         self._lease_until: float = spec["lease_until"]
         self._received = b""
@@ -59,9 +71,7 @@ class Shim:
         self._wakeup, wakeup = os.pipe()
         os.set_blocking(wakeup, False)
         signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
-        # Unlike ignored signals, handlers are not inherited by the command.
-        for number in (signal.SIGCHLD, signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
-            signal.signal(number, lambda _number, _frame: None)
+        signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
 
     def run(self) -> dict[str, Any]:
         """Run the command, and return how it ended, as the fields of an `Exit`."""
@@ -101,16 +111,16 @@ class Shim:
                 os.write(error_sink, str(error).encode(errors="replace"))
             finally:
                 os._exit(127)
-        for descriptor in (error_sink, *self._spec["files"]):
-            os.close(descriptor)
+        os.close(error_sink)
+        os.closerange(FIRST_FILE, FIRST_FILE + self._spec["files"])
         if message := os.read(errors, 1000):
             os.waitpid(self._pid, 0)
             raise OSError(message.decode(errors="replace"))
 
     def _wait(self, seconds: float) -> str:
         """Wait for a signal or message. Return why the command must end, or "" if it need not."""
-        seconds = min(seconds, PARENT_POLL_S, self._lease_until - time.monotonic())
-        poller = select.poll()  # `select` cannot take the high descriptors of a busy node
+        seconds = min(seconds, OWNER_POLL_S, self._lease_until - time.monotonic())
+        poller = select.poll()
         poller.register(self._control, select.POLLIN)
         poller.register(self._wakeup, select.POLLIN)
         for descriptor, _ in poller.poll(max(0, seconds) * 1000):
@@ -124,9 +134,16 @@ class Shim:
                     return STOPPED
                 if lines:
                     self._lease_until = float(lines[-1])
-        if os.getppid() != self._spec["parent"]:  # a fork of it may still hold the socket open
+        if not self._is_owner_alive():  # a fork of it may still hold the socket open
             return STOPPED
         return EXPIRED if time.monotonic() >= self._lease_until else ""
+
+    def _is_owner_alive(self) -> bool:
+        try:
+            fcntl.lockf(self._owner_lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
+        except OSError:
+            return True
+        return False
 
     def _reap(self) -> bool:
         """Reap the children that have exited, and return whether any are left."""
@@ -189,7 +206,7 @@ class Shim:
 
     def _overdue_s(self) -> float:
         """Return the seconds since the grace period ended, which are negative while it lasts."""
-        if os.getppid() != self._spec["parent"]:
+        if not self._is_owner_alive():
             self._kill_at = min(self._kill_at, time.monotonic() + GRACE_S)
         return time.monotonic() - self._kill_at
 
@@ -197,7 +214,7 @@ class Shim:
         """Return whether a process that could not be found still holds the command's output."""
         os.closerange(1, 3)
         poller = select.poll()
-        poller.register(self._spec["readers"][0], select.POLLHUP)
+        poller.register(self._output, select.POLLHUP)
         return not poller.poll(GIVE_UP_S * 1000)
 
     def _signal_group(self, number: int) -> None:
@@ -226,18 +243,35 @@ def _execute(spec: dict[str, Any]) -> None:
     os.execve(spec["arguments"][0], spec["arguments"], spec["environment"])  # noqa: S606
 
 
-def main(control: int, spec_file: int) -> None:
-    """Run the command that a file describes, and report to the parent how it ended."""
-    with open(spec_file, "rb") as file:
-        spec = marshal.load(file)  # noqa: S302  # written by the parent
-    for descriptor in (control, *spec["readers"]):
-        os.set_inheritable(descriptor, False)
-    result = Shim(control, spec).run()
+def run_shim(control: socket.socket, owner_lock: int) -> NoReturn:
+    """In a new fork, wait for a command, run it, and report to the owner how it ended."""
     try:
-        if spec["script_folder"]:  # the parent may not live to remove it
+        os.setsid()
+        spec, output = _receive_command(control)
+        result = Shim(control.fileno(), owner_lock, spec, output).run()
+        if spec["script_folder"]:  # the owner may not live to remove it
             import shutil
 
             shutil.rmtree(spec["script_folder"], ignore_errors=True)
-        os.write(control, marshal.dumps(result))
+        control.sendall(marshal.dumps(result))
+    except ConnectionError:  # the owner has exited, or does not need this shim
+        pass
+    except BaseException as error:
+        sys.excepthook(type(error), error, error.__traceback__)
     finally:
-        os._exit(0)  # even if the parent has exited
+        os._exit(0)
+
+
+def _receive_command(control: socket.socket) -> tuple[dict[str, Any], int]:
+    """Return a command's description and the read end of its output, and install its files.
+
+    The read ends stay open, so that SIGPIPE cannot cut a cleanup short if the owner dies.
+    """
+    _, (spec_file, *descriptors) = receive_descriptors(control)
+    with open(spec_file, "rb", buffering=0) as file:
+        spec = marshal.loads(file.read())  # noqa: S302  # written by the owner
+    targets = [0, 1, 2, *range(FIRST_FILE, FIRST_FILE + spec["files"])]
+    for descriptor, target in zip(descriptors, targets, strict=False):
+        os.dup2(descriptor, target)
+        os.close(descriptor)
+    return spec, descriptors[len(targets)]

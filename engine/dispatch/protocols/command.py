@@ -24,6 +24,7 @@ from engine.dispatch.response_capture import text_response, with_response
 from engine.dispatch.target_names import job_target_name
 from engine.model.credentials.redaction import redacted_body
 from engine.model.jobs.grace_period import extra_grace_us
+from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.model.targets.command import Command
@@ -70,6 +71,15 @@ class CommandDispatcher(AsyncDispatcher):
     def overrun_us(self, request: Request) -> int:
         """Return the extra time for two grace periods: the command's and its predecessor's."""
         return 2 * extra_grace_us(request.job.spec)
+
+    def expect(self, job: Job) -> None:
+        """Have a shim ready for a job that is about to fire, unless a worker runs it."""
+        if job.spec.target is not None and not job.spec.target.options.get("labels"):
+            self._loop.call_soon_threadsafe(self._runner.expect)
+
+    async def leave(self) -> None:
+        """Stop the fork server."""
+        self._runner.close()
 
     async def carry(self, request: Request) -> AttemptResult:
         """Run an attempt's command and return its result."""

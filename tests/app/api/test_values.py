@@ -11,14 +11,14 @@ import msgspec
 import pytest
 
 from app.config.load import load_config
-from engine.dispatch.commands import Order, run
+from engine.dispatch.commands import Order
 from engine.model.jobs.job import JobSpec, Webhook
 from engine.state.messages.cluster import RegisterNode
 from engine.state.messages.jobs import CreateJobs, NewJob
 from tests.features.triggers.test_api import post_ok, send, start_due_batches
 from tests.features.workers.test_api import W1, claim
 from tests.features.workflows.test_api import FakeLeader
-from tests.kit.commands import ALL
+from tests.kit.commands import ALL, run
 from tests.kit.door import Door, open_door
 from tests.kit.sent_values import SECRET, resolve
 

@@ -311,6 +311,7 @@ async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
         edge.is_cut = False
         await wait_until(lambda: door.store.view.execution(run).attempt == 2)
         assert door.store.view.execution(run).failures == 0
+    runner.close()
 
 
 @pytest.mark.usefixtures("quick_renewals")

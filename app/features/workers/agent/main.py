@@ -90,6 +90,7 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
         log.critical("worker is exiting because the cluster rejected it", reason=str(error))
         return WRONG_USAGE
     finally:
+        runner.close()
         await link.close()
     return DONE
 

@@ -14,11 +14,11 @@ from pathlib import Path
 import pytest
 
 from engine.core.system import files, sockets
-from engine.dispatch.commands import process, run
+from engine.dispatch.commands import shim_pool
 from engine.dispatch.credentials.tls import TrustStore
 from engine.dispatch.http.curl_network import CaBundleFile
 from tests.kit.cluster import ROOT, wait_for
-from tests.kit.commands import ALL, is_running, order, run_line
+from tests.kit.commands import ALL, is_running, order, run, run_line
 
 POSIX_ONLY = f"exec(open({str(ROOT / 'tests/kit/posix_only.py')!r}).read(), {{}})"
 NO_PIDFD = "import _signal; vars(_signal).pop('pidfd_send_signal', None)"
@@ -26,9 +26,8 @@ needs_ps = pytest.mark.skipif(not Path("/bin/ps").exists(), reason="needs ps")
 
 
 def restrict_shim(monkeypatch, code):
-    """Run `code` at the start of each shim."""
-    arguments = ("-I", "-S", "-c", f"{code}; {process._IMPORT_SHIM}", *process._SHIM_PATH)
-    monkeypatch.setattr(process, "_SHIM_ARGUMENTS", arguments)
+    """Run `code` at the start of the fork server, from which the shims inherit its effect."""
+    monkeypatch.setattr(shim_pool, "_LOADER", f"{code}\n{shim_pool._LOADER}")
 
 
 @pytest.mark.parametrize(

@@ -14,9 +14,9 @@ from pathlib import Path
 import pytest
 from msgspec import structs
 
-from engine.dispatch.commands import CommandSettings, run
+from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.runner import CommandRunner
-from tests.kit.commands import ALL, order, run_line, run_sandboxed
+from tests.kit.commands import ALL, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_program, require_root
 
 CURRENT_USER = pwd.getpwuid(os.geteuid())
@@ -249,6 +249,7 @@ async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
     new = structs.replace(new, execution_id="exe_2", job_id=job, semaphores=semaphores)
     assert (await runner.run(new, print)).output == "ended\n"
     await asyncio.gather(running, return_exceptions=True)
+    runner.close()
 
 
 def _is_running(file: Path) -> bool:

@@ -20,9 +20,9 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from engine.dispatch.commands import CommandSettings, run
+from engine.dispatch.commands import CommandSettings
 from engine.dispatch.protocols.command import error_of
-from tests.kit.commands import ALL, order, run_line, run_sandboxed
+from tests.kit.commands import ALL, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_program
 
 pytestmark = pytest.mark.external
