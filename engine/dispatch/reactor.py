@@ -82,10 +82,13 @@ class Reactor:
 
     def watch(self, descriptor: int, mask: int, ready: ReadyCallback) -> None:
         """Call `ready` when the descriptor is ready, replacing any earlier mask and callback."""
-        try:
-            self._poller.modify(descriptor, mask)
-        except OSError:  # a new descriptor, or a number that was closed and reused
+        if descriptor not in self._ready:
             self._poller.register(descriptor, mask)
+        else:
+            try:
+                self._poller.modify(descriptor, mask)
+            except OSError:  # the number was closed and reused
+                self._poller.register(descriptor, mask)
         self._ready[descriptor] = ready
 
     def unwatch(self, descriptor: int) -> None:

@@ -6,7 +6,6 @@ from typing import Final
 
 from engine.core.clock import Clock
 from engine.core.ids import Instant
-from engine.model.credentials.hosts import HostPort, host_port_of
 
 TRACKED_TARGETS_MAX: Final = 10_000
 
@@ -25,27 +24,24 @@ class SilentTargets:
     def __init__(self, clock: Clock, kept_us: int):
         self._clock = clock
         self._idle_timeout_us = kept_us
-        self._last_response_us: dict[HostPort | None, Instant] = {}
-        self._suspect_until: dict[HostPort | None, Instant] = {}
+        self._last_response_us: dict[str, Instant] = {}
+        self._suspect_until: dict[str, Instant] = {}
 
-    def record_response(self, url: str) -> None:
-        """Record that the target at this URL has responded."""
-        self._note(self._last_response_us, url, 0)
+    def record_response(self, target: str) -> None:
+        """Record that a target, given as `host:port`, has responded."""
+        self._note(self._last_response_us, target, 0)
 
-    def record_wait(self, url: str, waited_us: int) -> None:
+    def record_wait(self, target: str, waited_us: int) -> None:
         """Record that a run waited `waited_us` microseconds for a target without a response."""
-        if (
-            self._last_response_us.get(host_port_of(url), 0)
-            < self._clock.monotonic_us() - waited_us
-        ):
-            self._note(self._suspect_until, url, self._idle_timeout_us)
+        if self._last_response_us.get(target, 0) < self._clock.monotonic_us() - waited_us:
+            self._note(self._suspect_until, target, self._idle_timeout_us)
 
-    def has(self, url: str) -> bool:
+    def has(self, target: str) -> bool:
         """Return whether the existing connections to a target may be dead."""
-        until_us = self._suspect_until.get(host_port_of(url), 0) if self._suspect_until else 0
-        return self._clock.monotonic_us() < until_us
+        until_us = self._suspect_until.get(target)
+        return until_us is not None and self._clock.monotonic_us() < until_us
 
-    def _note(self, times: dict[HostPort | None, Instant], url: str, ahead_us: int) -> None:
+    def _note(self, times: dict[str, Instant], target: str, ahead_us: int) -> None:
         if len(times) >= TRACKED_TARGETS_MAX:
             times.clear()
-        times[host_port_of(url)] = self._clock.monotonic_us() + ahead_us
+        times[target] = self._clock.monotonic_us() + ahead_us

@@ -30,7 +30,7 @@ from msgspec import structs
 
 from engine.core.authorities import CA_BUNDLE_VARIABLES, CA_DIR_VARIABLE
 from engine.core.clock import SystemClock, to_datetime
-from engine.dispatch.http import transfer
+from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.model.jobs.explicit_fields import explicit_field_markers
@@ -383,13 +383,13 @@ def two_addresses(
         def find(host: str, port: int, **_: Any) -> list[Any]:
             return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, port)) for ip in addresses]
 
-        def prepare(handle: Any, *args: Any, **kwargs: Any) -> None:
-            plain_prepare(handle, *args, **kwargs)
+        def set_up(network: CurlNetwork, handle: Any, *args: Any) -> None:
+            plain_set_up(network, handle, *args)
             handle.setopt(pycurl.RESOLVE, [f"two.example:{port}:{','.join(addresses)}"])
 
-        plain_prepare = transfer.prepare
+        plain_set_up = CurlNetwork.set_up
         monkeypatch.setattr(socket, "getaddrinfo", find)
-        monkeypatch.setattr(transfer, "prepare", prepare)
+        monkeypatch.setattr(CurlNetwork, "set_up", set_up)
         yield f"http://two.example:{port}/", good
 
 

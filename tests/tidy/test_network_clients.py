@@ -41,6 +41,7 @@ EXCEPTIONS = {
     ),
     "sends jobs, whose hosts `Resolver` restricts": (
         "engine/dispatch/http/curl.py",
+        "engine/dispatch/http/curl_handle.py",
         "engine/dispatch/http/plain.py",
         "engine/dispatch/protocols/",
         "engine/dispatch/http/transfer.py",

@@ -2,43 +2,27 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
-from functools import partial
 from typing import Any
 
 import pycurl
-import structlog
 
 from engine.core.clock import Clock
-from engine.core.ids import Instant
 from engine.dispatch.dispatcher import Ended, Request, Unsendable, WorkerLimits
-from engine.dispatch.http import transfer
+from engine.dispatch.http.curl_handle import CurlHandle
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.curl_sends import SendGuard
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.prepared import Prepared
 from engine.dispatch.http.redirects import REDIRECTS, ended_or_redirected, follows_redirects_for
 from engine.dispatch.http.resending import may_reuse_connection
-from engine.dispatch.http.response_headers import parse_response_metadata
+from engine.dispatch.http.response import READ_BYTES_MAX
+from engine.dispatch.http.transfer import CurlError, Transfer
 from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
 from engine.dispatch.silent_targets import SilentTargets
-from engine.model.runs.execution import AttemptOutcome, AttemptResult
-
-log = structlog.get_logger(__name__)
 
 IDLE_HANDLES_MAX = 2000
 
 _MASKS = {pycurl.POLL_IN: READ, pycurl.POLL_OUT: WRITE, pycurl.POLL_INOUT: READ | WRITE}
-
-
-@dataclass(slots=True)
-class _Transfer:
-    request: Request
-    prepared: Prepared
-    handle: Any
-    response: transfer.ResponseBuffer
-    started_us: Instant
-    sends: SendGuard
 
 
 class CurlHttp:
@@ -57,8 +41,11 @@ class CurlHttp:
         self._network = network
         self._limits = limits
         self._clock = clock
-        self._running: dict[Any, _Transfer] = {}
-        self._idle_handles: list[Any] = []
+        self._running: dict[Any, CurlHandle] = {}
+        """The handles that are in use, by their pycurl object."""
+        self._idle_handles: list[CurlHandle] = []
+        self._ca_path = ""
+        """The CA file for the attempts that begin in this turn of the reactor, once it is known."""
         self._silence = SilentTargets(clock, limits.idle_connection_us_max)
         self._multi: Any = pycurl.CurlMulti()
         # libcurl's limit includes connections in use. If it covered only idle ones, a burst would
@@ -74,107 +61,85 @@ class CurlHttp:
         Raises:
             Unsendable: libcurl rejects the URL or a header.
         """
-        started_us, sends = self._clock.now_us(), SendGuard(self._clock)
-        handle = self._idle_handles.pop() if self._idle_handles else pycurl.Curl()
-        response = transfer.ResponseBuffer(
-            self._limits.response_limit(request.execution),
-            is_poll=request.execution.lease is not None,
+        kept_max = self._limits.response_limit(request.execution)
+        # A status response is parsed, so it is needed in full.
+        read_max = kept_max if request.execution.lease is None else READ_BYTES_MAX
+        sends, started_us = SendGuard(self._clock), self._clock.now_us()
+        transfer = Transfer(
+            request, prepared, self._settings, sends, started_us, kept_max, read_max, bytearray()
         )
+        idle = self._idle_handles
+        handle = idle.pop() if idle else CurlHandle(self._network, self._limits)
         try:
-            transfer.prepare(
-                handle,
-                request,
-                prepared,
-                response,
-                self._network,
-                sends,
-                connect_us_max=self._limits.connect_us_max,
-                idle_us_max=self._limits.idle_connection_us_max,
-                fresh=self._silence.has(prepared.url),
+            if not self._ca_path:
+                self._ca_path = self._network.authorities.path()
+                self._reactor.call_before_wait(self._start_transfers)
+            handle.load(
+                transfer,
+                self._ca_path,
+                is_pooled=may_reuse_connection(request),
+                is_fresh=self._silence.has(prepared.target),
             )
         except (pycurl.error, OSError, ValueError, TypeError) as error:
+            handle.curl.close()
             raise Unsendable(str(error)) from error
-        self._running[handle] = _Transfer(request, prepared, handle, response, started_us, sends)
-        self._multi.add_handle(handle)
+        self._running[handle.curl] = handle
+        self._multi.add_handle(handle.curl)
 
-    def _restart(self, running: _Transfer) -> None:
+    def _start_transfers(self) -> None:
+        self._ca_path = ""
+        self._timed_out()
+
+    def _restart(self, handle: CurlHandle) -> None:
         """Repeat a transfer on a new connection, within the rest of its timeout."""
-        handle, sends = running.handle, running.sends
+        curl, sends = handle.curl, handle.transfer.sends
         sends.is_blocked = False
-        sends.restarted_after_us = handle.getinfo(pycurl.TOTAL_TIME_T)
-        remaining_us = running.request.job.spec.timeout_us - sends.restarted_after_us
-        self._multi.remove_handle(handle)
-        handle.setopt(pycurl.FRESH_CONNECT, 1)
-        handle.setopt(pycurl.TIMEOUT_MS, max(1, remaining_us // 1000))
-        self._multi.add_handle(handle)
+        sends.restarted_after_us = curl.getinfo(pycurl.TOTAL_TIME_T)
+        remaining_us = handle.transfer.request.job.spec.timeout_us - sends.restarted_after_us
+        self._multi.remove_handle(curl)
+        curl.setopt(pycurl.FRESH_CONNECT, 1)
+        curl.setopt(pycurl.TIMEOUT_MS, max(1, remaining_us // 1000))
+        self._multi.add_handle(curl)
 
-    def collect(self) -> list[AttemptResult | Ended]:
-        """Return the results of the transfers that libcurl has finished since the last call."""
-        results: list[AttemptResult | Ended] = []
-        while True:
+    def collect(self) -> list[Ended]:
+        """Return the transfers that libcurl has finished since the last call."""
+        ended: list[Ended] = []
+        queued = len(self._running)
+        while queued:
             queued, good, bad = self._multi.info_read()
-            over: list[tuple[Any, tuple[int, str] | None]] = [(handle, None) for handle in good]
-            over += [(handle, (number, text)) for handle, number, text in bad]
-            for handle, error in over:
-                running = self._running.get(handle)
-                if running is not None and running.sends.is_blocked and running.sends.needs_restart:
-                    self._restart(running)
-                elif running is not None:
-                    self._track_responsiveness(running, error)
-                    result = self._transfer_result(running, error)
-                    if result.status_code in REDIRECTS and follows_redirects_for(
-                        running.prepared.webhook, self._settings
-                    ):
-                        location = parse_response_metadata(running.response.headers()).location
-                        make = partial(_itself, result)
-                        results.append(
-                            ended_or_redirected(running.request, result.status_code, location, make)
-                        )
-                    else:
-                        results.append(result)
-                    self._release(handle)
-            if not queued:
-                return results
+            for curl in good:
+                ended.append(self._finish(self._running[curl], None))
+            for curl, number, text in bad:
+                handle = self._running[curl]
+                if handle.transfer.sends.is_blocked and handle.transfer.sends.needs_restart:
+                    self._restart(handle)
+                else:
+                    ended.append(self._finish(handle, (number, text)))
+        return ended
 
-    def _track_responsiveness(self, running: _Transfer, error: tuple[int, str] | None) -> None:
-        url, timeout_us = running.prepared.url, running.request.job.spec.timeout_us
+    def _finish(self, handle: CurlHandle, error: CurlError | None) -> Ended:
+        """Release the handle of a finished transfer. Building the result is left for later."""
+        transfer = handle.transfer
+        request, prepared = transfer.request, transfer.prepared
+        handle.finish(error)
+        self._release(handle)
         if error is None:
-            if may_reuse_connection(running.request):  # otherwise it proves nothing about the pool
-                self._silence.record_response(url)
+            if may_reuse_connection(request):  # otherwise it proves nothing about the pool
+                self._silence.record_response(prepared.target)
         elif error[0] == pycurl.E_OPERATION_TIMEDOUT:
-            self._silence.record_wait(url, timeout_us)
-
-    def _transfer_result(
-        self, running: _Transfer, curl_error: tuple[int, str] | None
-    ) -> AttemptResult:
-        try:
-            return transfer.transfer_result(
-                running.handle,
-                running.request,
-                running.prepared,
-                running.response,
-                self._settings,
-                running.sends,
-                started_us=running.started_us,
-                fault=curl_error,
-            )
-        except Exception as error:
-            # An unreadable response fails only its own attempt. The others continue.
-            log.exception("failed to read a response", execution=running.request.execution.id)
-            return AttemptResult(
-                execution_id=running.request.execution.id,
-                attempt=running.request.execution.attempt,
-                outcome=AttemptOutcome.FAILED,
-                started_us=running.started_us,
-                finished_us=self._clock.now_us(),
-                error=f"the response could not be read: {type(error).__name__}",
-            )
+            self._silence.record_wait(prepared.target, request.job.spec.timeout_us)
+        if transfer.status in REDIRECTS and follows_redirects_for(prepared.webhook, self._settings):
+            _, notes = transfer.headers()
+            return ended_or_redirected(request, transfer.status, notes.location, transfer.result)
+        looks_successful = error is None and transfer.status < 300
+        execution = request.execution
+        return Ended(execution.id, execution.attempt, transfer.result, looks_successful)
 
     def abort(self, request: Request) -> bool:
         """Abort an attempt's transfer, and return whether this transport had it."""
         target = request.execution
-        for handle, running in self._running.items():
-            execution = running.request.execution
+        for handle in self._running.values():
+            execution = handle.transfer.request.execution
             if execution.id == target.id and execution.attempt == target.attempt:
                 self._release(handle)
                 return True
@@ -182,16 +147,19 @@ class CurlHttp:
 
     def close(self) -> None:
         """Abort all transfers and close all connections."""
-        for handle in tuple(self._running):
+        for handle in tuple(self._running.values()):
             self._release(handle)
         self._multi.close()
 
-    def _release(self, handle: Any) -> None:
-        self._multi.remove_handle(handle)
-        del self._running[handle]
-        handle.reset()
-        if len(self._idle_handles) < IDLE_HANDLES_MAX:
+    def _release(self, handle: CurlHandle) -> None:
+        server = handle.transfer.request.server
+        self._multi.remove_handle(handle.curl)
+        del self._running[handle.curl], handle.transfer
+        # A connection's own CAs make a handle hold a copy of all trusted certificates.
+        if len(self._idle_handles) < IDLE_HANDLES_MAX and not (server and server.ca):
             self._idle_handles.append(handle)
+        else:
+            handle.curl.close()
 
     # ---- called by libcurl and by the reactor ---------------------------------------------------
 
@@ -212,7 +180,3 @@ class CurlHttp:
 
     def _timed_out(self) -> None:
         self._multi.socket_action(pycurl.SOCKET_TIMEOUT, 0)
-
-
-def _itself(result: AttemptResult) -> AttemptResult:
-    return result

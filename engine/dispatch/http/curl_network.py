@@ -67,7 +67,7 @@ class CurlNetwork:
         self._settings = settings
         self._clock = clock
         self._trusted = TrustStore(settings.ca_file)
-        self._authorities = CaBundleFile(self._trusted)
+        self.authorities = CaBundleFile(self._trusted)
         self.proxies = proxies_of(settings)
 
     def set_up(
@@ -112,7 +112,7 @@ class CurlNetwork:
             return int(pycurl.PREREQFUNC_OK if is_allowed else pycurl.PREREQFUNC_ABORT)
 
         handle.setopt(pycurl.PREREQFUNCTION, before_send)
-        authorities = self._authorities.path()
+        authorities = self.authorities.path()
         handle.setopt(pycurl.CAINFO, authorities)
         handle.setopt(pycurl.PROXY_CAINFO, authorities)
         if secured:
@@ -223,7 +223,7 @@ class CurlNetwork:
 
     def close(self) -> None:
         """Close the CA certificate files that were created for libcurl."""
-        self._authorities.close()
+        self.authorities.close()
 
 
 class _CurlSocket(socket.socket):

@@ -43,10 +43,9 @@ class SendGuard:
     _is_adapted: bool = False
     """Whether libcurl changed the request as the target demanded. A restart would undo that."""
 
-    def on_socket(self, _descriptor: int, _purpose: int) -> int:
+    def on_socket(self) -> None:
         """Note that libcurl is opening a connection for the next send."""
         self._opened_us = self._opened_us or self.clock.monotonic_us()
-        return 0
 
     def on_log(self, kind: int, text: bytes) -> None:
         """Note a refusal by the target, such as REFUSED_STREAM or GOAWAY in HTTP/2."""
