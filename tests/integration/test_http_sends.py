@@ -71,9 +71,9 @@ def test_a_wrong_content_length_does_not_cut_the_body(bench):
 
 
 def test_nothing_of_a_request_carries_over_to_the_next(bench):
-    first = {"method": "PUT", "body": "first", "headers": {"X-First": "1"}}
-    webhooks = [first, *({"method": name, "body": ""} for name in ("HEAD", "DELETE", "POST"))]
-    responses = [answer("200 OK", "X-First: 1", body=b"first"), answer("200 OK"), GOOD, GOOD]
+    early = {"method": "PUT", "body": "early", "headers": {"X-Early": "1"}}
+    webhooks = [early, *({"method": name, "body": ""} for name in ("HEAD", "DELETE", "POST"))]
+    responses = [answer("200 OK", "X-Early: 1", body=b"early"), answer("200 OK"), GOOD, GOOD]
     with scripted_target(*responses) as (url, received):
         ended = [
             run(bench, url, f"exe_{n}", webhook=webhook, guarantee="at_most_once")[f"exe_{n}"]
@@ -82,8 +82,8 @@ def test_nothing_of_a_request_carries_over_to_the_next(bench):
     assert [raw.split()[0] for raw in received] == [b"PUT", b"HEAD", b"DELETE", b"POST"]
     lengths = [request_headers_of(raw).get("Content-Length") for raw in received]
     assert lengths == ["5", None, None, "0"]
-    assert [result.response for result in ended] == ["first", "", "ok", "ok"]
-    assert "first" not in (str(received[1:]) + str(ended[1:])).lower()
+    assert [result.response for result in ended] == ["early", "", "ok", "ok"]
+    assert "early" not in (str(received[1:]) + str(ended[1:])).lower()
 
 
 def redirected(bench, status, path="/", **webhook):
