@@ -72,7 +72,11 @@ class Dispatch:
         )
         leases = CommandLeases(expire=lambda: not replication.is_alone())
         hooks.protocols |= node_dispatcher_factories(
-            config, self.outputs, alone=replication.is_alone, leases=leases
+            config,
+            self.outputs,
+            alone=replication.is_alone,
+            leases=leases,
+            egress_of=self._resolver.egress_of,
         )
         self.worker = Worker(
             limits=worker_limits(config, targets_max),

@@ -11,6 +11,7 @@ from app.config.node import Config
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import MakeDispatcher, dispatcher_with_options
+from engine.dispatch.http.preconnect import EgressOf
 from engine.dispatch.protocols.command import CommandDispatcher
 from engine.dispatch.protocols.http import HttpDispatcher
 
@@ -19,7 +20,12 @@ PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "kubernetes", "lam
 
 
 def node_dispatcher_factories(
-    config: Config, outputs: LiveOutput, *, alone: Callable[[], bool], leases: CommandLeases
+    config: Config,
+    outputs: LiveOutput,
+    *,
+    alone: Callable[[], bool],
+    leases: CommandLeases,
+    egress_of: EgressOf,
 ) -> Mapping[str, MakeDispatcher]:
     """Return the dispatcher factories that depend on this node, by protocol name.
 
@@ -28,6 +34,7 @@ def node_dispatcher_factories(
         outputs: receives the output of running commands.
         alone: returns whether the node has no peers.
         leases: the leases of the commands that run on this node.
+        egress_of: returns the hosts that a job may call.
     """
     http, on_live = http_settings(config), outputs.put
     return {
@@ -42,7 +49,7 @@ def node_dispatcher_factories(
         ),
         "aws": dispatcher_with_options("aws", settings=http),
         "cloudrun": dispatcher_with_options("cloudrun", settings=http),
-        "http": partial(HttpDispatcher, settings=http),
+        "http": partial(HttpDispatcher, settings=http, egress_of=egress_of),
         "lambda": dispatcher_with_options("lambda", settings=http),
         "kubernetes": dispatcher_with_options("kubernetes", on_live=on_live),
         "ssh": dispatcher_with_options("ssh", on_live=on_live),

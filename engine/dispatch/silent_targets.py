@@ -31,9 +31,13 @@ class SilentTargets:
         """Record that a target, given as `host:port`, has responded."""
         self._note(self._last_response_us, target, 0)
 
+    def responded_us(self, target: str) -> int:
+        """Return the monotonic time of a target's last response, or 0 if none is known."""
+        return self._last_response_us.get(target, 0)
+
     def record_wait(self, target: str, waited_us: int) -> None:
         """Record that a run waited `waited_us` microseconds for a target without a response."""
-        if self._last_response_us.get(target, 0) < self._clock.monotonic_us() - waited_us:
+        if self.responded_us(target) < self._clock.monotonic_us() - waited_us:
             self._note(self._suspect_until, target, self._idle_timeout_us)
 
     def has(self, target: str) -> bool:

@@ -43,6 +43,7 @@ EXCEPTIONS = {
         "engine/dispatch/http/curl.py",
         "engine/dispatch/http/curl_handle.py",
         "engine/dispatch/http/plain.py",
+        "engine/dispatch/http/preconnect.py",
         "engine/dispatch/protocols/",
         "engine/dispatch/http/transfer.py",
     ),

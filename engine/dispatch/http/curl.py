@@ -7,11 +7,12 @@ from typing import Any
 import pycurl
 
 from engine.core.clock import Clock
-from engine.dispatch.dispatcher import Ended, Request, Unsendable, WorkerLimits
+from engine.dispatch.dispatcher import Ended, MaySend, Request, Unsendable, WorkerLimits
 from engine.dispatch.http.curl_handle import CurlHandle
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.curl_sends import SendGuard
 from engine.dispatch.http.outbound import HttpSettings
+from engine.dispatch.http.preconnect import EgressOf, Preconnector
 from engine.dispatch.http.prepared import Prepared
 from engine.dispatch.http.redirects import REDIRECTS, ended_or_redirected, follows_redirects_for
 from engine.dispatch.http.resending import may_reuse_connection
@@ -35,6 +36,9 @@ class CurlHttp:
         clock: Clock,
         settings: HttpSettings,
         network: CurlNetwork,
+        *,
+        may_send: MaySend,
+        egress_of: EgressOf,
     ):
         self._reactor = reactor
         self._settings = settings
@@ -54,6 +58,16 @@ class CurlHttp:
         self._multi.setopt(pycurl.M_MAXCONNECTS, connections_max)
         self._multi.setopt(pycurl.M_SOCKETFUNCTION, self._watch)
         self._multi.setopt(pycurl.M_TIMERFUNCTION, self._set_timer)
+        self.preconnector = Preconnector(
+            reactor,
+            limits,
+            clock,
+            network,
+            multi=self._multi,
+            may_send=may_send,
+            egress_of=egress_of,
+            responded_us=self._silence.responded_us,
+        )
 
     def begin(self, request: Request, prepared: Prepared) -> None:
         """Pass a request to libcurl, which connects and sends it without blocking.
@@ -104,14 +118,15 @@ class CurlHttp:
     def collect(self) -> list[Ended]:
         """Return the transfers that libcurl has finished since the last call."""
         ended: list[Ended] = []
-        queued = len(self._running)
+        queued = len(self._running) + len(self.preconnector.connecting)
         while queued:
             queued, good, bad = self._multi.info_read()
-            for curl in good:
-                ended.append(self._finish(self._running[curl], None))
+            ended += [self._finish(self._running[curl], None) for curl in good]
             for curl, number, text in bad:
-                handle = self._running[curl]
-                if handle.transfer.sends.is_blocked and handle.transfer.sends.needs_restart:
+                handle = self._running.get(curl)
+                if handle is None:
+                    self.preconnector.release(curl)
+                elif handle.transfer.sends.is_blocked and handle.transfer.sends.needs_restart:
                     self._restart(handle)
                 else:
                     ended.append(self._finish(handle, (number, text)))
@@ -149,6 +164,7 @@ class CurlHttp:
         """Abort all transfers and close all connections."""
         for handle in tuple(self._running.values()):
             self._release(handle)
+        self.preconnector.close()
         self._multi.close()
 
     def _release(self, handle: CurlHandle) -> None:

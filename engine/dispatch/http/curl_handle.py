@@ -14,6 +14,13 @@ from engine.dispatch.http.prepared import sends_body
 from engine.dispatch.http.transfer import TIMINGS, CurlError, Transfer
 
 
+def set_connection_limits(curl: Any, limits: WorkerLimits) -> None:
+    """Set how long a handle may take to connect, and how old a connection it may reuse."""
+    curl.setopt(pycurl.CONNECTTIMEOUT_MS, max(1, limits.connect_us_max // 1000))
+    curl.setopt(pycurl.MAXAGE_CONN, max(1, limits.idle_connection_us_max // 1_000_000))
+    curl.setopt(pycurl.MAXLIFETIME_CONN, max(1, pooling.AGE_US_MAX // 1_000_000))
+
+
 class CurlHandle:
     """An easy handle that keeps its callbacks and network settings between similar attempts.
 
@@ -69,7 +76,7 @@ class CurlHandle:
         setopt(pycurl.HTTPHEADER, [*prepared.lines, *identity_lines, b"Expect:"])
 
     def _set_up(self, url: str, request: Request) -> None:
-        curl, limits = self.curl, self._limits
+        curl = self.curl
         curl.reset()
         self._network.set_up(
             curl, url, request.server, request.reach, self._refusals, self._allows_send
@@ -79,10 +86,7 @@ class CurlHandle:
         curl.setopt(pycurl.VERBOSE, 1)
         curl.setopt(pycurl.WRITEFUNCTION, self._on_body)
         curl.setopt(pycurl.HEADERFUNCTION, self._head.append)
-        curl.setopt(pycurl.TCP_NODELAY, 1)
-        curl.setopt(pycurl.CONNECTTIMEOUT_MS, max(1, limits.connect_us_max // 1000))
-        curl.setopt(pycurl.MAXAGE_CONN, max(1, limits.idle_connection_us_max // 1_000_000))
-        curl.setopt(pycurl.MAXLIFETIME_CONN, max(1, pooling.AGE_US_MAX // 1_000_000))
+        set_connection_limits(curl, self._limits)
 
     def finish(self, error: CurlError | None) -> None:
         """Copy what the result needs from the handle to its transfer, which has ended."""

@@ -93,6 +93,7 @@ class CurlNetwork:
         handle.setopt(pycurl.URL, url)
         handle.setopt(pycurl.PROTOCOLS, pycurl.PROTO_HTTP | pycurl.PROTO_HTTPS)
         handle.setopt(pycurl.NOSIGNAL, 1)
+        handle.setopt(pycurl.TCP_NODELAY, 1)
         handle.setopt(pycurl.TCP_KEEPALIVE, 1)
         handle.setopt(pycurl.TCP_KEEPIDLE, pooling.KEEPALIVE_IDLE_S)
         handle.setopt(pycurl.TCP_KEEPINTVL, pooling.KEEPALIVE_INTERVAL_S)

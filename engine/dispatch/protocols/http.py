@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-import contextlib
 from functools import reduce
+from typing import NoReturn
 
 from msgspec import structs
 
@@ -27,12 +27,17 @@ from engine.dispatch.http.curl import CurlHttp
 from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.plain import PlainHttp
+from engine.dispatch.http.preconnect import EgressOf
 from engine.dispatch.http.prepared import prepare_once, target_once
 from engine.dispatch.http.redirects import Redirected, merge_redirected_results, next_request
 from engine.dispatch.reactor import Reactor
 from engine.model.credentials.hosts import host_restriction_error
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+
+
+def _unknown_egress(_job: Job) -> NoReturn:
+    raise Unsendable("the job's egress rules are not known before it has a request")
 
 
 @dispatchers.register("http")
@@ -43,6 +48,8 @@ class HttpDispatcher:
 
     Args:
         settings: the node's settings for HTTP targets, such as proxies.
+        egress_of: returns the hosts that a job may call, before it has a request. Without it, no
+            connection is opened ahead of a fire time.
     """
 
     def __init__(
@@ -52,13 +59,16 @@ class HttpDispatcher:
         clock: Clock,
         may_send: MaySend,
         settings: HttpSettings | None = None,
+        egress_of: EgressOf = _unknown_egress,
     ):
         settings = settings or HttpSettings()
         self._network = ways = CurlNetwork(settings, clock)
         self._may_send = may_send
         self._clock = clock
         self._plain = PlainHttp(reactor, limits, clock, settings)
-        self._curl = CurlHttp(reactor, limits, clock, settings, ways)
+        self._curl = CurlHttp(
+            reactor, limits, clock, settings, ways, may_send=may_send, egress_of=egress_of
+        )
         self._logins = Logins(reactor, clock, ways.token, may_send, self._transmit)
         # If a proxy is configured, libcurl decides which hosts go through it.
         self._proxied = bool(ways.proxies.http)
@@ -72,9 +82,13 @@ class HttpDispatcher:
         return request.job.spec.webhook.connection or target_once(request.job)
 
     def expect(self, job: Job) -> None:
-        """Build and cache the parts of the request that a job's attempts share."""
-        with contextlib.suppress(ValueError):  # `begin` reports the error
-            prepare_once(job)
+        """Build the parts of the request that a job's attempts share, and connect for a burst."""
+        try:
+            prepared = prepare_once(job)
+        except ValueError:
+            return  # `begin` reports the error
+        if prepared.url.startswith("https:"):
+            self._curl.preconnector.expect(job, prepared)
 
     def begin(self, request: Request) -> None:
         """Start sending an HTTP attempt without blocking.

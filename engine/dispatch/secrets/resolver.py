@@ -83,13 +83,7 @@ class Resolver:
             Unsendable: a secret or connection is unavailable, or is not allowed for this target.
         """
         spec = taken.request.job.spec
-        if reason := self._residency_violation(taken.request.job):
-            raise Unsendable(reason, is_final=True)
-        if spec.target is None and not spec.webhook.connection:
-            reach = self._reach_of(spec.namespace)
-        else:
-            reach = combined_egress_policy(self._reach_of, spec.namespace, spec.connection)
-        if reach is not None:
+        if (reach := self.egress_of(taken.request.job)) is not None:
             taken.request = structs.replace(taken.request, reach=reach)
         if spec.target is not None:
             taken.request, taken.secrets = with_server(
@@ -102,6 +96,19 @@ class Resolver:
         if spec.webhook.accepted is not None:
             taken.request, secret = with_callback(taken.request, self._callbacks)
             taken.secrets = (*taken.secrets, secret)
+
+    def egress_of(self, job: Job) -> EgressPolicy | None:
+        """Return the hosts that a job may call, or None if they are not restricted.
+
+        Raises:
+            Unsendable: this node must not send the job.
+        """
+        spec = job.spec
+        if reason := self._residency_violation(job):
+            raise Unsendable(reason, is_final=True)
+        if spec.target is None and not spec.webhook.connection:
+            return self._reach_of(spec.namespace)
+        return combined_egress_policy(self._reach_of, spec.namespace, spec.connection)
 
     def redacted_result(self, taken: QueuedAttempt, result: AttemptResult) -> AttemptResult:
         """Redact a result, and make it retryable if rejected secrets may have been rotated."""
