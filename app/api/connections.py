@@ -6,6 +6,7 @@ A node needs file descriptors to call targets, so API clients only get a share o
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import functools
 import logging
 import socket
@@ -65,6 +66,23 @@ class Server(uvicorn.Server):
     def __init__(self, config: uvicorn.Config):
         config.backlog = ACCEPT_BATCH
         super().__init__(config)
+        self._exit_requested = asyncio.Event()
+        self._loop: asyncio.AbstractEventLoop | None = None
+
+    def request_exit(self) -> None:
+        """Make the server shut down. Safe to call from any thread."""
+        self.should_exit = True
+        if self._loop is not None:
+            with contextlib.suppress(RuntimeError):  # the loop has already ended
+                self._loop.call_soon_threadsafe(self._exit_requested.set)
+
+    async def main_loop(self) -> None:
+        """Update the Date header once a second, instead of polling for an exit every 0.1 s."""
+        self._loop = asyncio.get_running_loop()
+        while not await self.on_tick(0):
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(1):
+                    await self._exit_requested.wait()
 
     async def startup(self, sockets: list[socket.socket] | None = None) -> None:
         """Start listening, with a shorter TLS handshake timeout and a long accept queue."""

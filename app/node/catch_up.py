@@ -49,7 +49,7 @@ class CatchUp:
         """Describe what the node still lacks, or return None if it has caught up."""
         if self.is_complete:
             return None
-        raft, stored = self._node.raft.status(), self._node.history.watermark
+        raft, stored = self._node.raft.status(), self._node.history.progress.watermark
         if not raft.has_caught_up:
             step = "copying the log" if raft.leader else "waiting for a leader"
             return f"{step}, at entry {raft.applied_index:,}"
@@ -73,7 +73,7 @@ class CatchUp:
     async def run(self) -> None:
         """Follow the node's progress, until cancelled."""
         node = self._node
-        stored = node.history.watermark
+        stored = node.history.progress.watermark
         while not node.raft.status().has_caught_up:  # noqa: ASYNC110  # set in Raft's thread
             await asyncio.sleep(LOG_POLL_S)
         try:
@@ -92,11 +92,11 @@ class CatchUp:
     async def _wait_for_history(self, index: int) -> None:
         history, clock = self._node.history, self._node.clock
         self._target = index
-        stored, advanced_us = history.watermark, clock.monotonic_us()
+        stored, advanced_us = history.progress.watermark, clock.monotonic_us()
         while not await asyncio.to_thread(history.wait_for_export, index, HISTORY_POLL_S):
             # An export reports no progress, so it may take any time unless it fails.
-            if history.watermark > stored or stored >= index:
-                stored, advanced_us = history.watermark, clock.monotonic_us()
+            if history.progress.watermark > stored or stored >= index:
+                stored, advanced_us = history.progress.watermark, clock.monotonic_us()
             failing = {task.name for task in self._supervisor.statuses() if task.is_failing}
             self._is_stalled = (
                 clock.monotonic_us() - advanced_us > STALL_US

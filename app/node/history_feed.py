@@ -106,7 +106,7 @@ class HistoryFeed:
                 write()
 
     def _fill(self) -> None:
-        began = self._history.watermark
+        began = self._history.progress.watermark
         while not self._stopped.is_set():
             if self._finish_if_filled():
                 log.info("history filled from a peer", after=began, through=self.gap_end)
@@ -129,7 +129,7 @@ class HistoryFeed:
     def _finish_if_filled(self) -> bool:
         """Return whether the gap in the history is filled; if so, write the queued log entries."""
         with self._lock:
-            if self._history.watermark < self.gap_end:
+            if self._history.progress.watermark < self.gap_end:
                 return False
             while self._waiting:
                 self._history.project(self._waiting.popleft())
@@ -154,7 +154,11 @@ class HistoryFeed:
         for token in self._tokens:
             response = httpx.get(
                 f"{url}/internal/history",
-                params={"after": self._history.watermark, "upto": self.gap_end, "schema": SCHEMA},
+                params={
+                    "after": self._history.progress.watermark,
+                    "upto": self.gap_end,
+                    "schema": SCHEMA,
+                },
                 headers={PEER_HEADER: token},
                 timeout=TIMEOUT_S,
                 **peer_client_options(url),

@@ -118,7 +118,11 @@ class Node:
         self._catch_up = CatchUp(replication, self.supervisor)
         self._joined = asyncio.Event()
         self.raft.is_ready = lambda: self._joined.is_set() and self._catch_up.is_complete
-        self._sandbox = SqlSandbox(replication.export_dir, self.history.cold_storage)
+        self._sandbox = SqlSandbox(
+            replication.export_dir,
+            self.history.cold_storage,
+            refresh_export=self.history.refresh_export,
+        )
         self._context = self._create_context(started_us)
         services = self._context.get(create_services)
         for subscriber in (replication.live, services.run_metrics, replication.preloader):

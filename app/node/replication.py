@@ -119,7 +119,7 @@ class Replication:
         )
         self.live = LiveHub(self._job)
         self.replica = Replica(
-            watermark=lambda: self.history.watermark,
+            watermark=lambda: self.history.progress.watermark,
             on_gap=self.feed.gap,
             on_restore=self._on_restore,
         )

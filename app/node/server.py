@@ -107,5 +107,5 @@ class ApiServer:
         """Finish the requests in progress, then shut the server down."""
         if self._thread.ident is None:
             return
-        self._server.should_exit = True
+        self._server.request_exit()
         self._thread.join(GRACE_S + 1)

@@ -4,6 +4,9 @@
 the rows and the watermark in one transaction. A crash at any moment therefore loses and duplicates
 nothing: entries above the watermark are written again, from the snapshot's `pending` and from the
 log. Reads go through `Queries`.
+
+Writes and exports of a few rows are deferred (`write_queue.py`). Readers do not notice, because
+`cursor` and `watermark` first have the deferred rows written.
 """
 
 from __future__ import annotations
@@ -11,15 +14,14 @@ from __future__ import annotations
 import contextlib
 import logging
 import threading
-from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final, NamedTuple
+from typing import TYPE_CHECKING, Any, Final
 
 import duckdb
 
-from engine.core.clock import DAY_US, SECOND_US, Clock, to_datetime
+from engine.core.clock import DAY_US, Clock, to_datetime
 from engine.core.ids import Instant
 from engine.core.supervisor import supervised_thread
 from engine.history.export.exporter import INTERVAL_S, Exporter
@@ -46,6 +48,7 @@ from engine.history.storage.profile import WEEK_PROFILES
 from engine.history.storage.progress import WriteProgress
 from engine.history.storage.run_index import RUN_POSITIONS
 from engine.history.storage.schema import STORED
+from engine.history.write_queue import WriteQueue
 from engine.proof.record import ERASURE
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
@@ -53,13 +56,6 @@ from engine.state.messages.audit import PersonErased
 if TYPE_CHECKING:
     import pyarrow as pa
 
-GROUP_US: Final = 300_000
-"""How long rows are batched unless a reader is waiting. Each write costs three disk flushes."""
-GROUP_ROWS: Final = 10_000
-GROUP_ROWS_MAX: Final = 20_000  # when behind, larger groups cost less per row
-EMPTY_US: Final = SECOND_US
-"""How long log entries without rows, such as claims, wait for an entry that has rows."""
-RETRY_S: Final = 1.0
 ALARM_FAILURES: Final = 10
 """Number of consecutive failed history writes that raises an alarm."""
 WRITE_WAIT_S: Final = 5.0
@@ -68,13 +64,6 @@ KEEP_ALL: Final = Retention()
 PRUNE_EVERY: Final = 10_000  # groups written before old progress rows are deleted
 DERIVED: Final = (RUN_POSITIONS, WEEK_PROFILES, LOAD_QUARTERS, LOAD_HOURS)
 _log = logging.getLogger(__name__)
-
-
-class _QueuedEntry(NamedTuple):
-    """A log entry that is queued for the history writer, and its estimated number of rows."""
-
-    committed: Committed
-    rows: int
 
 
 class History:
@@ -141,14 +130,9 @@ class History:
         self._connection: duckdb.DuckDBPyConnection | None = None
         self._inserter: BatchInserter | None = None
         self._thread: threading.Thread | None = None
-        self._queue: deque[_QueuedEntry] = deque()
-        self._queued_rows = 0
-        self._changed = threading.Condition()
+        self._queue = WriteQueue(clock)
         self._writing = threading.Lock()
-        self._stopping = False
-        self._waiters = 0
         self._progress = WriteProgress(watermark=0, rows=0, last_indexes={}, revision=0)
-        self._queued_index = 0
         self._job_changes = 0
         self._in_doubt = False
         self._groups = 0
@@ -183,10 +167,9 @@ class History:
                 f"SELECT coalesce(max(idx), 0) FROM derived WHERE name = '{LOCAL_SINCE_MARKER}'"  # noqa: S608  # a constant
             )
             self.cold_storage.local_since_us = _number(cursor, local_since)
-        self._queued_index = self.watermark
-        self._stopping = False
+        self._queue.open(self._progress.watermark)
         self._thread = supervised_thread(
-            "history-writer", self._run, is_stopped=lambda: self._stopping
+            "history-writer", self._run, is_stopped=lambda: self._queue.is_stopping
         )
         self._thread.start()
         if self._export_every_s:
@@ -200,9 +183,7 @@ class History:
 
         This waits for at most one failing write.
         """
-        with self._changed:
-            self._stopping = True
-            self._changed.notify_all()
+        self._queue.stop()
         if self._thread is not None:
             self._thread.join()
             self._thread = None
@@ -217,36 +198,29 @@ class History:
             ):  # e.g. a full disk; missing rows are written after a restart
                 self._connection.close()
             self._connection = None
+        self._queue.close()
 
     # ---- writing ---------------------------------------------------------------------------------
 
     def project(self, committed: Committed) -> None:
         """Queue a log entry for writing, in log order. Entries up to the watermark are skipped."""
-        with self._changed:
-            if committed.index <= self._queued_index:
-                return
-            self._queued_index = committed.index
-            rows, before = rowing.estimate_row_count(committed), self._queued_rows
-            self._queue.append(_QueuedEntry(committed, rows))
-            self._queued_rows = after = before + rows
-            first = len(self._queue) == 1 or before == 0 < after
-            if first or before < GROUP_ROWS <= after:
-                self._changed.notify_all()
+        self._queue.put(committed)
         if len(self._queue) > QUEUE_WARNING_LENGTH and not self._has_logged_backlog:
             self._has_logged_backlog = True
             _log.error("%s: the history is %d entries behind", self._node, len(self._queue))
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
         """Wait until the rows of log entry `index` are readable. Return False on timeout."""
-        with self._changed:
-            self._waiters += 1
-            self._changed.notify_all()
-            try:
-                return self._changed.wait_for(
-                    lambda: self.watermark >= index or self._connection is None, timeout_s
-                )
-            finally:
-                self._waiters -= 1
+        return self._queue.wait_for(index, timeout_s)
+
+    def catch_up(self) -> None:
+        """Have the rows written whose write was deferred."""
+        self._queue.catch_up()
+
+    def refresh_export(self) -> None:
+        """Have the rows exported whose export was deferred. Call this before reading the files."""
+        if (exporter := self._exporter) is not None:
+            exporter.catch_up()
 
     def wait_for_export(self, index: int, timeout_s: float) -> bool:
         """Wait until the Parquet files have the rows of log entry `index`. False on timeout.
@@ -254,7 +228,7 @@ class History:
         The timeout applies separately to writing the rows and to exporting them.
         """
         exporter = self._exporter
-        if exporter is None or (index > self.watermark and not self.wait_for(index, timeout_s)):
+        if exporter is None or not self.wait_for(index, timeout_s):
             return False
         return exporter.wait_for(index, timeout_s)
 
@@ -290,18 +264,23 @@ class History:
 
         It does not wait while writes are failing.
         """
-        if index > self.watermark and not self._write_error:
+        if not self._write_error:
             self.wait_for(index, WRITE_WAIT_S)
-        return self.watermark
+        return self._progress.watermark
 
     @property
     def watermark(self) -> int:
-        """Index of the last Raft log entry whose rows are durable in the history."""
+        """Index of the last Raft log entry whose rows are durable in the history.
+
+        Deferred rows are written first, which takes some milliseconds. The Raft thread and the
+        scheduler's event loop must not wait for that, and use `progress`.
+        """
+        self.catch_up()
         return self._progress.watermark
 
     @property
     def progress(self) -> WriteProgress:
-        """A consistent summary of the durable rows."""
+        """A consistent summary of the durable rows. It never waits for deferred ones."""
         return self._progress
 
     @property
@@ -321,13 +300,12 @@ class History:
     @property
     def lag(self) -> int:
         """Number of log entries that the history has accepted but not yet made durable."""
-        return max(0, self._queued_index - self.watermark)
+        return max(0, self._queue.last_index - self.watermark)
 
     @property
     def has_pending_events(self) -> bool:
-        """Whether entries with events are waiting to be written, as during a burst of runs."""
-        with self._changed:
-            return any(queued.committed.events for queued in self._queue)
+        """Whether entries with events are about to be written, as during a burst of runs."""
+        return self._queue.is_busy
 
     @property
     def write_error(self) -> str:
@@ -345,35 +323,13 @@ class History:
         return self._job_changes
 
     def _run(self) -> None:
-        while True:
-            with self._changed:
-                self._changed.wait_for(lambda: self._stopping or bool(self._queue))
-                self._changed.wait_for(
-                    lambda: self._queued_rows > 0 or self._urgent(), EMPTY_US / SECOND_US
-                )
-                if self._queued_rows:
-                    self._changed.wait_for(self._urgent, GROUP_US / SECOND_US)
-                if self._stopping and not self._queue:
-                    break
-                group = self._group()
+        queue = self._queue
+        while queue or not queue.is_stopping:
+            group = queue.next_group()
             if group and not self._write_safely(group):
-                with self._changed:
-                    if self._stopping:
-                        break
-                    self._changed.wait_for(lambda: self._stopping, None if self.over else RETRY_S)
-
-    def _urgent(self) -> bool:
-        return self._stopping or bool(self._waiters) or self._queued_rows >= GROUP_ROWS
-
-    def _group(self) -> list[Committed]:
-        group: list[Committed] = []
-        rows = 0
-        for queued in self._queue:
-            if rows + len(group) >= GROUP_ROWS_MAX:
-                break
-            group.append(queued.committed)
-            rows += queued.rows
-        return group
+                if queue.is_stopping:
+                    break
+                queue.pause_after_failure(is_permanent=bool(self.over))
 
     def _write_safely(self, group: list[Committed]) -> bool:
         """Write a group of entries. Log a failure and return False so that it is retried."""
@@ -408,7 +364,7 @@ class History:
     def _write(self, group: list[Committed]) -> None:
         with self._writing:
             self._resolve_uncertain_commit()
-            fresh = [entry for entry in group if entry.index > self.watermark]
+            fresh = [entry for entry in group if entry.index > self._progress.watermark]
             if fresh:
                 rows = rowing.empty_rows()
                 for entry in fresh:
@@ -419,13 +375,9 @@ class History:
                     if rows[table.name]
                 }
                 self._commit(batches, fresh[-1].index, _erased_names(fresh), _common_day(fresh))
-        with self._changed:
-            last = group[-1].index
-            while self._queue and self._queue[0].committed.index <= last:
-                self._queued_rows -= self._queue.popleft().rows
-            if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
-                self._has_logged_backlog = False
-            self._changed.notify_all()
+            self._queue.record_written(self._progress.watermark)
+        if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
+            self._has_logged_backlog = False
 
     def _resolve_uncertain_commit(self) -> None:
         """Reload the history's counters after a failed commit, which may have taken effect anyway.
@@ -433,7 +385,7 @@ class History:
         For example, only the checkpoint that follows it may have failed.
         """
         if self._in_doubt:
-            with self.cursor() as cursor:
+            with self._cursor() as cursor:
                 self._load_counters(cursor)
             self._job_changes += 1  # the commit may have included job changes
             self._in_doubt = False
@@ -450,7 +402,7 @@ class History:
         `day` is the day on which all of the rows were recorded, if that is known.
         """
         self._groups += 1
-        now = self._clock.now_us()
+        now, before = self._clock.now_us(), self._progress.watermark
         if (events := batches.get("events")) is not None:
             self.marks.add(events)
         with self._open_inserter() as inserter:
@@ -462,14 +414,14 @@ class History:
                 is_revised = amend_after_time_reset(cursor, batches)
                 audit = batches.get("audit")
                 if audit is not None and ERASURE in audit["action"].to_pylist():
-                    _erase(cursor, erased or {}, self.watermark)
+                    _erase(cursor, erased or {}, before)
                     is_revised = True
                 oldest_us = self.oldest_us
                 if oldest_us is None and "executions" in batches:
                     oldest_us = _oldest_run_us(cursor)
                 cursor.execute("INSERT INTO applied VALUES (?, make_timestamp(?))", [upto, now])
                 if self._groups % PRUNE_EVERY == 0:
-                    cursor.execute("DELETE FROM applied WHERE idx < ?", [self.watermark])
+                    cursor.execute("DELETE FROM applied WHERE idx < ?", [before])
                 self._in_doubt = True
                 cursor.execute("COMMIT")
                 self._in_doubt = False
@@ -477,15 +429,12 @@ class History:
                 with contextlib.suppress(duckdb.Error):
                     cursor.execute("ROLLBACK")
                 raise
-        with self._changed:
-            counts = {name: batch.num_rows for name, batch in batches.items()}
-            self._progress = self._progress.after_commit(upto, counts, day, is_revised=is_revised)
-            self._queued_index = max(self._queued_index, upto)
-            self.oldest_us = oldest_us
-            if (changes := batches.get("job_versions")) is not None:
-                self._job_changes += changes.num_rows
-            self._job_changes += bool(erased)
-            self._changed.notify_all()
+        self.oldest_us = oldest_us
+        if (changes := batches.get("job_versions")) is not None:
+            self._job_changes += changes.num_rows
+        self._job_changes += bool(erased)
+        counts = {name: batch.num_rows for name, batch in batches.items()}
+        self._progress = self._progress.after_commit(upto, counts, day, is_revised=is_revised)
 
     @contextlib.contextmanager
     def _open_inserter(self) -> Iterator[BatchInserter]:
@@ -507,7 +456,7 @@ class History:
     @contextlib.contextmanager
     def exclusive_transaction(self) -> Iterator[duckdb.DuckDBPyConnection]:
         """Provide a cursor for changing existing rows in one transaction, with writes paused."""
-        with self._writing, self.cursor() as cursor:
+        with self.cursor() as cursor, self._writing:
             try:
                 with transaction(cursor):
                     yield cursor
@@ -547,13 +496,19 @@ class History:
 
     # ---- reading ---------------------------------------------------------------------------------
 
-    @contextlib.contextmanager
-    def cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
+    def cursor(self) -> contextlib.AbstractContextManager[duckdb.DuckDBPyConnection]:
         """Provide a new history cursor for one thread and one unit of work.
+
+        Deferred rows are written first.
 
         Raises:
             duckdb.Error: the history is not started.
         """
+        self.catch_up()
+        return self._cursor()
+
+    @contextlib.contextmanager
+    def _cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
         try:
             with contextlib.closing(self._new_cursor()) as cursor:
                 yield cursor
@@ -617,10 +572,11 @@ class History:
         """
         with self._writing:
             self._resolve_uncertain_commit()
-            upto, batches = transfer.unpack(data, self.watermark)
-            if upto > self.watermark:
+            upto, batches = transfer.unpack(data, self._progress.watermark)
+            if upto > self._progress.watermark:
                 self.imports += 1
                 self._commit(batches, upto)
+            self._queue.record_written(self._progress.watermark)
 
 
 def _common_day(entries: Sequence[Committed]) -> str:

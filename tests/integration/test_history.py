@@ -16,6 +16,7 @@ from msgspec import structs
 
 from engine.core.clock import SystemClock
 from engine.core.errors import CorruptData
+from engine.history.storage.progress import WriteProgress
 from engine.history.store import History
 from engine.state.messages.executions import AttemptEnded
 from tests.engine.history.events import begun, committed, ended, story
@@ -175,30 +176,18 @@ def test_a_range_imported_during_a_write_does_not_duplicate_rows(
         source.project(entry)
     assert source.wait_for(12, 120)
     data = source.export_range(0, 12)
-    changed = target._changed
     takers: list[threading.Thread] = []
 
-    class Slow:
-        """A condition that starts an import between the writer's commit and its bookkeeping."""
+    def import_after_commit(progress: WriteProgress, *args: Any, **options: Any) -> WriteProgress:
+        """Start an import between the writer's commit and its bookkeeping."""
+        if not takers:
+            takers.append(threading.Thread(target=target.import_range, args=(data,)))
+            takers[0].start()
+            takers[0].join(0.5)
+        return after_commit(progress, *args, **options)
 
-        def __enter__(self) -> bool:
-            if threading.current_thread().name == "history-writer" and in_file() and not takers:
-                takers.append(threading.Thread(target=target.import_range, args=(data,)))
-                takers[0].start()
-                takers[0].join(0.5)
-            return changed.__enter__()
-
-        def __exit__(self, *exc_info: Any) -> None:
-            changed.__exit__(*exc_info)
-
-        def __getattr__(self, name: str) -> Any:
-            return getattr(changed, name)
-
-    def in_file() -> bool:
-        with target.cursor() as cursor:
-            return bool(cursor.execute("SELECT 1 FROM applied").fetchall())
-
-    monkeypatch.setattr(target, "_changed", Slow())
+    after_commit = WriteProgress.after_commit
+    monkeypatch.setattr(WriteProgress, "after_commit", import_after_commit)
     for entry in story()[:6]:
         target.project(entry)
     assert target.wait_for(12, 120)

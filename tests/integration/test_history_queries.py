@@ -10,7 +10,8 @@ from msgspec import structs
 from engine.core.clock import SystemClock
 from engine.core.errors import InvalidDocument, NotReady
 from engine.history.queries.history import Queries
-from engine.history.store import GROUP_ROWS_MAX, History
+from engine.history.store import History
+from engine.history.write_queue import GROUP_ROWS_MAX
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import AttemptOutcome, Status, Trigger
 from engine.state.messages import Event

@@ -132,7 +132,11 @@ class Door:
         self.live = LiveHub(self.replica.view.job)
         self.replica.subscribe(self.live.on_committed)
         self.queries = Queries(self.history)
-        self.sandbox = SqlSandbox(data_dir / "export", self.history.cold_storage)
+        self.sandbox = SqlSandbox(
+            data_dir / "export",
+            self.history.cold_storage,
+            refresh_export=self.history.refresh_export,
+        )
         self.transferred: list[str | None] = []
         self.is_held = False
         self.keyring = Keyring(data_dir / KEYS)

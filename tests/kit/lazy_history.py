@@ -47,18 +47,18 @@ class LazyHistory(History):
             self._opening.start()
 
     def open(self) -> None:
-        with self._changed:
+        with self._queue._changed:
             if self._cancel_opening():
                 migrated(self.data_dir)
-                queued_index = self._queued_index
+                queued_index = self._queue.last_index
                 super().start()
-                self._queued_index = queued_index
+                self._queue.last_index = queued_index
 
     def discard(self) -> None:
         """Skip the writes and the export of `stop`, because nothing will read the files."""
-        with self._changed:
+        with self._queue._changed:
             self._cancel_opening()
-            self._queue.clear()
+            self._queue._entries.clear()
         if self._exporter:
             self._exporter.run_once = lambda: 0
 

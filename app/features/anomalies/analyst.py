@@ -2,6 +2,9 @@
 
 It runs while this node owns scheduling. Recording the same anomaly again is harmless, so a new
 leader can start without any state.
+
+The subprocess needs more memory than a small node. With few jobs, it therefore stays only while
+runs are unusual. Otherwise it examines the new runs in an occasional round, and exits.
 """
 
 from __future__ import annotations
@@ -18,6 +21,7 @@ import structlog
 from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.progress import AnalysisProgress, has_unexamined_imports
 from app.features.anomalies.queries import RunReader
+from app.features.anomalies.triage import RunTriage
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import Clock
@@ -29,10 +33,11 @@ from engine.history.export.exporter import export_progress
 from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Job, Sensitivity
+from engine.model.runs.execution import Status
 from engine.raft.store import Store
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
-from engine.state.messages.executions import ExecutionEnded
+from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.messages.findings import RecordFindings
 from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.time import TimeSetBack
@@ -51,7 +56,13 @@ IMPORT_PAUSE_S: Final = 2.0
 PAST_FINDINGS_MAX: Final = FINDINGS_MAX // 2
 """Resolved anomalies of imported runs are only recorded while the cluster stores fewer."""
 IDLE_US: Final = 900_000_000
-"""The subprocess, which uses about 250 MiB, is stopped if no run finishes for this long."""
+"""With many jobs, the subprocess (about 250 MiB) is stopped if no run finishes for this long."""
+FEW_JOBS_MAX: Final = 250
+"""With more jobs, reading all their runs again would cost more than keeping the subprocess."""
+WATCH_US: Final = 300_000_000
+"""With few jobs, how long rounds continue after an unusual run. It also limits restarts."""
+ROUTINE_US: Final = 900_000_000
+"""With few jobs, the time between two rounds while all runs are ordinary."""
 
 log = structlog.get_logger(__name__)
 
@@ -63,32 +74,57 @@ class AnomalyMonitor:
         node: this node's ID, recorded as the actor of its commands.
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two rounds, in microseconds.
+        refresh_export: has recent runs exported; called in a thread.
     """
 
     def __init__(
-        self, node: str, store: Store, clock: Clock, *, export_dir: Path, interval_us: int
+        self,
+        node: str,
+        store: Store,
+        clock: Clock,
+        *,
+        export_dir: Path,
+        interval_us: int,
+        refresh_export: Callable[[], None] = lambda: None,
     ):
         self._node = node
         self._store = store
         self._clock = clock
         self._export_dir = export_dir
+        self._refresh_export = refresh_export
         self._interval_s = interval_us / 1e6
         self._proposed: dict[str, Finding] = {}
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
         self._imported_index = 0
-        self._has_new_runs = True
-        self._last_new_run_us = clock.now_us()
+        self._triage = RunTriage()
+        self._has_added_detectors = self._examines_every_run = True
+        self._has_new_runs, self._has_unusual_runs = True, False
+        self._watch_until_us = self._routine_at_us = self._job_changes = 0
 
     def on_committed(self, committed: Committed) -> None:
         """Record whether a committed log entry finished or changed any runs. Thread-safe."""
         if not RUN_END_EVENTS.isdisjoint(committed.event_types):
             self._has_new_runs = True
         if ExecutionsImported in committed.event_types:
-            self._imported_index = committed.index
+            self._imported_index, self._has_unusual_runs = committed.index, True
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
             self._is_cache_stale = True
+        if not self._examines_every_run:
+            self._triage_runs(committed)
+
+    def _triage_runs(self, committed: Committed) -> None:
+        if FiresSkipped in committed.event_types:
+            self._has_unusual_runs = True
+        if ExecutionEnded not in committed.event_types:
+            return
+        for event in committed.events:
+            if isinstance(event, ExecutionEnded):
+                took_us = event.completed_us - event.execution.started_us
+                duration_us = took_us if event.status is Status.SUCCESS else None
+                if self._triage.is_unusual(event.job.id, duration_us):
+                    self._has_unusual_runs = True
 
     def progress_document(self) -> dict[str, Any]:
         """Return the `AnalysisProgress` as of the last round, as plain values."""
@@ -99,31 +135,54 @@ class AnomalyMonitor:
     async def run(self) -> None:
         """Detect anomalies until cancelled, retrying after errors in the next round."""
         self._progress, self._has_new_runs = AnalysisProgress(), True
+        self._routine_at_us = 0
+        added_detectors = await asyncio.to_thread(extension_names, "chronos.detectors")
+        self._has_added_detectors = bool(added_detectors)
         wait_s = min(FIRST_AFTER_S, self._interval_s)
         while True:
             await asyncio.sleep(wait_s)
             wait_s = self._interval_s
-            if self._is_idle():
+            if not self._is_round_due():
                 continue
             try:
+                await self._begin_round()
                 index, _ = await asyncio.to_thread(export_progress, self._export_dir)
                 if not await asyncio.to_thread(can_have_anomalies, self._export_dir):
-                    self._progress = AnalysisProgress(index)
+                    self._progress, self._watch_until_us = AnalysisProgress(index), 0
                     continue
                 async with WorkerProcess(
                     WORKER_FUNCTION, Finding, self._export_dir, background=True
                 ) as worker:
                     self._proposed.clear()
                     self._sent_job_changes, self._is_cache_stale = None, False
-                    while not (self._is_idle() or self._is_cache_stale):
-                        await self._timed_round(worker)
-                        await asyncio.sleep(self._pause_s())
+                    await self._run_rounds(worker)
             except WorkerFailed as error:
-                self._progress.has_failed = True
+                self._record_failure()
                 report_item_failure(*ROUND_ITEM, error)
             except (ChronosError, OSError, ValueError, msgspec.MsgspecError, duckdb.Error) as error:
-                self._progress.has_failed = True
+                self._record_failure()
                 log.warning("anomaly detection round failed", error=describe_error(error))
+
+    def _record_failure(self) -> None:
+        self._progress.has_failed = self._has_new_runs = True
+        self._routine_at_us = 0
+
+    async def _begin_round(self) -> None:
+        self._extend_watch()
+        self._has_new_runs = False
+        self._routine_at_us = self._clock.monotonic_us() + ROUTINE_US
+        await asyncio.to_thread(self._refresh_export)
+
+    async def _run_rounds(self, worker: WorkerProcess[Finding]) -> None:
+        """Run one round, and further ones while there is a reason to keep the subprocess."""
+        await self._timed_round(worker)
+        while self._is_watching() or self._progress.examined != self._progress.jobs:
+            await asyncio.sleep(self._pause_s())
+            if self._is_cache_stale:
+                self._has_new_runs, self._routine_at_us = True, 0
+                return
+            await self._begin_round()
+            await self._timed_round(worker)
 
     async def _timed_round(self, worker: WorkerProcess[Finding]) -> None:
         try:
@@ -142,11 +201,30 @@ class AnomalyMonitor:
             return min(IMPORT_PAUSE_S, self._interval_s)
         return self._interval_s
 
-    def _is_idle(self) -> bool:
-        now_us = self._clock.now_us()
-        if self._has_new_runs or has_unexamined_imports(self._export_dir):
-            self._has_new_runs, self._last_new_run_us = False, now_us
-        return now_us - self._last_new_run_us >= IDLE_US
+    def _is_round_due(self) -> bool:
+        is_routine_due = self._has_new_runs and self._clock.monotonic_us() >= self._routine_at_us
+        return self._is_watching() or is_routine_due
+
+    def _is_watching(self) -> bool:
+        """Return whether something happened recently that calls for a round in every interval."""
+        self._extend_watch()
+        return self._clock.monotonic_us() < self._watch_until_us
+
+    def _extend_watch(self) -> None:
+        view, now_us = self._store.view, self._clock.monotonic_us()
+        has_many_jobs = len(view.oldest_jobs(FEW_JOBS_MAX + 1)) > FEW_JOBS_MAX
+        self._examines_every_run = self._has_added_detectors or has_many_jobs
+        is_edited, self._job_changes = view.job_changes != self._job_changes, view.job_changes
+        if self._examines_every_run and self._has_new_runs:
+            self._watch_until_us = now_us + IDLE_US
+        elif (
+            self._has_unusual_runs
+            or has_unexamined_imports(self._export_dir)
+            # Deleting a job resolves its anomalies.
+            or (is_edited and any(f.state is not FindingState.RESOLVED for f in view.findings()))
+        ):
+            self._has_unusual_runs = False
+            self._watch_until_us = max(self._watch_until_us, now_us + WATCH_US)
 
     async def _round(self, worker: WorkerProcess[Finding]) -> None:
         from app.features.anomalies import reporting  # not needed at startup

@@ -9,7 +9,12 @@ from app.node.context import NodeContext
 def anomaly_monitor(node: NodeContext) -> AnomalyMonitor:
     interval_us = node.config.analytics.interval_us
     monitor = AnomalyMonitor(
-        node.id, node.store, node.clock, export_dir=node.export_dir, interval_us=interval_us
+        node.id,
+        node.store,
+        node.clock,
+        export_dir=node.export_dir,
+        interval_us=interval_us,
+        refresh_export=node.history.refresh_export,
     )
     node.replication.replica.subscribe(monitor.on_committed, contain_errors=True)
     return monitor

@@ -23,6 +23,7 @@ from engine.core.clock import Clock, rfc3339
 from engine.core.errors import ChronosError, NotReady
 from engine.core.system.files import flush_file
 from engine.history.audit.tree import AuditTree, AuditTreeSnapshot
+from engine.history.storage.schema import AUDIT
 from engine.history.store import History
 from engine.proof.head import AuditHead
 from engine.proof.record import count_records
@@ -38,6 +39,8 @@ if TYPE_CHECKING:
 log = structlog.get_logger(__name__)
 
 CHECK_INTERVAL_S: Final = 10.0
+UNCHANGED_INTERVAL_US: Final = 60_000_000
+"""The time between two checks while nothing that they compare has changed."""
 SIGN_INTERVAL_US: Final = 300_000_000
 """Minimum time between two signatures of the audit log, in microseconds."""
 CATCH_UP_S: Final = 5.0
@@ -156,16 +159,30 @@ class AuditVerifier:
 
     async def run(self) -> None:
         """Verify and sign the audit log periodically, until cancelled."""
+        verified, due_us = None, 0
         while True:
             await asyncio.sleep(CHECK_INTERVAL_S)
             try:
                 await asyncio.to_thread(self.before_check)
-                await self.verify()
+                inputs, now_us = self._inputs(), self._clock.monotonic_us()
+                if inputs != verified or now_us >= due_us:
+                    is_complete = await self.verify() and self._scan is None
+                    verified = inputs if is_complete else None
+                    due_us = now_us + UNCHANGED_INTERVAL_US
             except (ChronosError, duckdb.Error) as error:
                 log.warning("the audit log could not be checked", error=str(error))
 
-    async def verify(self) -> None:
-        """Verify the audit log, report the result and, on the leader, sign new records."""
+    def _inputs(self) -> object:
+        """Return a value that changes with the records, the nodes' reports or the leader."""
+        view, progress = self._store.view, self._history.progress
+        records = progress.last_indexes[AUDIT.name], progress.revision, self._history.imports
+        return records, view.audit_head, dict(view.audit_checks()), self._epoch(), self._level()
+
+    async def verify(self) -> bool:
+        """Verify the audit log, report the result and, on the leader, sign new records.
+
+        Returns False if there is no result yet.
+        """
         if (imports := self._history.imports) != self._imports:
             # Rows imported from a peer may reflect an erasure that this node's log has not reached
             # yet.
@@ -173,13 +190,14 @@ class AuditVerifier:
             self._imports, self._scan = imports, None
         inspected = await asyncio.to_thread(self._inspect)
         if inspected is None:
-            return
+            return False
         check, grown = inspected
         if self._level() >= ReportAuditCheck.LEVEL:
             await self._report(check, grown)
         may_sign = CONTRADICTION not in check.findings and not self._has_new_findings(check)
         if may_sign and self._epoch() and self._level() >= SignAudit.LEVEL and self._is_due(grown):
             await self._sign(grown)
+        return True
 
     # ---- checking ----------------------------------------------------------------------------
 

@@ -7,7 +7,7 @@ in the replicated state, so a new leader continues where the previous one stoppe
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Final
 
@@ -45,15 +45,24 @@ class Trainer:
         node: this node's ID, recorded as the actor of its commands.
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two trainings of all models, in microseconds.
+        refresh_export: has recent runs exported; called in a thread.
     """
 
     def __init__(
-        self, node: str, store: Store, clock: Clock, *, export_dir: Path, interval_us: int
+        self,
+        node: str,
+        store: Store,
+        clock: Clock,
+        *,
+        export_dir: Path,
+        interval_us: int,
+        refresh_export: Callable[[], None] = lambda: None,
     ):
         self._node = node
         self._store = store
         self._clock = clock
         self._export_dir = export_dir
+        self._refresh_export = refresh_export
         self._interval_us = interval_us
         self._imported_us: int | None = None
 
@@ -101,6 +110,7 @@ class Trainer:
             only=list(only),
             with_dependencies=frozenset(job.id for job in jobs if job.spec.dependencies),
         )
+        await asyncio.to_thread(self._refresh_export)
         cards: Sequence[ModelCard] = ()
         async with WorkerProcess(
             TRAIN, ModelCard, self._export_dir, background=not requested

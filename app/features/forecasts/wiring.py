@@ -11,7 +11,12 @@ from app.node.context import NodeContext
 def trainer(node: NodeContext) -> Trainer:
     interval_us = node.config.analytics.training_us
     task = Trainer(
-        node.id, node.store, node.clock, export_dir=node.export_dir, interval_us=interval_us
+        node.id,
+        node.store,
+        node.clock,
+        export_dir=node.export_dir,
+        interval_us=interval_us,
+        refresh_export=node.history.refresh_export,
     )
     node.replication.replica.subscribe(task.on_committed, contain_errors=True)
     return task

@@ -210,6 +210,7 @@ class ReportGenerator:
         """Wait until the export covers the report, and return the last log entry to include."""
         end, upto = time.monotonic() + CATCH_UP_TIMEOUT_S, self._parameters.upto
         while True:
+            self._services.context.history.refresh_export()
             index, _ = export_progress(self._services.context.export_dir)
             if index >= (upto or 0):
                 return upto or index

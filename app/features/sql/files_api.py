@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from typing import Annotated, Any, Final, Literal
 
 from fastapi import Depends, Query
@@ -67,7 +68,8 @@ async def _stream(request: Request, sql: str, values: Document, extension: Exten
     await wait_for_export(request)
     query_id = new_query_id()
     services, form = services_of(request), "objects" if extension == "json" else extension
-    stream = services.sandbox.stream(
-        sql, form, parameters=values, query_id=query_id, context=query_context(services, values)
+    context = query_context(services, values)
+    stream = await asyncio.to_thread(
+        services.sandbox.stream, sql, form, parameters=values, query_id=query_id, context=context
     )
     return StreamedResult(stream, MEDIA_TYPES[extension], query_id, window_notice(services.history))

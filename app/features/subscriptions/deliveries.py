@@ -64,7 +64,9 @@ class SharedEventReader:
 
     async def after(self, place: LogPosition) -> EventPage:
         """Return the next events after a position, and the position that was read up to."""
-        if place >= (self._history.watermark, END):
+        if place >= (self._store.view.applied_index, END):
+            return [], place
+        if place >= (await asyncio.to_thread(lambda: self._history.watermark), END):
             return [], place
         part = self._parts.get(place)
         if part is None or (part.done() and part.exception() is not None):

@@ -20,7 +20,7 @@ def request_bins(node: NodeContext) -> Studio:
         keyring=node.keyring,
         peers=node.peers,
         tokens=node.peer_tokens,
-        is_known=lambda: view.applied_index >= node.history.watermark,
+        is_known=lambda: view.applied_index >= node.history.progress.watermark,
     )
 
 

@@ -1,5 +1,7 @@
 """Exports durable history rows as Parquet segments every few seconds, and compacts them.
 
+The export of a few new rows is deferred for some rounds, unless a reader calls `catch_up`.
+
 A segment is written to a temporary file and then renamed, so it appears atomically.
 `progress.json` records the last exported log entry and the time of the export. After a
 crash, segments beyond that entry are deleted and written again, so no row appears twice. External
@@ -34,13 +36,15 @@ from engine.history.export.manifest import MARKER, ExportedFile
 from engine.history.export.snapshots import SNAPSHOTS
 from engine.history.retention.pruner import Pruner
 from engine.history.storage.progress import WriteProgress
-from engine.history.storage.rounds import pause_s
-from engine.history.storage.schema import INJECTIONS, STORED, Table
+from engine.history.storage.rounds import DEFERRAL_S, DEFERRED_ROWS_MAX, pause_s
+from engine.history.storage.schema import AUDIT, INJECTIONS, STORED, Table
 
 if TYPE_CHECKING:
     from engine.history.export.exportable import Exportable
 
 INTERVAL_S: Final = 2.0
+DEFERRED_ROUNDS_MAX: Final = round(DEFERRAL_S / INTERVAL_S) - 1
+CATCH_UP_S: Final = 2.0  # the longest that a reader waits for a deferred export
 JOBS_EVERY_US: Final = 30 * SECOND_US  # a job's last run changes without an edit
 HEALTH_EVERY_US_PER_JOB: Final = 300  # a change of health is exported sooner if there are few jobs
 JOBS_EARLY_US: Final = 60 * SECOND_US  # after a start the state is still being restored
@@ -78,6 +82,7 @@ class Exporter:
         self._exported = threading.Condition()
         self._thread: threading.Thread | None = None
         self._index = 0
+        self._rows = self._deferred_rounds = 0
         self._checked: tuple[int, str] | None = None
         self._jobs_file = JobsFile(history.export_dir)
         self._job_changes = -1
@@ -125,6 +130,14 @@ class Exporter:
                 self._wake.set()
             return self._exported.wait_for(is_done, timeout_s)
 
+    def catch_up(self) -> None:
+        """Wait for an export if one was deferred. An export that is merely slow is not awaited."""
+        with self._exported:
+            if self._deferred_rounds:
+                self._wake.set()
+                if not self._exported.wait_for(lambda: not self._deferred_rounds, CATCH_UP_S):
+                    self._deferred_rounds = 0  # later readers need not wait as well
+
     def run_once(self) -> int:
         """Export new history rows, and return the last log index in the Parquet files.
 
@@ -132,7 +145,9 @@ class Exporter:
         of changed rows, are checked after a start, an error, midnight or a change to existing rows.
         """
         as_of = self._clock.now_us()
+        self._history.catch_up()
         progress = self._history.progress
+        self._rows = progress.rows
         today = to_datetime(as_of).date().isoformat()
         checks_all = self._checked != (progress.revision, today)
         self._checked = None
@@ -167,7 +182,7 @@ class Exporter:
     def _repair(self) -> None:
         """Write the files again that are missing or altered, or that the manifest lacks."""
         history, now = self._history, self._clock.monotonic_us()
-        if now < self._check_at or history.watermark < self._index:  # rows are still being restored
+        if now < self._check_at or history.progress.watermark < self._index:  # being restored
             return
         self._check_at, budget = now + CHECK_EVERY_US, HASH_BYTES_PER_CHECK
         if now - self._hashed_since > DAY_US:
@@ -198,13 +213,29 @@ class Exporter:
     def _run(self) -> None:
         last = False
         while not last:
-            if not self._stop.is_set():
-                self._wake.wait(pause_s(self._clock.now_us(), self._interval_s))
+            pause = pause_s(self._clock.now_us(), self._interval_s)
+            is_requested = self._stop.is_set() or self._wake.wait(pause)
             self._wake.clear()
             last = self._stop.is_set()
-            self.run_once()
+            if is_requested or last or not self._may_defer():
+                self.run_once()
+            else:
+                self._deferred_rounds += 1
+                self._repair()
+                self._export_jobs(is_busy=self._history.has_pending_events)
             if not last:
                 self.prune_if_due()
+
+    def _may_defer(self) -> bool:
+        """Return whether few rows are new, and none of them records a user's change."""
+        progress = self._history.progress
+        return (
+            self._deferred_rounds < DEFERRED_ROUNDS_MAX
+            and self._checked is not None
+            and self._checked[0] == progress.revision
+            and progress.rows - self._rows < DEFERRED_ROWS_MAX
+            and progress.last_indexes[AUDIT.name] <= self._index
+        )
 
     def _export_new_rows(self, progress: WriteProgress) -> list[tuple[ExportedTable, str]]:
         """Export the rows after the last exported log entry; return the days written to."""
@@ -296,6 +327,7 @@ class Exporter:
         self._history.export_dir.mkdir(exist_ok=True)
         write_atomically(self._history.export_dir / PROGRESS, progress)
         with self._exported:
+            self._deferred_rounds = 0
             self._exported.notify_all()
 
     def _recover(self) -> int:

@@ -203,6 +203,7 @@ class SqlSandbox:
     Args:
         export_dir: the folder of the segments. The workers may read nothing else.
         cold_storage: fetches the attempts that a query needs from cold storage.
+        refresh_export: called before each query, to have recent rows exported.
         rows_max: the maximum number of rows in a result.
         seconds_max: the time limit of a query. A worker that ignores it is killed 3 s later.
         chunk_seconds_max: the time limit for each chunk of a stream, and for a report's query.
@@ -215,6 +216,7 @@ class SqlSandbox:
         export_dir: Path,
         cold_storage: ColdStorageCache | None = None,
         *,
+        refresh_export: Callable[[], None] = lambda: None,
         rows_max: int = 100_000,
         seconds_max: float = 5.0,
         chunk_seconds_max: float = 60.0,
@@ -222,6 +224,7 @@ class SqlSandbox:
     ) -> None:
         self._export_dir = export_dir.resolve()
         self._cold_storage = cold_storage or ColdStorageCache(self._export_dir)
+        self._refresh_export = refresh_export
         self._rows_max = rows_max
         self._memory_mb = memory_mb
         self._query_workers = _WorkerGroup(seconds_max, seconds_max)
@@ -291,6 +294,7 @@ class SqlSandbox:
 
         def run(request: QueryRequest) -> tuple[Document, bytes, Instant]:
             with self._slot(workers, sight):
+                self._refresh_export()
                 as_of = export_progress(self._export_dir)[1]
                 ((header, payload),) = self._responses(workers, running, request)
             return header, payload, as_of
@@ -330,6 +334,7 @@ class SqlSandbox:
             format=format,
             cold_days=[*self._cold_storage.days()],
         )
+        self._refresh_export()
         as_of, chunks = (
             export_progress(self._export_dir)[1],
             self._chunks(running, request, context),

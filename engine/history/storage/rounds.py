@@ -1,4 +1,4 @@
-"""Times the history's background work to avoid whole seconds, when most jobs are due."""
+"""Times the history's background work: how long it is deferred, and when in a second it runs."""
 
 from __future__ import annotations
 
@@ -7,7 +7,11 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 
-MIDDLE_US: Final = SECOND_US // 2
+DEFERRAL_S: Final = 10.0
+"""How long a few new rows wait to be written and exported, unless a reader needs them."""
+DEFERRED_ROWS_MAX: Final = 1_000
+"""More rows are not deferred, so that a reader waits only for a short write."""
+MIDDLE_US: Final = SECOND_US // 2  # most jobs are due on a whole second
 
 
 def pause_s(now_us: Instant, interval_s: float) -> float:

@@ -116,7 +116,7 @@ def empty_rows() -> Rows:
 def estimate_row_count(committed: Committed) -> int:
     """Estimate how many history rows a log entry produces, without building them; 0 if none."""
     kinds = list(map(type, committed.events))
-    count = sum(map(_ONE_ROW.__contains__, kinds)) + _is_audited(committed)
+    count = sum(map(_ONE_ROW.__contains__, kinds)) + is_audited(committed)
     if ExecutionsImported in kinds:
         count += sum(
             len(event.runs) for event in committed.events if isinstance(event, ExecutionsImported)
@@ -184,7 +184,7 @@ def project(committed: Committed, rows: Rows) -> int:
                 count += _project_label(head, count, event, rows)
         elif type(event) in _RARE:
             count += _project_rare(head, count, event, committed.actor, rows)
-    if _is_audited(committed):
+    if is_audited(committed):
         rows["audit"].append(audit_row(head, count, committed))
         count += 1
         if committed.events and isinstance(erasure := committed.events[0], PersonErased):
@@ -286,5 +286,5 @@ def _project_rare(
     return 1
 
 
-def _is_audited(committed: Committed) -> bool:
+def is_audited(committed: Committed) -> bool:
     return committed.kind not in _AUTOMATIC and not committed.repeated

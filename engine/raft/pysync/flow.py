@@ -18,6 +18,7 @@ from engine.raft.pysync.library import SyncObj, now
 ENTRY_BYTES_MAX = 8 << 20
 SNAPSHOT_BYTES_MAX = 1 << 20
 ENTRIES_MAX = 512  # per message
+WAIT_SHARE = 0.25  # of the minimum election timeout: more than a heartbeat, less than a late tick
 
 
 class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
@@ -58,11 +59,11 @@ class Flow(SyncObj):  # type: ignore[misc]  # the library has no type hints
         """Return how long a tick may wait for messages without delaying heartbeats or timeouts."""
         if not self.followers:
             return most
-        most = min(most, self.conf.raftMinTimeout / 5)
-        if not self._isLeader():
-            return most
-        wait = float(self._SyncObj__newAppendEntriesTime) - now()
-        return min(most, max(0.0, wait))
+        most = min(most, self.conf.raftMinTimeout * WAIT_SHARE)
+        if self._isLeader():
+            return min(most, max(0.0, float(self._SyncObj__newAppendEntriesTime) - now()))
+        until_election = float(self._SyncObj__raftElectionDeadline) - now()
+        return min(most, until_election) if until_election > 0 else most
 
     def _head(self) -> Message:
         return {

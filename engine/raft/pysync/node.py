@@ -40,7 +40,10 @@ __all__ = [
     "RaftStatus",
 ]
 
-IDLE_TICK_S = 0.05
+TICK_S = 0.05
+"""The longest wait for a message while something is changing. The status is published after it."""
+SETTLED_TICK_S = 0.5
+"""The longest wait otherwise. Messages, proposals, heartbeats and elections end it earlier."""
 PROPOSE_TIMEOUT_S = 5.0
 SUBMIT_MAX = 1000  # commands submitted per tick
 _US = 1_000_000
@@ -329,7 +332,7 @@ class RaftNode:
             while not self._stopping.is_set():
                 self._run_pending_calls()
                 self._take_proposals()
-                self._replica.doTick(0.0 if self._inbox else self._replica.idle_s(IDLE_TICK_S))
+                self._replica.doTick(0.0 if self._inbox else self._wait_s())
                 self._expire()
                 self._status, self._ticked = observe(self._replica), now()
         except Fatal as error:
@@ -343,6 +346,18 @@ class RaftNode:
             self._close()
             if self.error:
                 self._on_fatal(self.error)
+
+    def _wait_s(self) -> float:
+        """Return how long the next tick may wait for a message."""
+        status = self._status
+        is_settled = (
+            status.leader is not None
+            and status.applied_index == status.last_log_index
+            and status.lease_valid == (status.role == "leader")
+            and not (self._open or self._awaiting_leader)
+            and self.links.value is None  # injected delays are timed by ticks
+        )
+        return self._replica.idle_s(SETTLED_TICK_S if is_settled else TICK_S)
 
     def _run_pending_calls(self) -> None:
         while self._pending_calls:

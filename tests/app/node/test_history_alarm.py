@@ -4,14 +4,14 @@ import asyncio
 from types import SimpleNamespace
 
 from app.node import health
-from engine.history import store
+from engine.history import store, write_queue
 from tests.kit.door import open_door
 
 JOB = {"name": "a", "schedule": "@yearly", "webhook": {"url": "http://127.0.0.1:9/"}}
 
 
 async def test_only_persistent_write_failures_raise_an_alarm(tmp_path, monkeypatch):
-    monkeypatch.setattr(store, "RETRY_S", 0.001)
+    monkeypatch.setattr(write_queue, "RETRY_S", 0.001)
     monkeypatch.setattr(health, "find_health_problem", lambda *_: None)
     status = SimpleNamespace(snapshot_fault="", strangers=(), conflicts=())
     healthy_raft = SimpleNamespace(status=lambda: status, quarantined_files=())

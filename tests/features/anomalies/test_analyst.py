@@ -71,7 +71,8 @@ async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health
     monkeypatch.setattr(analyst, "ROUND_S_MAX", 0.01)
     monkeypatch.setattr(analyst, "can_have_anomalies", lambda _: True)
     monkeypatch.setattr(AnomalyMonitor, "_round", lambda *_: asyncio.sleep(60))
-    monitor = AnomalyMonitor("n1", Mock(), SystemClock(), export_dir=tmp_path, interval_us=1000)
+    store = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0))
+    monitor = AnomalyMonitor("n1", store, SystemClock(), export_dir=tmp_path, interval_us=1000)
     item_failures.set(failures := ItemFailures("analyst"))
     with capture_logs() as logs:
         task = asyncio.create_task(monitor.run())

@@ -33,7 +33,8 @@ def test_single_node_commits_with_about_one_fsync_each_without_waiting_for_a_tic
     (address,) = free_addresses(1)
     member = Member(tmp_path, address)
     until(member.node.lease_valid)
-    monkeypatch.setattr("engine.raft.pysync.node.IDLE_TICK_S", 60.0)
+    monkeypatch.setattr("engine.raft.pysync.node.TICK_S", 60.0)
+    monkeypatch.setattr("engine.raft.pysync.node.SETTLED_TICK_S", 60.0)
     member.must(b"first")
     before = member.node._replica.journal.fsyncs
     for n in range(20):
