@@ -2,17 +2,20 @@
 
 from __future__ import annotations
 
+import itertools
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
 import psutil
+from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings, Order, Ran
 from engine.dispatch.commands.runner import CommandRunner
 from tests.kit.programs import require_program
 
 ALL = CommandSettings(modes=("host", "sandbox"), users=("*",))
+_numbers = itertools.count(2)
 
 
 def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
@@ -28,6 +31,22 @@ def order(line: str, timeout_s: float = 30, **options: Any) -> Order:
         secrets=options.pop("secrets", {}),
         options={"run": line, **options},
     )
+
+
+def unrelated_order(line: str, **how: Any) -> Order:
+    """Return an order of a new job, which waits for no other command."""
+    number = next(_numbers)
+    return structs.replace(order(line, **how), execution_id=f"exe_{number}", job_id=f"job_{number}")
+
+
+def fork_servers() -> list[psutil.Process]:
+    """Return the fork servers that this process has started and not stopped."""
+    children = psutil.Process().children()
+    return [
+        child
+        for child in children
+        if child.status() != psutil.STATUS_ZOMBIE and "fork server" in " ".join(child.cmdline())
+    ]
 
 
 async def run(order: Order, settings: CommandSettings, *arguments: Any) -> Ran:

@@ -3,14 +3,15 @@
 Forking it is much cheaper than starting an interpreter, and the shims share most of its memory.
 It never sees a command, so a shim inherits nothing of another. Shims do not depend on it.
 
-For each byte that arrives on its socket, it forks a shim, and responds with the
-shim's process ID and control socket, or with a negated `errno`. `shim_pool.py` is the other side.
+For each byte that arrives on its socket, it forks a shim, and responds with the shim's process ID
+and control socket, or with a negated `errno`. `shim_pool.py` is the other side.
 """
 
 from __future__ import annotations
 
 import gc
 import os
+import resource  # noqa: F401  # otherwise `os.wait4` imports it in every shim
 
 from engine.core.system.descriptors import send_descriptors
 from engine.core.system.processes import become_subreaper
@@ -25,9 +26,10 @@ else:  # the public modules import `enum`, and every imported module makes a for
     import _socket as socket
 
 
-def main(channel: int, owner_lock: int) -> None:
-    """Fork shims until the node or worker, which has locked `owner_lock`, closes `channel`."""
-    os.set_inheritable(owner_lock, False)
+def main(channel: int, inherited_lock: int) -> None:
+    """Fork shims until the node or worker, which holds the lock, closes `channel`."""
+    owner_lock = os.dup(inherited_lock)  # a low number, which no file of a command replaces
+    os.close(inherited_lock)
     # Unlike ignored signals, handlers are not inherited by the commands.
     for number in (signal.SIGHUP, signal.SIGINT, signal.SIGTERM):
         signal.signal(number, lambda _number, _frame: None)

@@ -132,11 +132,11 @@ class Process:
                 "lock_file": lock_file,
                 "lease_until": self._lease_sent,
             }
-            spec = anonymous_file(marshal.dumps(_spec(launch) | limits))
-            always.callback(os.close, spec)
-            send_descriptors(
-                self._control, 0, [spec, stdin, stdout, stderr, *launch.files, *readers]
-            )
+            spec = marshal.dumps(_spec(launch) | limits)
+            spec_file = anonymous_file(spec)
+            always.callback(os.close, spec_file)
+            files = [spec_file, stdin, stdout, stderr, *launch.files, *readers]
+            send_descriptors(self._control, len(spec), files)
             on_error.pop_all()
         self._loop.add_reader(self._control, self._receive)
         if lease is not no_lease:

@@ -36,25 +36,32 @@ class RunningCommands:
     """Tracks the commands of one event loop, so that none starts beside one that it succeeds."""
 
     def __init__(self) -> None:
-        self._running: dict[asyncio.Future[None], _Command] = {}
+        self._running: dict[str, dict[asyncio.Future[None], _Command]] = {}
+        """The commands of each job ID and semaphore name, by the future that signals their end."""
 
     @asynccontextmanager
     async def admit(self, order: Order, lease: LeaseEnd = no_lease) -> AsyncIterator[None]:
         """Wait until no command of the same job or semaphore is terminating, and track this one."""
         task = asyncio.current_task()
         assert task is not None
+        keys = {order.job_id, *order.semaphores}
         if grace_periods := {
             ended: command.order.grace_s
-            for ended, command in self._running.items()
-            if _are_related(command.order, order) and command.precedes(order)
+            for key in keys
+            for ended, command in self._running.get(key, {}).items()
+            if command.precedes(order)
         }:
             await asyncio.wait(grace_periods, timeout=max(grace_periods.values()) + KILL_WAIT_S)
         ended = asyncio.get_running_loop().create_future()
-        self._running[ended] = _Command(order, task, lease)
+        for key in keys:
+            self._running.setdefault(key, {})[ended] = _Command(order, task, lease)
         try:
             yield
         finally:
-            del self._running[ended]
+            for key in keys:
+                del self._running[key][ended]
+                if not self._running[key]:
+                    del self._running[key]
             ended.set_result(None)
 
 
@@ -79,9 +86,3 @@ class CommandRunner:
         """Run a command once its predecessors on this machine have ended."""
         async with self._commands.admit(order, lease):
             return await run(order, self._settings, self._shims, on_output, lease)
-
-
-def _are_related(first: Order, second: Order) -> bool:
-    return first.job_id == second.job_id or any(
-        name in second.semaphores for name in first.semaphores
-    )

@@ -44,24 +44,22 @@ Scripts rarely use these numbers for their own files, and the shim's descriptors
 TERMINATE = b"-1\n"
 """Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
+_IGNORED_BY_PYTHON = (signal.SIGPIPE, signal.SIGXFSZ)
 
 
 class Shim:
     """Supervises one command: enforces its timeout and lease, and terminates its processes.
 
+    Creating it waits for the command, after all preparation that does not depend on the command.
+
     Args:
         control: a socket connected to the owner.
         owner_lock: a file that is locked for as long as the owner is alive.
-        spec: the command's arguments, environment, user and limits, as written by the owner.
-        output: the read end of the command's output pipe.
     """
 
-    def __init__(self, control: int, owner_lock: int, spec: dict[str, Any], output: int):
-        self._control = control
+    def __init__(self, control: socket.socket, owner_lock: int):
+        self._control = control.fileno()
         self._owner_lock = owner_lock
-        self._output = output
-        self._spec = spec
-        self._lease_until: float = spec["lease_until"]
         self._received = b""
         self._pid = 0
         self._status: int | None = None
@@ -72,9 +70,19 @@ class Shim:
         os.set_blocking(wakeup, False)
         signal.set_wakeup_fd(wakeup, warn_on_full_buffer=False)
         signal.signal(signal.SIGCHLD, lambda _number, _frame: None)
+        self._spec, self._output = _receive_command(control)
+        self._lease_until: float = self._spec["lease_until"]
 
     def run(self) -> dict[str, Any]:
         """Run the command, and return how it ended, as the fields of an `Exit`."""
+        result = self._supervise()
+        if folder := self._spec["script_folder"]:  # the owner may not live to remove it
+            import shutil
+
+            shutil.rmtree(folder, ignore_errors=True)
+        return result
+
+    def _supervise(self) -> dict[str, Any]:
         try:
             if self._spec["lock_file"]:
                 lock = os.open(self._spec["lock_file"], os.O_RDONLY | os.O_CREAT, 0o600)
@@ -82,7 +90,7 @@ class Shim:
             if reason := self._wait(0):
                 return {"reason": reason, "error": "it was stopped before it began"}
             self._start()
-        except OSError as error:
+        except (OSError, ValueError) as error:
             return {"error": str(error)}
         timeout_at = time.monotonic() + self._spec["timeout_s"]
         while self._status is None and not reason:
@@ -99,23 +107,12 @@ class Shim:
         return result | {"has_survivors": has_survivors}
 
     def _start(self) -> None:
-        """Start the command, or raise `OSError`."""
+        """Start the command, or raise `OSError` or `ValueError`."""
         if not self._is_subreaper:
             processes()  # fails if the command's processes could not be found to terminate them
-        errors, error_sink = os.pipe()
-        self._pid = os.fork()
-        if not self._pid:
-            try:
-                _execute(self._spec)
-            except (OSError, ValueError) as error:
-                os.write(error_sink, str(error).encode(errors="replace"))
-            finally:
-                os._exit(127)
-        os.close(error_sink)
+        needs_fork = self._spec["user"] or self._spec["cgroup_file"]
+        self._pid = _fork_command(self._spec) if needs_fork else _spawn_command(self._spec)
         os.closerange(FIRST_FILE, FIRST_FILE + self._spec["files"])
-        if message := os.read(errors, 1000):
-            os.waitpid(self._pid, 0)
-            raise OSError(message.decode(errors="replace"))
 
     def _wait(self, seconds: float) -> str:
         """Wait for a signal or message. Return why the command must end, or "" if it need not."""
@@ -225,11 +222,36 @@ class Shim:
             return
 
 
+def _spawn_command(spec: dict[str, Any]) -> int:
+    """Start a command without copying this process, and return its process ID."""
+    arguments, environment = spec["arguments"], spec["environment"]
+    return os.posix_spawn(
+        arguments[0], arguments, environment, setpgroup=0, setsigdef=_IGNORED_BY_PYTHON
+    )
+
+
+def _fork_command(spec: dict[str, Any]) -> int:
+    """Start a command that must first change its user or cgroup, and return its process ID."""
+    errors, error_sink = os.pipe()
+    pid = os.fork()
+    if not pid:
+        try:
+            _execute(spec)
+        except (OSError, ValueError) as error:
+            os.write(error_sink, str(error).encode(errors="replace"))
+        finally:
+            os._exit(127)
+    os.close(error_sink)
+    if message := os.read(errors, 1000):
+        os.waitpid(pid, 0)
+        raise OSError(message.decode(errors="replace"))
+    return pid
+
+
 def _execute(spec: dict[str, Any]) -> None:
     """Replace the forked child with the command."""
     os.setpgid(0, 0)
-    os.umask(0o022)
-    for number in (signal.SIGPIPE, signal.SIGXFSZ):  # which Python ignores
+    for number in _IGNORED_BY_PYTHON:
         signal.signal(number, signal.SIG_DFL)
     if spec["cgroup_file"]:
         with open(spec["cgroup_file"], "wb") as members:
@@ -247,13 +269,8 @@ def run_shim(control: socket.socket, owner_lock: int) -> NoReturn:
     """In a new fork, wait for a command, run it, and report to the owner how it ended."""
     try:
         os.setsid()
-        spec, output = _receive_command(control)
-        result = Shim(control.fileno(), owner_lock, spec, output).run()
-        if spec["script_folder"]:  # the owner may not live to remove it
-            import shutil
-
-            shutil.rmtree(spec["script_folder"], ignore_errors=True)
-        control.sendall(marshal.dumps(result))
+        os.umask(0o022)
+        control.sendall(marshal.dumps(Shim(control, owner_lock).run()))
     except ConnectionError:  # the owner has exited, or does not need this shim
         pass
     except BaseException as error:
@@ -267,9 +284,9 @@ def _receive_command(control: socket.socket) -> tuple[dict[str, Any], int]:
 
     The read ends stay open, so that SIGPIPE cannot cut a cleanup short if the owner dies.
     """
-    _, (spec_file, *descriptors) = receive_descriptors(control)
-    with open(spec_file, "rb", buffering=0) as file:
-        spec = marshal.loads(file.read())  # noqa: S302  # written by the owner
+    size, (spec_file, *descriptors) = receive_descriptors(control)
+    spec = marshal.loads(os.read(spec_file, size))  # noqa: S302  # written by the owner
+    os.close(spec_file)
     targets = [0, 1, 2, *range(FIRST_FILE, FIRST_FILE + spec["files"])]
     for descriptor, target in zip(descriptors, targets, strict=False):
         os.dup2(descriptor, target)

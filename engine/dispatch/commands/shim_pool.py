@@ -26,8 +26,8 @@ from engine.dispatch.commands import fork_server, shim
 
 log = structlog.get_logger(__name__)
 
-IDLE_S: Final = 10.0
-"""The fork server is stopped when no command has needed it for this long."""
+IDLE_S: Final = 90.0
+"""The fork server stops when no command has needed it for this long. Minutely jobs keep it."""
 STALL_S: Final = 30.0
 """The fork server is replaced when it has not responded for this long."""
 EXPECT_S: Final = 3.0
@@ -109,7 +109,7 @@ class ShimPool:
     def close(self) -> None:
         """Stop the fork server and the spare shims. Running commands are not affected."""
         self._stop_server()
-        self._expected_until.clear()
+        self._fail_all(OSError("Chronos is stopping"))
         self._release_spares()
         if self._check_timer is not None:
             self._check_timer.cancel()
@@ -225,7 +225,7 @@ class _Server:
         active_at: the event loop's time of its last response, or of the first request after it.
     """
 
-    def __init__(self):
+    def __init__(self) -> None:
         self._now = asyncio.get_running_loop().time
         self.pending = 0
         self.active_at = 0.0

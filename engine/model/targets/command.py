@@ -95,6 +95,8 @@ class Command(Line):
 
     def filled(self, namespace: str, values: Mapping[str, str]) -> Self:
         """Resolve secrets only in `env` and `input`, which the process list does not show."""
+        if not values:
+            return super().filled(namespace, values)
         resolved = super().filled(namespace, values)
         private = {"env": resolved.env, "input": resolved.input}
         return super().filled(namespace, {}).model_copy(update=private)

@@ -48,6 +48,17 @@ async def test_a_command_has_the_same_environment_as_under_cron() -> None:
     assert variables["TRACEPARENT"].startswith("00-")
 
 
+@pytest.mark.parametrize("name", ["HUP", "INT", "TERM", "PIPE", "XFSZ"])
+async def test_a_command_does_not_inherit_an_ignored_signal(name: str) -> None:
+    result = await run_line(f"ulimit -c 0; kill -{name} $$")
+    assert result.signal == signal.Signals[f"SIG{name}"]
+
+
+async def test_a_command_that_is_too_long_for_the_kernel_does_not_begin() -> None:
+    result = await run_line("true", env={"LONG": "x" * (3 << 20)})
+    assert (result.began, "Argument list too long" in result.error) == (False, True)
+
+
 async def test_the_node_environment_is_not_inherited(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -229,6 +240,7 @@ async def test_a_command_ends_when_its_shim_is_killed(tmp_path: Path) -> None:
     shim = f"[ $PPID != {os.getpid()} ] && kill -9 $PPID"
     result = await run_line(f"echo $$ > {tmp_path}/own; {shim} && exec sleep 60")
     assert (result.began, result.signal) == (True, signal.SIGKILL)
+    assert "the process that supervised it was killed" in result.error
     async with asyncio.timeout(20):
         while _is_running(tmp_path / "own"):  # noqa: ASYNC110  # not a child of this process
             await asyncio.sleep(0.01)
