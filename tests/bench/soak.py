@@ -1,7 +1,8 @@
 """Soak test: whether a node's memory grows with its runs, and with jobs that come and go.
 
-As a program, this module is a node that writes the number of Python's allocated blocks to the file
-in its first argument on each SIGUSR1. Unlike resident memory, that number excludes DuckDB's cache.
+As a program, this module is a node that writes the number of Python's allocated blocks and the size
+of DuckDB's buffers to the file in its first argument on each SIGUSR1. Bounded caches, such as the
+results of the last 10,000 requests, fill up in the first half.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ from tests.kit.cluster import Node, cluster, wait_for
 STEADY_JOBS: Final = 1_000
 CHURNED_JOBS: Final = 50
 """Number of jobs that exist at a time among those that are created, edited and deleted."""
-CHURN_PAUSE_S: Final = 0.1
+RUNS_PER_DELETED_JOB: Final = 100
 SAMPLES: Final = 20
 
 
@@ -41,15 +42,18 @@ def soak(runs: int) -> Iterator[Row]:
             churn, deleted = _churn(node, sink.url), 0
             counts, sizes, blocks = [], [], []
             for sample in range(1, SAMPLES + 1):
-                while (done := sink.count()) < runs * sample // SAMPLES:
+                wanted = runs * sample // SAMPLES
+                while deleted < wanted // RUNS_PER_DELETED_JOB:
                     deleted = next(churn)
-                    time.sleep(CHURN_PAUSE_S)
-                counts.append(done)
+                while sink.count() < wanted:
+                    time.sleep(1)
+                allocated, buffers = _report(node, report)
+                counts.append(sink.count())
                 sizes.append(rss(node))
-                blocks.append(_allocated_blocks(node, report))
+                blocks.append(allocated)
                 yield Row(
-                    f"after {done:,} runs and {deleted:,} deleted jobs",
-                    f"{sizes[-1] >> 20} MiB, {blocks[-1]:,} blocks",
+                    f"after {counts[-1]:,} runs and {deleted:,} deleted jobs",
+                    f"{sizes[-1] >> 20} MiB ({buffers >> 20} in DuckDB), {allocated:,} blocks",
                 )
     for name, values in ("resident bytes", sizes), ("Python's blocks", blocks):
         trend = statistics.linear_regression(counts[SAMPLES // 2 :], values[SAMPLES // 2 :])
@@ -68,21 +72,36 @@ def _churn(node: Node, url: str) -> Iterator[int]:
         yield step + 1 - len(paths)
 
 
-def _allocated_blocks(node: Node, report: Path) -> int:
+def _report(node: Node, report: Path) -> list[int]:
     assert node.pid is not None
     report.unlink(missing_ok=True)
     os.kill(node.pid, signal.SIGUSR1)
-    return int(wait_for(lambda: report.exists() and report.read_text(), what="the node's report"))
+    text = wait_for(lambda: report.exists() and report.read_text(), what="the node's report")
+    return [int(number) for number in text.split()]
 
 
 def _serve() -> None:
     from app.cli.serve import main
+    from engine.history.store import History
 
     report = Path(sys.argv.pop(1))
 
+    histories, start = [], History.start
+
+    def start_and_record(history: History) -> None:
+        histories.append(history)
+        start(history)
+
+    History.start = start_and_record  # type: ignore[method-assign, assignment]  # a probe
+
     def write_report(*_: object) -> None:
         gc.collect()
-        report.write_text(str(sys.getallocatedblocks()))
+        allocated = sys.getallocatedblocks()
+        with histories[0].cursor() as db:
+            [(buffers,)] = db.execute(
+                "SELECT sum(memory_usage_bytes) FROM duckdb_memory()"
+            ).fetchall()
+        report.write_text(f"{allocated} {buffers}")
 
     signal.signal(signal.SIGUSR1, write_report)
     main()
