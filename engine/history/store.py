@@ -34,6 +34,7 @@ from engine.history.retention.window import LOCAL_SINCE_MARKER
 from engine.history.storage import rows as rowing
 from engine.history.storage import transfer
 from engine.history.storage.amend import amend_after_time_reset
+from engine.history.storage.block_cache import BlockCache
 from engine.history.storage.columns import arrow_table
 from engine.history.storage.database import (
     is_corruption_error,
@@ -131,6 +132,7 @@ class History:
         self._inserter: BatchInserter | None = None
         self._thread: threading.Thread | None = None
         self._queue = WriteQueue(clock)
+        self._block_cache = BlockCache(clock)
         self._writing = threading.Lock()
         self._progress = WriteProgress(watermark=0, rows=0, last_indexes={}, revision=0)
         self._job_changes = 0
@@ -376,6 +378,8 @@ class History:
                 }
                 self._commit(batches, fresh[-1].index, _erased_names(fresh), _common_day(fresh))
             self._queue.record_written(self._progress.watermark)
+            with self._open_inserter() as inserter:
+                self._block_cache.trim_if_due(inserter.cursor)
         if len(self._queue) < QUEUE_WARNING_LENGTH // 2:
             self._has_logged_backlog = False
 
@@ -510,7 +514,7 @@ class History:
     @contextlib.contextmanager
     def _cursor(self) -> Iterator[duckdb.DuckDBPyConnection]:
         try:
-            with contextlib.closing(self._new_cursor()) as cursor:
+            with self._block_cache.in_use(), contextlib.closing(self._new_cursor()) as cursor:
                 yield cursor
         except duckdb.Error as error:
             self._record_fatal_error(error)

@@ -17,7 +17,7 @@ from engine.core.ids import Instant
 from engine.history.export import jobs as jobs_export
 from engine.history.export.exporter import MERGE_AT, SMALL_BYTES, Exporter, merge_count
 from engine.history.export.jobs import JobsFile
-from engine.history.storage import derived
+from engine.history.storage import block_cache, derived
 from engine.history.storage.schema import JOBS
 from engine.history.store import DERIVED, History
 from engine.model.jobs.job import Job
@@ -93,6 +93,28 @@ def test_commits_reuse_one_cursor_and_its_views(history: History) -> None:
         patch.setattr(history._inserter, "cursor", RecordingCursor(cursor, statements))
         record_run(history, 2)
     assert [text.split()[0] for text in statements] == ["BEGIN", *["INSERT"] * 3, "COMMIT"]
+
+
+def test_cached_blocks_are_released_unless_a_query_is_running(
+    history: History, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def write_and_measure(index: int) -> tuple[int, str]:
+        history._block_cache._due_us = 0
+        record_run(history, index)
+        with history._writing, history._cursor() as db:
+            return db.execute(
+                "SELECT memory_usage_bytes, current_setting('memory_limit') FROM duckdb_memory() "
+                "WHERE tag = 'BASE_TABLE'"
+            ).fetchall()[0]
+
+    monkeypatch.setattr(block_cache, "RETAINED_BYTES", 1 << 20)
+    with history.cursor() as db:
+        db.execute("CREATE TABLE filler AS SELECT hash(range) AS n FROM range(500_000)")
+        db.execute("CHECKPOINT h; SELECT sum(n) FROM filler").fetchall()
+        cached, limit = write_and_measure(1)
+    trimmed, restored_limit = write_and_measure(2)
+    assert trimmed <= 1 << 20 < cached
+    assert restored_limit == limit
 
 
 def test_merges_rewrite_each_row_only_a_few_times() -> None:

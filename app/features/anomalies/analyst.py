@@ -247,9 +247,11 @@ class AnomalyMonitor:
             ):
                 await self._store.propose(RecordFindings(findings=tuple(news)), actor=self._node)
                 self._proposed.update((finding.id, finding) for finding in news)
-        before = now_us - 2 * LOOKBACK_US
+        view, before = self._store.view, now_us - 2 * LOOKBACK_US
         self._proposed = {
-            k: finding for k, finding in self._proposed.items() if finding.last_us >= before
+            key: finding
+            for key, finding in self._proposed.items()
+            if finding.last_us >= before and (view.finding(key) or view.job(finding.job_id))
         }
 
     def _within_limit(self, findings: list[Finding]) -> list[Finding]:

@@ -139,6 +139,7 @@ def _open(file: Path, data_dir: Path) -> duckdb.DuckDBPyConnection:
         export = quote_literal(f"{data_dir / 'export'}/")
         connection.execute(f"SET GLOBAL allowed_directories=[{export}]")
         connection.execute("SET GLOBAL enable_external_access=false")
+        connection.execute("SET GLOBAL allowed_configs=['memory_limit']")  # see block_cache.py
         connection.execute("SET GLOBAL lock_configuration=true")
     except BaseException:
         with contextlib.suppress(duckdb.Error):

@@ -8,6 +8,7 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
+from msgspec.structs import replace
 from structlog.testing import capture_logs
 
 from analytics.models.detector import detectors
@@ -18,6 +19,8 @@ from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest
 from engine.core.clock import DAY_US, SystemClock
 from engine.core.containment import ItemFailures, item_failures
 from engine.model.finding import Finding, FindingState
+from engine.model.runs.execution import Status
+from tests.engine.history.events import committed, ended
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
 
 
@@ -82,6 +85,30 @@ async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health
         task.cancel()
     assert "took more than 0.01 s" in str(logs[0]["exc_info"])
     assert monitor.progress_document()["has_failed"]
+
+
+def test_with_few_jobs_only_unusual_runs_keep_detection_running(tmp_path: Path) -> None:
+    clock, jobs = Mock(monotonic_us=Mock(return_value=0)), [Mock()]
+    store = Mock(view=Mock(oldest_jobs=lambda _: jobs, job_changes=0))
+    monitor = AnomalyMonitor("n1", store, clock, export_dir=tmp_path, interval_us=1)
+    monitor._has_added_detectors = False
+
+    def after_run(passed_us: int, status: Status = Status.SUCCESS) -> tuple[bool, bool]:
+        """Return whether a round is due, and whether the subprocess would stay after it."""
+        clock.monotonic_us.return_value += passed_us
+        monitor.on_committed(committed(1, "RecordExecutions", replace(ended(1)[-1], status=status)))
+        if is_due := monitor._is_round_due():
+            asyncio.run(monitor._begin_round())
+        return is_due, monitor._is_watching()
+
+    assert after_run(0) == (True, False)
+    assert after_run(analyst.ROUTINE_US - 1) == (False, False)
+    assert after_run(1) == (True, False)
+    assert after_run(1, Status.FAILED) == (True, True)
+    assert after_run(analyst.WATCH_US - 1) == (True, True)
+    assert after_run(1) == (False, False)
+    jobs *= analyst.FEW_JOBS_MAX + 1
+    assert after_run(1) == (True, True)
 
 
 def test_past_anomalies_leave_room_for_live_ones(tmp_path: Path) -> None:
