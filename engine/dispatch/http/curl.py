@@ -10,7 +10,7 @@ from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Ended, MaySend, Request, Unsendable, WorkerLimits
 from engine.dispatch.http.curl_handle import CurlHandle
 from engine.dispatch.http.curl_network import CurlNetwork
-from engine.dispatch.http.curl_sends import SendGuard
+from engine.dispatch.http.curl_sends import UNLOGGED_US, SendGuard
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.preconnect import EgressOf, Preconnector
 from engine.dispatch.http.prepared import Prepared
@@ -48,6 +48,10 @@ class CurlHttp:
         self._running: dict[Any, CurlHandle] = {}
         """The handles that are in use, by their pycurl object."""
         self._idle_handles: list[CurlHandle] = []
+        self._unlogged: dict[Any, int] = {}
+        """The monotonic time at which each pycurl object's log is turned on, earliest first."""
+        self._adapting_targets: set[str] = set()
+        """Targets that have demanded a changed request, whose transfers are logged in full."""
         self._ca_path = ""
         """The CA file for the attempts that begin in this turn of the reactor, once it is known."""
         self._silence = SilentTargets(clock, limits.idle_connection_us_max)
@@ -78,10 +82,12 @@ class CurlHttp:
         kept_max = self._limits.response_limit(request.execution)
         # A status response is parsed, so it is needed in full.
         read_max = kept_max if request.execution.lease is None else READ_BYTES_MAX
-        sends, started_us = SendGuard(self._clock), self._clock.now_us()
+        sends = SendGuard(self._clock, is_pooled=may_reuse_connection(request))
+        started_us = self._clock.now_us()
         transfer = Transfer(
             request, prepared, self._settings, sends, started_us, kept_max, read_max, bytearray()
         )
+        is_logged = not sends.is_pooled or prepared.target in self._adapting_targets
         idle = self._idle_handles
         handle = idle.pop() if idle else CurlHandle(self._network, self._limits)
         try:
@@ -91,13 +97,15 @@ class CurlHttp:
             handle.load(
                 transfer,
                 self._ca_path,
-                is_pooled=may_reuse_connection(request),
                 is_fresh=self._silence.has(prepared.target),
+                is_logged=is_logged,
             )
         except (pycurl.error, OSError, ValueError, TypeError) as error:
             handle.curl.close()
             raise Unsendable(str(error)) from error
         self._running[handle.curl] = handle
+        if not is_logged:
+            self._unlogged[handle.curl] = self._reactor.woke_us + UNLOGGED_US
         self._multi.add_handle(handle.curl)
 
     def _start_transfers(self) -> None:
@@ -112,6 +120,7 @@ class CurlHttp:
         remaining_us = handle.transfer.request.job.spec.timeout_us - sends.restarted_after_us
         self._multi.remove_handle(curl)
         curl.setopt(pycurl.FRESH_CONNECT, 1)
+        curl.setopt(pycurl.VERBOSE, 1)
         curl.setopt(pycurl.TIMEOUT_MS, max(1, remaining_us // 1000))
         self._multi.add_handle(curl)
 
@@ -138,8 +147,10 @@ class CurlHttp:
         request, prepared = transfer.request, transfer.prepared
         handle.finish(error)
         self._release(handle)
+        if transfer.sends.is_adapted:
+            self._adapting_targets.add(prepared.target)
         if error is None:
-            if may_reuse_connection(request):  # otherwise it proves nothing about the pool
+            if transfer.sends.is_pooled:  # otherwise it proves nothing about the pool
                 self._silence.record_response(prepared.target)
         elif error[0] == pycurl.E_OPERATION_TIMEDOUT:
             self._silence.record_wait(prepared.target, request.job.spec.timeout_us)
@@ -171,6 +182,7 @@ class CurlHttp:
         server = handle.transfer.request.server
         self._multi.remove_handle(handle.curl)
         del self._running[handle.curl], handle.transfer
+        self._unlogged.pop(handle.curl, None)
         # A connection's own CAs make a handle hold a copy of all trusted certificates.
         if len(self._idle_handles) < IDLE_HANDLES_MAX and not (server and server.ca):
             self._idle_handles.append(handle)
@@ -192,7 +204,15 @@ class CurlHttp:
         wants = pycurl.CSELECT_IN if mask & READ else 0
         wants |= pycurl.CSELECT_OUT if mask & WRITE else 0
         wants |= pycurl.CSELECT_ERR if mask & FAULT else 0
-        self._multi.socket_action(descriptor, wants)
+        self._advance(descriptor, wants)
 
     def _timed_out(self) -> None:
-        self._multi.socket_action(pycurl.SOCKET_TIMEOUT, 0)
+        self._advance(pycurl.SOCKET_TIMEOUT, 0)
+
+    def _advance(self, descriptor: int, events: int) -> None:
+        """Let libcurl work, after turning on the log of the transfers that now need it."""
+        now_us, unlogged = self._clock.monotonic_us(), self._unlogged
+        while unlogged and unlogged[oldest := next(iter(unlogged))] <= now_us:
+            oldest.setopt(pycurl.VERBOSE, 1)
+            del unlogged[oldest]
+        self._multi.socket_action(descriptor, events)

@@ -40,7 +40,7 @@ class CurlHandle:
         self._head: list[bytes] = []
         self._refusals: list[str] = []
 
-    def load(self, transfer: Transfer, ca_path: str, *, is_pooled: bool, is_fresh: bool) -> None:
+    def load(self, transfer: Transfer, ca_path: str, *, is_fresh: bool, is_logged: bool) -> None:
         """Configure the handle for an attempt.
 
         Every option that is set here must be set or cancelled for every attempt.
@@ -48,8 +48,8 @@ class CurlHandle:
         Args:
             transfer: the attempt, which receives the response.
             ca_path: the node's current CA file. A change makes the handle load it.
-            is_pooled: whether the attempt may share its connection with others.
             is_fresh: whether to open a new connection because the existing ones may be dead.
+            is_logged: whether libcurl's log is read from the start; see `curl_sends.py`.
         """
         request, prepared = transfer.request, transfer.prepared
         # Everything that `CurlNetwork.set_up` depends on. Egress rules are applied to one host.
@@ -62,6 +62,8 @@ class CurlHandle:
         self._head.clear()
         self._refusals.clear()
         setopt, method = self.curl.setopt, prepared.webhook.method
+        is_pooled = transfer.sends.is_pooled
+        setopt(pycurl.VERBOSE, is_logged)
         setopt(pycurl.URL, prepared.url)
         setopt(pycurl.TIMEOUT_MS, request.job.spec.timeout_us // 1000 or 1)
         setopt(pycurl.FRESH_CONNECT, is_fresh or not is_pooled)
@@ -83,7 +85,6 @@ class CurlHandle:
         )
         curl.setopt(pycurl.SOCKOPTFUNCTION, self._on_socket)
         curl.setopt(pycurl.DEBUGFUNCTION, self._on_log)
-        curl.setopt(pycurl.VERBOSE, 1)
         curl.setopt(pycurl.WRITEFUNCTION, self._on_body)
         curl.setopt(pycurl.HEADERFUNCTION, self._head.append)
         set_connection_limits(curl, self._limits)
@@ -110,8 +111,7 @@ class CurlHandle:
         return int(pycurl.SOCKOPT_OK)
 
     def _on_log(self, kind: int, text: bytes) -> None:
-        if not kind:
-            self.transfer.sends.on_log(kind, text)
+        self.transfer.sends.on_log(kind, text)
 
     def _on_body(self, data: bytes) -> None:
         transfer = self.transfer
