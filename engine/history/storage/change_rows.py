@@ -15,7 +15,7 @@ from engine.history.audit.rows import (
     noted_attempts,
     split_salt,
 )
-from engine.history.storage.row_values import Row, clean_text, make_row, to_json
+from engine.history.storage.row_values import Row, make_row, to_json
 from engine.model.jobs.document import job_document
 from engine.model.jobs.job import Job
 from engine.state.messages import Committed, Rejected
@@ -48,8 +48,8 @@ def finding_row(head: tuple[int, Instant], position: int, event: FindingChanged)
         head[1],
         finding.id,
         finding.job_id,
-        job.spec.name if job else clean_text(finding.job_name),
-        job.spec.namespace if job else clean_text(finding.namespace),
+        job.spec.name if job else finding.job_name,
+        job.spec.namespace if job else finding.namespace,
         finding.detector,
         finding.signal,
         finding.state.value,
@@ -62,9 +62,9 @@ def finding_row(head: tuple[int, Instant], position: int, event: FindingChanged)
         finding.high,
         finding.unit,
         finding.execution_id,
-        clean_text(finding.evidence),
-        clean_text(finding.by),
-        clean_text(finding.note),
+        finding.evidence,
+        finding.by,
+        finding.note,
     )
 
 
@@ -80,8 +80,8 @@ def job_version_row(
         job.spec.namespace,
         job.version,
         change,
-        clean_text(actor or job.updated_by),
-        clean_text(comment),
+        actor or job.updated_by,
+        comment,
         to_json(job_document(job)),
     )
 
@@ -106,13 +106,13 @@ def audit_row(head: tuple[int, Instant], position: int, committed: Committed) ->
         head[0],
         position,
         head[1],
-        clean_text(committed.actor),
+        committed.actor,
         action_of(committed.kind),
-        clean_text(committed.target),
+        committed.target,
         outcome,
         to_json(detail),
-        clean_text(committed.origin.namespace),
-        clean_text(committed.origin.address),
+        committed.origin.namespace,
+        committed.origin.address,
         1,
         to_json(changes_of(committed)),
         committed.person,

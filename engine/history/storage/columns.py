@@ -7,7 +7,7 @@ which takes 45 MiB. pyarrow itself is imported with the first rows, so an empty 
 from __future__ import annotations
 
 import struct
-from collections.abc import Sequence
+from collections.abc import Sequence, Sized
 from functools import cache
 from itertools import accumulate
 from typing import TYPE_CHECKING, Any, Final
@@ -69,8 +69,15 @@ def _buffers(values: Sequence[Any], sql_type: str) -> list[bytes] | None:
         return None
     if not text:
         return [bytes(4 * (len(values) + 1)), b""]
-    lengths = map(len, values if text.isascii() else map(str.encode, values))
-    return [struct.pack(f"{len(values) + 1}i", 0, *accumulate(lengths)), text.encode()]
+    if text.isascii():
+        return [_offsets(values), text.encode()]
+    # A lone surrogate cannot be UTF-8, and would stop the history.
+    encoded = [value.encode(errors="replace") for value in values]
+    return [_offsets(encoded), b"".join(encoded)]
+
+
+def _offsets(values: Sequence[Sized]) -> bytes:
+    return struct.pack(f"{len(values) + 1}i", 0, *accumulate(map(len, values)))
 
 
 def _bitmap(bits: Sequence[int]) -> bytes:

@@ -1,4 +1,4 @@
-"""The types of history rows, and the conversion of values to valid UTF-8 text and JSON."""
+"""The types of history rows, and the conversion of values to JSON."""
 
 from __future__ import annotations
 
@@ -15,27 +15,13 @@ Rows: TypeAlias = dict[str, list[Row]]
 
 
 def make_row(head: tuple[int, Instant], position: int, values: Iterable[object]) -> Row:
-    """Build a row of a low-volume table, with valid UTF-8 text and collections as JSON."""
+    """Build a row of a low-volume table, with collections as JSON."""
     return (
         head[0],
         position,
         head[1],
-        *(
-            clean_text(value)
-            if isinstance(value, str)
-            else to_json(value)
-            if isinstance(value, dict | list | tuple)
-            else value
-            for value in values
-        ),
+        *(to_json(value) if isinstance(value, dict | list | tuple) else value for value in values),
     )
-
-
-def clean_text(text: str) -> str:
-    """Replace lone surrogates in a text, which cannot be UTF-8 and would stop the history."""
-    if text.isascii():
-        return text
-    return text.encode("utf-8", "replace").decode()
 
 
 def to_json(value: object) -> str:
@@ -47,9 +33,9 @@ def to_json(value: object) -> str:
 
 def _cleaned(value: object) -> object:
     if isinstance(value, str):
-        return clean_text(value)
+        return value.encode(errors="replace").decode()
     if isinstance(value, dict):
-        return {clean_text(str(key)): _cleaned(item) for key, item in value.items()}
+        return {_cleaned(str(key)): _cleaned(item) for key, item in value.items()}
     if isinstance(value, list | tuple):
         return [_cleaned(item) for item in value]
     return value

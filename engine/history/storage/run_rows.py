@@ -11,11 +11,11 @@ from typing import Final
 import msgspec
 import orjson
 
-from engine.core.ids import Instant, JobId
+from engine.core.ids import Instant
 from engine.history.queries.events import EVENT_MAX
-from engine.history.storage.row_values import Row, clean_text, make_row, to_json
+from engine.history.storage.row_values import Row, make_row, to_json
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import JobSpec
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.execution import AttemptResult, Execution, Status
 from engine.state.messages import Event
@@ -28,55 +28,22 @@ from engine.state.messages.executions import (
 from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.workflows import StepSettled
 
-JOB_COLUMNS_CACHE_SIZE: Final = 16_384
-"""Maximum number of jobs whose row columns are cached. The cache is cleared when it is full."""
 _RUNNING: Final = Status.RUNNING
-
-
-class _JobColumns(msgspec.Struct, frozen=True, gc=False):
-    """The job columns shared by the rows of all runs of one job version. `tags` is JSON."""
-
-    spec: JobSpec
-    name: str
-    namespace: str
-    url: str
-    method: str
-    tags: str
-
-
-_job_columns_cache: dict[JobId, _JobColumns] = {}
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
 PART_LENGTH: Final = 4_000
 """Checkpoints and exports fail unless thousands of consecutive values fit in memory at once."""
 
 
-def _cached_job_columns(job: Job) -> _JobColumns:
-    """Return a job's cached column values for the history rows of its runs.
-
-    Edits replace the job's spec; enabling or disabling does not.
-    """
-    spec = job.spec
-    columns = _job_columns_cache.get(job.id)
-    if columns is None or columns.spec is not spec:
-        if len(_job_columns_cache) >= JOB_COLUMNS_CACHE_SIZE:
-            _job_columns_cache.clear()
-        columns = _job_columns_cache[job.id] = _job_columns(spec)
-    return columns
-
-
-def _job_columns(spec: JobSpec) -> _JobColumns:
-    url = clean_text(redacted_url(spec.url))
-    return _JobColumns(spec, spec.name, spec.namespace, url, spec.method, to_json(spec.tags))
+def _target_columns(spec: JobSpec) -> tuple[str, str, str]:
+    """Return a run's URL, method and tags."""
+    return redacted_url(spec.url), spec.method, to_json(spec.tags) if spec.tags else "{}"
 
 
 def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> Row:
     execution, job, result = event.execution, event.job, event.result
-    columns = (
-        _job_columns(job_with_change(job, execution.change).spec)
-        if execution.change
-        else _cached_job_columns(job)
-    )
+    spec = (job_with_change(job, execution.change) if execution.change else job).spec
+    url, method, tags = _target_columns(spec)
     started = execution.started_us or None
     return (
         head[0],
@@ -84,11 +51,11 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
         head[1],
         execution.id,
         job.id,
-        columns.name,
-        columns.namespace,
+        spec.name,
+        spec.namespace,
         execution.job_version,
         event.status,  # already a str; `.value` would add a call to every run
-        clean_text(event.reason),
+        event.reason,
         execution.trigger,
         execution.scheduled_us,
         None,
@@ -98,13 +65,13 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
         None if started is None else max(0, started - _planned(execution)) / 1000,
         execution.attempt if execution.status is _RUNNING else execution.attempt - 1,
         result.status_code if result else 0,
-        clean_text(result.response) if result else "",
-        clean_text(result.error) if result else "",
+        result.response if result else "",
+        result.error if result else "",
         execution.node,
         execution.replay_of,
-        columns.url,
-        columns.method,
-        columns.tags,
+        url,
+        method,
+        tags,
         1,
     )
 
@@ -131,7 +98,7 @@ def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded)
     if len(context.sealed) > PART_LENGTH:
         data |= {"sealed": "", "has_parts": True}
     if run.captures_output and run.part is None and event.result and event.result.output:
-        data["output"] = clean_text(event.result.output)
+        data["output"] = event.result.output
     columns = (*(getattr(context, name) for name in names), msgspec.json.encode(data).decode())
     return make_row(head, position, (run.id, run.job_id, event.job.namespace, *columns))
 
@@ -145,7 +112,7 @@ def step_row(head: tuple[int, Instant], position: int, event: ExecutionEnded) ->
     started = execution.started_us or None
     values = (part.run, event.job.namespace, part.node, item, execution.id, event.status.value)
     result = event.result if event.status is Status.SUCCESS else None
-    output = clean_text(result.output or "") if result else ""
+    output = (result and result.output) or ""
     return make_row(head, position, (*values, started, event.completed_us, output, error, ""))
 
 
@@ -164,18 +131,18 @@ def _planned(execution: Execution) -> Instant:
 
 
 def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -> Row:
-    job, columns = event.job, _cached_job_columns(event.job)
+    job = event.job
     return (
         head[0],
         position,
         head[1],
         event.id,
         job.id,
-        columns.name,
-        columns.namespace,
+        job.name,
+        job.namespace,
         job.version,
         "skipped",
-        clean_text(event.reason),
+        event.reason,
         "schedule",
         event.first_us,
         event.last_us,
@@ -189,20 +156,15 @@ def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -
         "",
         "",
         "",
-        columns.url,
-        columns.method,
-        columns.tags,
+        *_target_columns(job.spec),
         event.fires,
     )
 
 
 def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImported) -> list[Row]:
     """Return the rows of imported runs with their original data; `node_id` names the import."""
-    jobs = [
-        (job.id, clean_text(job.name), clean_text(job.namespace), to_json(job.tags))
-        for job in event.jobs
-    ]
-    source = imported_by(clean_text(event.label))
+    jobs = [(job.id, job.name, job.namespace, to_json(job.tags)) for job in event.jobs]
+    source = imported_by(event.label)
     rows = []
     for row_position, run in enumerate(event.runs, position):
         identity, name, namespace, tags = jobs[run.job]
@@ -218,7 +180,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 namespace,
                 0,
                 run.status.value,
-                clean_text(run.error) if run.status is Status.SKIPPED else "",
+                run.error if run.status is Status.SKIPPED else "",
                 run.trigger.value,
                 run.scheduled_us,
                 None,
@@ -229,7 +191,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 run.attempts,
                 run.status_code,
                 "",
-                "" if run.status is Status.SKIPPED else clean_text(run.error),
+                "" if run.status is Status.SKIPPED else run.error,
                 source,
                 "",
                 "",
@@ -253,7 +215,7 @@ def imported_by(label: str) -> str:
 def attempt_row(
     head: tuple[int, Instant], position: int, event: AttemptEnded, follows: Event | None
 ) -> Row:
-    execution, result, columns = event.execution, event.result, _cached_job_columns(event.job)
+    execution, result, spec = event.execution, event.result, event.job.spec
     started = result.started_us or None
     trace = _trace(result.trace)
     if type(follows) is RetryScheduled:
@@ -264,8 +226,8 @@ def attempt_row(
         head[1],
         execution.id,
         execution.job_id,
-        columns.name,
-        columns.namespace,
+        spec.name,
+        spec.namespace,
         result.attempt,
         result.outcome,
         execution.node,
@@ -273,8 +235,8 @@ def attempt_row(
         result.finished_us,
         None if started is None else (result.finished_us - started) / 1000,
         result.status_code,
-        clean_text(result.error),
-        clean_text(result.response),
+        result.error,
+        result.response,
         trace,
     )
 

@@ -117,7 +117,6 @@ def redacted_headers(headers: Mapping[str, str]) -> dict[str, str]:
     }
 
 
-@lru_cache(maxsize=20_000)
 def redacted_url(url: str) -> str:
     """Return a URL with its user name, password and sensitive parameters redacted.
 
@@ -125,7 +124,12 @@ def redacted_url(url: str) -> str:
     'https://***@example.org/run?token=***&day=1#x'
     """
     # Fast path: most URLs have no user and no parameter, so nothing needs redacting.
-    return map_url_secrets(url, _hide) if "=" in url or "@" in url else url
+    return _redacted_url(url) if "=" in url or "@" in url else url
+
+
+@lru_cache(maxsize=20_000)
+def _redacted_url(url: str) -> str:
+    return map_url_secrets(url, _hide)
 
 
 class _StoredSecrets:

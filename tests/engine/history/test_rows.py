@@ -8,6 +8,7 @@ import pytest
 from msgspec import structs
 
 from engine.history.storage import rows as rowing
+from engine.history.storage.columns import arrow_table
 from engine.history.storage.row_values import Rows
 from engine.history.storage.schema import EXECUTIONS, STORED
 from engine.history.storage.sqlfiles import migrations
@@ -140,10 +141,10 @@ def test_odd_text_does_not_stop_the_projection(text: str) -> None:
     )
     rows = projected(entry)
     assert named("attempts", rows["attempts"][0])["trace"] == "[]"
-    for table_rows in rows.values():
-        for row in table_rows:
-            for value in row:
-                assert not isinstance(value, str) or value.encode() is not None
+    stored = {table.name: arrow_table(table, rows[table.name]).to_pylist() for table in STORED}
+    readable = text.replace("\ud800", "?")
+    assert stored["attempts"][0]["response"] == stored["audit"][0]["target"] == readable
+    assert orjson.loads(stored["executions"][0]["tags"]) == {"k": readable}
 
 
 @pytest.mark.parametrize(
