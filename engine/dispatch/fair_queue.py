@@ -13,7 +13,7 @@ from __future__ import annotations
 import sys
 from collections import deque
 from collections.abc import Callable
-from heapq import heappop, heappush
+from heapq import heappop, heappush, heapreplace
 from typing import Final, Protocol
 
 import msgspec
@@ -56,9 +56,12 @@ class TargetGate(Protocol):
 
 
 class TargetQueue:
-    """The running count, concurrency limit and queued attempts of one target."""
+    """The running count, concurrency limit and queued attempts of one target.
 
-    __slots__ = ("bound", "guard", "lag", "limit", "name", "running", "waiting")
+    A burst arrives in order, so most of it is queued in `backlog`, which needs no comparisons.
+    """
+
+    __slots__ = ("backlog", "bound", "guard", "lag", "limit", "name", "running", "waiting")
 
     def __init__(self, name: str, bound: int, guard: TargetGate | None = None):
         self.name = name
@@ -69,7 +72,27 @@ class TargetQueue:
         self.lag = 0
         """Number of turns by which the target is behind because it accepted no attempts."""
         self.waiting: list[QueuedAttempt] = []
-        """Heap of the target's queued attempts, with the earliest first."""
+        """Heap of the earliest queued attempt, and of those that arrived out of order."""
+        self.backlog: deque[QueuedAttempt] = deque()
+        """The other queued attempts, in order. None is earlier than the first in `waiting`."""
+
+    def push(self, attempt: QueuedAttempt) -> None:
+        """Queue an attempt."""
+        if self.waiting and attempt > (self.backlog[-1] if self.backlog else self.waiting[0]):
+            self.backlog.append(attempt)
+        else:
+            heappush(self.waiting, attempt)
+
+    def pop(self) -> None:
+        """Remove the earliest queued attempt."""
+        if self.backlog:
+            heapreplace(self.waiting, self.backlog.popleft())
+        else:
+            heappop(self.waiting)
+
+    def replace(self, ordered: list[QueuedAttempt]) -> None:
+        """Replace all queued attempts with a sorted list."""
+        self.waiting, self.backlog = ordered[:1], deque(ordered[1:])
 
 
 class JobFlow(msgspec.Struct, gc=False):
@@ -255,7 +278,7 @@ class FairQueue:
         self._heads.clear()
         self._crowded_targets.clear()
         for target in self._targets.values():
-            target.waiting.clear()
+            target.replace([])
         for job in self._jobs.values():
             job.waiting.clear()
         self._targets = {name: target for name, target in self._targets.items() if target.running}
@@ -282,7 +305,7 @@ class FairQueue:
                     waits = False
                 elif not target.guard.allows_send():
                     continue
-            heappop(queue)
+            target.pop()
             runs = waits and (self._per_job_max <= 0 or self._acquire_job_slot(attempt))
             if runs:
                 del self._live[execution.id]
@@ -352,7 +375,7 @@ class FairQueue:
     def count(self, name: str) -> int:
         """Return the approximate number of attempts that are queued for a target."""
         target = self._targets.get(name)
-        return len(target.waiting) if target else 0
+        return len(target.waiting) + len(target.backlog) if target else 0
 
     def guard(self, name: str, guard: TargetGate | None) -> None:
         """Set a target's admission control (its guard), or remove it if `guard` is None."""
@@ -374,22 +397,24 @@ class FairQueue:
     ) -> list[Request]:
         """Remove and return a target's matching queued attempts, except the first `most`."""
         target = self._targets.get(name)
-        if target is None or len(target.waiting) <= most:
+        if target is None or self.count(name) <= most:
             return []
         live = self._live.get
         queue = sorted(
-            attempt for attempt in target.waiting if live(attempt.request.execution.id) is attempt
+            attempt
+            for attempt in (*target.waiting, *target.backlog)
+            if live(attempt.request.execution.id) is attempt
         )
         removed = [taken.request for taken in queue if matches(taken.request)][most:]
         for request in removed:
             self.drop(request.execution.id)
-        target.waiting = [taken for taken in queue if taken.request.execution.id in self._live]
+        target.replace([taken for taken in queue if taken.request.execution.id in self._live])
         self._offer(target)
         return removed
 
     def _queue(self, attempt: QueuedAttempt) -> None:
         target = attempt.target
-        heappush(target.waiting, attempt)
+        target.push(attempt)
         if target.waiting[0] is attempt and target.running < target.bound:
             self._push_head(target)
 

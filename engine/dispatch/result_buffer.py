@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable
 from itertools import islice
 from typing import Final
@@ -54,7 +55,8 @@ class ResultBuffer:
         self._resolver = resolver
         self._guards = guards
         self._on_results = on_results
-        self._held: dict[AttemptKey, tuple[QueuedAttempt, AttemptResult | Ended]] = {}
+        # A plain dict would scan all its deleted entries to find the oldest one.
+        self._held = OrderedDict[AttemptKey, tuple[QueuedAttempt, AttemptResult | Ended]]()
         self._due_us = 0
 
     def __len__(self) -> int:
@@ -77,12 +79,12 @@ class ResultBuffer:
 
     def hand_over(self, extra_results: list[AttemptResult], most: int) -> None:
         """Pass the given results, and up to `most` buffered ones, to `on_results`."""
-        attempts = list(islice(self._held, most))
-        results = extra_results + [self._result(*self._held[attempt]) for attempt in attempts]
+        oldest = [self._result(*held) for held in islice(self._held.values(), most)]
+        results = extra_results + oldest
         if results:
             self._on_results(results)
-        for attempt in attempts:  # remove them only after the callback has them
-            del self._held[attempt]
+        for _ in oldest:  # remove them only after the callback has them
+            self._held.popitem(last=False)
 
     def _result(self, taken: QueuedAttempt, ended: AttemptResult | Ended) -> AttemptResult:
         try:
