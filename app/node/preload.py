@@ -63,7 +63,7 @@ class Preloader:
     def _load_queued(self) -> None:
         if self._is_restored:
             self._is_restored = False
-            _load([*self._view.resources(), *self._view.jobs()])
+            _load([*self._view.resources(), *self._view.oldest_jobs()])
         _load(self._saved.popleft() for _ in range(len(self._saved)))
 
 
@@ -74,7 +74,9 @@ def _load(saved: Iterable[Job | Resource]) -> None:
         if isinstance(item, Resource):
             kinds.add(item.kind)
         else:
-            protocols.update(spec.protocol for spec in (item.spec, *item.spec.parts))
+            protocols.add(item.spec.protocol)
+            if item.spec.steps:
+                protocols.update(step.protocol for step in item.spec.parts)
     for name in protocols & PROTOCOLS.keys():
         PROTOCOLS[name].model_rebuild()
         if name in PRELOADED_PROTOCOLS:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, fields, replace
-from itertools import chain, islice
+from itertools import islice
 from typing import Final
 
 import msgspec
@@ -22,7 +22,7 @@ import msgspec
 from engine.core.errors import Incompatible
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.health import LastRun
-from engine.model.jobs.interning import intern_job
+from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job
 from engine.state.pause_index import index_pauses
 from engine.state.referrers import index_steps
@@ -84,20 +84,29 @@ def decode_state(lines: Iterable[bytes]) -> State:
     """
     remaining_lines = iter(lines)
     state = _heads.decode(next(remaining_lines))
-    jobs: Iterable[_JobRow]
+    batches: Iterable[list[_JobRow]]
     if state.format in (FORMAT, WITH_RESOURCES):
-        state.format = FORMAT
-        jobs = chain.from_iterable(map(_rows.decode, remaining_lines))
+        batches = map(_rows.decode, remaining_lines)
     elif state.format == 1:
-        jobs = _jobs_of(replace(state))
-        state.format = FORMAT
+        batches = [list(_jobs_of(state))]
         state.jobs, state.next_us, state.last_runs = {}, {}, {}
     else:
         raise Incompatible(f"snapshot format {state.format} is unknown to this node")
+    state.format = FORMAT
     ids = {job_id: job_id for job_id in _remembered_ids(state)}
     moments: dict[Instant, Instant] = {}
-    for row in jobs:
-        job, fire_us = intern_job(row.job, ids), row.next_us
+    for rows in batches:
+        intern_jobs([row.job for row in rows], ids)
+        _add_jobs(state, rows, moments)
+    index_pauses(state)
+    state.batches.recount()
+    return state
+
+
+def _add_jobs(state: State, rows: list[_JobRow], moments: dict[Instant, Instant]) -> None:
+    """Store jobs and index them. `moments` interns their next fire times."""
+    for row in rows:
+        job, fire_us = row.job, row.next_us
         key, spec = job.id, job.spec
         state.jobs[key] = job
         state.by_name.setdefault(spec.namespace, {})[spec.name] = key
@@ -107,9 +116,6 @@ def decode_state(lines: Iterable[bytes]) -> State:
             state.next_us[key] = moments.setdefault(fire_us, fire_us)
         if row.last is not None:
             state.last_runs[key] = row.last
-    index_pauses(state)
-    state.batches.recount()
-    return state
 
 
 def _remembered_ids(state: State) -> Iterator[JobId]:

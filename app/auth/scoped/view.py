@@ -90,7 +90,7 @@ class VisibleView(View):
     def _jobs_by(self, key: Callable[[Job], Any]) -> Sequence[Job]:
         return self._job_cache.sorted_by(key, self._visibility.jobs)
 
-    def oldest_jobs(self, most: int) -> list[Job]:
+    def oldest_jobs(self, most: int | None = None) -> list[Job]:
         return sorted(self.jobs(), key=lambda job: job.created_at)[:most]
 
     def jobs_to_reschedule(self, most: int) -> tuple[int, list[Job]]:

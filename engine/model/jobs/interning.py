@@ -7,14 +7,14 @@ default object itself, so that equal jobs serialize to equal bytes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping, Sequence
 from enum import Enum
 from itertools import compress
 from operator import attrgetter, is_not
 from typing import Any, Final
 
 from msgspec import NODEFAULT
-from msgspec.structs import FieldInfo, fields, force_setattr
+from msgspec.structs import FieldInfo, astuple, fields, force_setattr
 
 from engine.core.ids import JobId
 from engine.core.value import Value
@@ -24,41 +24,48 @@ INTERNED_VALUES_MAX: Final = 65_536
 """The most values interned per field. At this limit, the field's cache is cleared."""
 
 
-class _FieldInterner:
+class _Field:
+    """The interned values of one field."""
+
+    def __init__(self, field: FieldInfo):
+        self._name, self._value_of = field.name, attrgetter(field.name)
+        self._initial = _initial_cache(field)
+        self._cache = self._initial.copy()
+
+    def share(self, structs: Sequence[Value]) -> None:
+        """Replace, in place, each value of this field that equals one seen before."""
+        if len(self._cache) >= INTERNED_VALUES_MAX:
+            self._cache = self._initial.copy()
+        name, value_of, interned = self._name, self._value_of, self._cache.setdefault
+        for struct in structs:
+            value = value_of(struct)
+            key = tuple(value.items()) if type(value) is dict else value
+            force_setattr(struct, name, interned(key, value))
+
+
+class _StructInterner:
     """Interns the fields of one struct type, except for those that are unique to each instance.
 
     Enum fields are skipped, because their members are already singletons.
     """
 
-    def __init__(self, kind: type[Value], unlike: set[str]):
-        shared = [
-            field for field in fields(kind) if field.name not in unlike and not _is_enum(field)
+    def __init__(self, kind: type[Value], unique: set[str]):
+        self._defaults = [field.default for field in fields(kind)]
+        self._fields = [
+            None if field.name in unique or _is_enum(field) else _Field(field)
+            for field in fields(kind)
         ]
-        self._values: Callable[[Value], tuple[Any, ...]] = attrgetter(*(f.name for f in shared))
-        self._caches = [(field.name, _initial_cache(field)) for field in shared]
-        self._defaults = [_default(field) for field in shared]
 
-    def share(self, value: Value) -> None:
-        """Replace, in place, each field value that equals one seen before."""
-        values = self._values(value)
-        is_set = map(is_not, values, self._defaults)  # most are not, so they are skipped in C
-        for current, (name, cache) in compress(zip(values, self._caches, strict=True), is_set):
-            key = tuple(current.items()) if type(current) is dict else current
-            interned = cache.get(key)
-            if interned is None:
-                if len(cache) >= INTERNED_VALUES_MAX:
-                    cache.clear()
-                cache[key] = current
-            elif interned is not current:
-                force_setattr(value, name, interned)
+    def share(self, structs: Sequence[Value]) -> None:
+        """Intern the fields that any of the structs sets. Most are not set, and cost no loop."""
+        shapes = {bytes(map(is_not, astuple(struct), self._defaults)) for struct in structs}
+        for field in {field for shape in shapes for field in compress(self._fields, shape)}:
+            if field is not None:
+                field.share(structs)
 
 
 def _is_enum(field: FieldInfo) -> bool:
     return isinstance(field.type, type) and issubclass(field.type, Enum)
-
-
-def _default(field: FieldInfo) -> Any:
-    return field.default if field.default is not NODEFAULT else NotImplemented
 
 
 def _initial_cache(field: FieldInfo) -> dict[Any, Any]:
@@ -69,18 +76,18 @@ def _initial_cache(field: FieldInfo) -> dict[Any, Any]:
     return {} if field.default is NODEFAULT else {field.default: field.default}
 
 
-_JOB: Final = _FieldInterner(
+_JOB: Final = _StructInterner(
     Job, {"id", "spec", "enabled", "version", "generation", "updated_at", "ping_key"}
 )
-_SPEC: Final = _FieldInterner(
+_SPEC: Final = _StructInterner(
     JobSpec, {"name", "webhook", "report", "target", "steps", "inputs", "schedule_inputs"}
 )
-_WEBHOOK: Final = _FieldInterner(Webhook, {"url"})
+_WEBHOOK: Final = _StructInterner(Webhook, {"url"})
 _NONE: Final[Mapping[JobId, JobId]] = {}
 
 
-def intern_job(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
-    """Intern the values that a job has in common with other jobs, and return the job.
+def intern_jobs(jobs: Sequence[Job], ids: Mapping[JobId, JobId] = _NONE) -> None:
+    """Intern the values that jobs have in common with each other and with earlier jobs.
 
     >>> first, second = (
     ...     Job(
@@ -95,19 +102,19 @@ def intern_job(job: Job, ids: Mapping[JobId, JobId] = _NONE) -> Job:
     ...     )
     ...     for name in "ab"
     ... )
-    >>> intern_job(first).spec.schedule is intern_job(second).spec.schedule
+    >>> intern_jobs([first, second])
+    >>> first.spec.schedule is second.spec.schedule
     True
 
     Args:
-        job: modified in place.
+        jobs: modified in place.
         ids: the job IDs already in memory, each mapped to itself.
     """
-    _JOB.share(job)
-    if (interned_id := ids.get(job.id)) is not None:
-        force_setattr(job, "id", interned_id)
-    spec = job.spec
-    _SPEC.share(spec)
-    _WEBHOOK.share(spec.webhook)
-    if job.updated_at == job.created_at:
-        force_setattr(job, "updated_at", job.created_at)
-    return job
+    specs = [job.spec for job in jobs]
+    _JOB.share(jobs)
+    _SPEC.share(specs)
+    _WEBHOOK.share([spec.webhook for spec in specs])
+    for job in jobs:
+        force_setattr(job, "id", ids.get(job.id, job.id))
+        if job.updated_at == job.created_at:
+            force_setattr(job, "updated_at", job.created_at)

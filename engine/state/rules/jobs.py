@@ -7,7 +7,7 @@ from msgspec import structs
 from engine.core.ids import Instant, JobId
 from engine.guard.review import Review, with_review
 from engine.model.jobs.canary import CANARY_FIELDS, TRIAL_FIELDS, Canary, CanaryRule
-from engine.model.jobs.interning import intern_job
+from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import Job, JobSpec
 from engine.model.pause import ScopeKind
 from engine.state.messages import Accepted, Rejected
@@ -181,7 +181,8 @@ def _store(state: State, job: Job, next_us: Instant | None) -> None:
         is_retimed = not old.spec.has_same_fire_times(job.spec)
         if is_retimed or old.enabled != job.enabled:
             restart_handoff(state, job.id, next_us, is_retimed=is_retimed)
-    state.jobs[job.id] = intern_job(job)
+    intern_jobs([job])
+    state.jobs[job.id] = job
     state.by_name.setdefault(job.namespace, {})[job.name] = job.id
     if job.spec.target is not None:
         index_steps(state, job)

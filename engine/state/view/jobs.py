@@ -72,8 +72,8 @@ class JobView(BaseView):
                 self._sorted[key] = sorted_jobs
         return sorted_jobs
 
-    def oldest_jobs(self, most: int) -> list[Job]:
-        """Return up to `most` of the oldest existing jobs, oldest first."""
+    def oldest_jobs(self, most: int | None = None) -> list[Job]:
+        """Return the oldest `most` jobs, or all of them, oldest first. This sorts nothing."""
         with self._lock:
             return list(islice(self._state.jobs.values(), most))
 

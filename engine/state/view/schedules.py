@@ -72,9 +72,7 @@ class ScheduleView(RegionView, RunView):
 
     def upcoming_jobs(self, most: int) -> list[tuple[JobId, Instant]]:
         """Return the `most` jobs that fire soonest with their next fire times, earliest first."""
-        with self._lock:
-            fires = list(self._state.next_us.items())
-        return nsmallest(most, fires, key=itemgetter(1))
+        return nsmallest(most, self.next_fires().items(), key=itemgetter(1))
 
     def fires(self, job: Job) -> Schedule:
         """Return a job's effective schedule, including the effect of its calendar."""

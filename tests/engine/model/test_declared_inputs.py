@@ -17,7 +17,7 @@ from engine.core.errors import InvalidDocument
 from engine.model.jobs.declared_inputs import InputType
 from engine.model.jobs.document import Defaults, job_document, parse_job
 from engine.model.jobs.explicit_fields import as_written
-from engine.model.jobs.interning import intern_job
+from engine.model.jobs.interning import intern_jobs
 from engine.model.jobs.job import JobSpec, unsaved_job
 from engine.model.runs.inputs import evaluate_request
 from engine.model.runs.sealed import Masked, Sealer, Undecryptable
@@ -57,7 +57,8 @@ def test_a_declaration_is_refused_or_survives_storage_and_export(seed):
         except InvalidDocument:
             continue
         accepted += 1
-        job = intern_job(unsaved_job(msgspec.json.decode(msgspec.json.encode(spec), type=JobSpec)))
+        job = unsaved_job(msgspec.json.decode(msgspec.json.encode(spec), type=JobSpec))
+        intern_jobs([job])
         for document in (job_document(job), as_written(spec, False)):
             assert parse_job(document)[0] == spec
     assert 30 < accepted < 140
