@@ -31,6 +31,7 @@ HostPort = tuple[str, int]
 _PLAIN_METHODS: Final = frozenset({"GET", "POST", "PUT", "PATCH", "DELETE", "HEAD", "OPTIONS"})
 _WITH_BODY: Final = ("POST", "PUT", "PATCH")
 _PLAIN_URL: Final = re.compile(r"http://([A-Za-z0-9][A-Za-z0-9._-]*)(?::(\d{1,5}))?([/?][!-~]*)?")
+_ORIGIN: Final = re.compile(r"[^:/?#]+://[^/?#]*")
 _UNUSUAL_PATH: Final = re.compile(r"[#\\]|/\.|%2e", re.IGNORECASE)
 _FRAMING_HEADERS: Final = frozenset(
     {
@@ -105,26 +106,13 @@ def prepare_once(job: Job) -> Prepared:
     Raises:
         ValueError: a header cannot be sent, or the URL has no host.
     """
-    prepared = _cached(job)
-    if prepared is None:
-        if len(_cache) >= CACHE_SIZE:
-            _cache.clear()
-        prepared = _cache[job.id, job.version] = _prepare(job.spec.webhook)
-    return prepared
-
-
-def target_once(job: Job) -> str:
-    """Return the host and port that a job connects to, from the cache if possible."""
-    prepared = _cached(job)
-    return target_of(job.spec.webhook.url) if prepared is None else prepared.target
-
-
-def _cached(job: Job) -> Prepared | None:
     prepared, webhook = _cache.get((job.id, job.version)), job.spec.webhook
     # An individual run may send a different request from its job version.
-    if prepared is None or prepared.webhook is webhook or prepared.webhook == webhook:
-        return prepared
-    return None
+    if prepared is None or (prepared.webhook is not webhook and prepared.webhook != webhook):
+        if len(_cache) >= CACHE_SIZE:
+            _cache.clear()
+        prepared = _cache[job.id, job.version] = _prepare(webhook)
+    return prepared
 
 
 def sends_body(webhook: Webhook) -> bool:
@@ -155,10 +143,17 @@ def target_of(url: str) -> str:
     >>> target_of("http://u:p@Example.org/a"), target_of("https://bücher.example/b")
     ('example.org:80', 'xn--bcher-kva.example:443')
     """
+    origin = _ORIGIN.match(url)
+    return (origin and _origin_target(origin[0])) or url
+
+
+@lru_cache(maxsize=CACHE_SIZE)
+def _origin_target(origin: str) -> str:
+    """Return the target of all URLs with a scheme and authority, or "" if those are invalid."""
     try:
-        url = sendable_url(url)
+        url = sendable_url(origin)
     except ValueError:
-        return url
+        return ""
     plain = _PLAIN_URL.fullmatch(url)
     if plain is not None and 0 < (port := _port(plain)) <= PORT_MAX:
         return _name(plain[1], port)
@@ -168,7 +163,7 @@ def target_of(url: str) -> str:
         parts = urlsplit(url)
         port = parts.port or (443 if parts.scheme == "https" else HTTP_PORT)
     except ValueError:
-        return url
+        return ""
     return f"{parts.hostname}:{port}"
 
 

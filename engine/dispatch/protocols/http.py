@@ -28,7 +28,7 @@ from engine.dispatch.http.curl_network import CurlNetwork
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.plain import PlainHttp
 from engine.dispatch.http.preconnect import EgressOf
-from engine.dispatch.http.prepared import prepare_once, target_once
+from engine.dispatch.http.prepared import prepare_once, target_of
 from engine.dispatch.http.redirects import Redirected, merge_redirected_results, next_request
 from engine.dispatch.reactor import Reactor
 from engine.model.credentials.hosts import host_restriction_error
@@ -79,7 +79,8 @@ class HttpDispatcher:
 
     def target(self, request: Request) -> str:
         """Return the name of the attempt's connection, or else its host and port."""
-        return request.job.spec.webhook.connection or target_once(request.job)
+        webhook = request.job.spec.webhook
+        return webhook.connection or target_of(webhook.url)
 
     def expect(self, job: Job) -> None:
         """Build the parts of the request that a job's attempts share, and connect for a burst."""

@@ -9,7 +9,7 @@ from msgspec import structs
 
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.fair_queue import ATTEMPTS_PER_TURN, FairQueue, QueuedAttempt
-from engine.dispatch.http.prepared import prepare_once, target_of, target_once
+from engine.dispatch.http.prepared import prepare_once, target_of
 from engine.model.runs.execution import Execution, Status, Trigger
 from tests.kit.jobs import known, spec
 
@@ -206,14 +206,11 @@ def test_order_matches_the_naive_queue(size) -> None:
 def test_a_target_is_a_host_and_port(url: str, target: str) -> None:
     assert target_of(url) == target
     job = known("job_a", spec("a", webhook={"url": "http://first/"}))
-    assert target_once(job) == "first:80"
-    prepare_once(job)
+    assert prepare_once(job).target == "first:80"
     job = structs.replace(
         job, spec=structs.replace(job.spec, webhook=structs.replace(job.spec.webhook, url=url))
     )
-    assert target_once(job) == target, "one execution may be sent elsewhere"
-    prepare_once(job)
-    assert target_once(job) == target
+    assert prepare_once(job).target == target, "one execution may be sent elsewhere"
 
 
 def request_in(namespace: str, job: str, execution: str) -> tuple[Request, str]:
