@@ -386,7 +386,8 @@ class Worker:
     def _prepare_expected_jobs(self) -> None:
         for _ in range(min(PREPARED_JOBS_PER_TURN, len(self._expected))):
             job = self._expected.popleft()
-            if job.spec.secrets or job.spec.webhook.connection:  # only resolved at send time
+            is_unresolved = job.spec.secrets or job.spec.webhook.connection  # until it is sent
+            if is_unresolved and job.spec.protocol != "command":  # a shim is the same for all jobs
                 continue
             try:
                 if self._loader.load(job.spec.protocol):

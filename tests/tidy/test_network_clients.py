@@ -71,6 +71,8 @@ EXCEPTIONS = {
     "does not connect to any host": (
         "engine/core/system/socket_owner.py",
         "engine/core/system/sockets.py",
+        "engine/dispatch/commands/fork_server.py",
+        "engine/dispatch/commands/shim_pool.py",
         "app/features/autoscaling/keda.py",
         "app/features/webhook_studio/conversion.py",
     ),

@@ -7,17 +7,23 @@ import shutil
 import signal
 import subprocess
 import sys
+from functools import partial
 from pathlib import Path
 
 import psutil
 import pytest
 from structlog.testing import capture_logs
 
+from engine.core.clock import SystemClock
 from engine.dispatch.commands import CommandSettings, shim_pool
 from engine.dispatch.commands.runner import CommandRunner
+from engine.dispatch.dispatcher import WorkerLimits
+from engine.dispatch.protocols.command import CommandDispatcher
+from engine.dispatch.worker import Worker
 from tests.kit.cluster import ROOT, wait_for
 from tests.kit.commands import ALL, fork_servers, is_running, unrelated_order
 from tests.kit.programs import require_program, require_root
+from tests.kit.sent_values import job_with
 
 UNTIL_FINISH = "echo $$ > new; mv new pid; until [ -e finish ]; do sleep 0.02; done; echo finished"
 
@@ -264,3 +270,21 @@ def test_an_owner_with_process_id_1_reaps_the_shims_of_a_killed_server(tmp_path)
     )
     output = subprocess.check_output([*container, *command], cwd=tmp_path, text=True)
     assert output.splitlines()[-1] == "1 finished True"
+
+
+@pytest.mark.parametrize("env", [{}, {"TOKEN": "${secret:a}"}])
+def test_a_node_forks_a_shim_for_a_job_that_is_about_to_fire(env):
+    worker = Worker(
+        limits=WorkerLimits(),
+        clock=SystemClock(),
+        may_send=lambda: True,
+        on_results=print,
+        own={"command": partial(CommandDispatcher, settings=ALL)},
+    )
+    worker.start()
+    try:
+        worker.expect([job_with("command", {"run": "true", "env": env})])
+        wait_for(lambda: any(server.children() for server in fork_servers()))
+    finally:
+        worker.stop(0)
+    assert not fork_servers()
