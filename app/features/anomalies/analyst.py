@@ -148,7 +148,7 @@ class AnomalyMonitor:
                 await self._begin_round()
                 index, _ = await asyncio.to_thread(export_progress, self._export_dir)
                 if not await asyncio.to_thread(can_have_anomalies, self._export_dir):
-                    self._progress, self._watch_until_us = AnalysisProgress(index), 0
+                    self._progress = AnalysisProgress(index)
                     continue
                 async with WorkerProcess(
                     WORKER_FUNCTION, Finding, self._export_dir, background=True
