@@ -8,7 +8,7 @@ import secrets
 import subprocess
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
@@ -119,9 +119,7 @@ def unstarted_chronos(
         cluster = Cluster(Path(stack.enter_context(scratch_folder())), nodes)
         for node in cluster.nodes:
             node.source = candidate.source
-        # This makes the helper processes and chronosctl use the nodes' source tree.
-        path = f"{candidate.source}{os.pathsep}{candidate.source / 'app' / 'launcher'}"
-        stack.enter_context(patch.dict(os.environ, environment, PYTHONPATH=path))
+        stack.enter_context(source_environment(candidate, environment))
         if candidate.has_features:
             stack.enter_context(_authentication_and_tracing())
         chronos = Chronos(cluster)
@@ -130,6 +128,15 @@ def unstarted_chronos(
         finally:
             kill_trees(node.pid for node in cluster.up() if _is_alive(node))
             cluster.stop()
+
+
+def source_environment(
+    candidate: Candidate, environment: Mapping[str, str]
+) -> AbstractContextManager[object]:
+    """Set variables, and make helper processes and chronosctl use the candidate's source tree."""
+    assert candidate.source is not None
+    path = f"{candidate.source}{os.pathsep}{candidate.source / 'app' / 'launcher'}"
+    return patch.dict(os.environ, environment, PYTHONPATH=path)
 
 
 def wait_until_healthy(node: Node) -> None:

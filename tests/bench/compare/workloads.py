@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import atexit
 import math
 import subprocess
 import sys
 import time
 from collections.abc import Callable, Collection, Hashable
+from functools import cache
 from pathlib import Path
 from statistics import quantiles
 from typing import NamedTuple
@@ -17,12 +19,14 @@ from tests.bench.compare.candidates import (
     Job,
     Scheduler,
     running_scheduler,
+    source_environment,
     unstarted_chronos,
     wait_until_healthy,
 )
-from tests.bench.compare.processes import cpu_seconds, memory_mib, process_tree
+from tests.bench.compare.processes import cpu_seconds, kill_trees, memory_mib, process_tree
 from tests.bench.compare.target import running_target
 from tests.bench.load import add, wait_until_idle
+from tests.kit.cluster import Cluster, Node, wait_for
 
 PLANNING_S = 1.5
 """How long before the due time the measurement starts, because a node plans runs ahead."""
@@ -163,21 +167,37 @@ def start(candidate: Candidate) -> Round:
 
 
 def restart(candidate: Candidate, jobs: int) -> Round:
-    """Stop a node that has many jobs, and start it again."""
-    with unstarted_chronos(candidate, 1, {}) as chronos:
-        (node,) = chronos.cluster.start().nodes
-        figures = {"creating the jobs, s": add(node, 0, jobs)}
-        wait_until_idle(node, under=0.1)
-        figures["memory before, MiB"] = memory_mib(process_tree(chronos.pids))
-        figures["stop, s"] = _seconds(node.stop)
-        begun = time.monotonic()
-        wait_until_healthy(node.start())
-        chronos.cluster.leader()
-        stored = node.request("GET", "/api/v1/jobs?limit=1")["total"]
-        figures["restart, s"] = time.monotonic() - begun
-        figures["memory after, MiB"] = memory_mib(process_tree(chronos.pids))
-    assert stored == jobs, f"{stored} of {jobs} jobs are left after the restart"
+    """Start a node that has many jobs. The first round creates them, which takes minutes."""
+    node = _node_with_jobs(candidate, jobs)
+    with source_environment(candidate, {}):
+        try:
+            begun = time.monotonic()
+            wait_until_healthy(node.start())
+            status = wait_for(lambda: (status := node.status())["is_leader"] and status)
+            figures = {"leading after, s": time.monotonic() - begun}
+            figures["memory, MiB"] = memory_mib(process_tree([node.pid]))
+        finally:
+            kill_trees([node.pid])
+            node.stop()
+    assert status["jobs_total"] == jobs, f"{status['jobs_total']} of {jobs} jobs are left"
     return Round(figures)
+
+
+@cache
+def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
+    """Return a stopped node. Its folder is removed when this program exits."""
+    folder = scratch_folder()
+    atexit.register(folder.cleanup)
+    (node,) = Cluster(Path(folder.name), 1).nodes
+    node.source = candidate.source
+    with source_environment(candidate, {}):
+        try:
+            wait_until_healthy(node.start())
+            add(node, 0, jobs)
+            wait_until_idle(node, under=0.1)
+        finally:
+            node.stop()
+    return node
 
 
 def _store_due_at_once(
