@@ -387,7 +387,8 @@ class Worker:
         for _ in range(min(PREPARED_JOBS_PER_TURN, len(self._expected))):
             job = self._expected.popleft()
             is_unresolved = job.spec.secrets or job.spec.webhook.connection  # until it is sent
-            if is_unresolved and job.spec.protocol != "command":  # a shim is the same for all jobs
+            # A command's shim and a network connection do not depend on a job's secrets.
+            if is_unresolved and job.spec.protocol not in ("command", "http"):
                 continue
             try:
                 if self._loader.load(job.spec.protocol):

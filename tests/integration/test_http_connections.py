@@ -195,6 +195,17 @@ def test_the_ca_and_client_certificate_of_the_connection_are_used(tmp_path: Path
             assert "certificate is not trusted" in bench.run("exe_3").error
 
 
+def test_a_client_certificate_is_not_presented_for_the_next_attempt(tmp_path: Path) -> None:
+    authority = Authority(tmp_path)
+    certificate, key = (path.read_text() for path in authority.issue("client"))
+    with tls_target(authority.issue("server"), authority.file) as url:
+        connection = Connection(url, certificate=certificate, private_key=key)
+        with working(connection, ca_file=authority.file) as bench:
+            assert bench.run("exe_1").outcome is SUCCESS, bench.results[-1].error
+            bench.server = Connection(url)
+            assert bench.run("exe_2").outcome is FAILED
+
+
 def test_a_node_presents_its_certificate_and_reloads_a_changed_ca(tmp_path: Path) -> None:
     old, new = Authority(tmp_path / "a"), Authority(tmp_path / "b")
     trusted = tmp_path / "trusted.pem"

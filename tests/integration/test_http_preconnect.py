@@ -34,7 +34,8 @@ def jobs(url, count=BURST_JOBS_MIN, **fields):
     return [request("exe_1", webhook={"url": url}, **fields).job] * count
 
 
-def test_a_burst_uses_the_connection_that_was_opened_for_it(tmp_path):
+@pytest.mark.parametrize("path", ["/", "/${secret:hook}"])
+def test_a_burst_uses_the_connection_that_was_opened_for_it(tmp_path, path):
     authority, (port,) = Authority(tmp_path), free_ports(1)
     site = Site(port, authority.issue("site"), ["h2"])
 
@@ -43,7 +44,7 @@ def test_a_burst_uses_the_connection_that_was_opened_for_it(tmp_path):
         return [found.laddr.port for found in connections if found.raddr[1:] == (port,)]
 
     with contextlib.closing(site), working(Resolver(), authority.file) as bench:
-        bench.worker.expect(jobs(site.url))
+        bench.worker.expect(jobs(site.url + path))
         (opened,) = wait_for(client_ports)
         wait_for(lambda: not bench.worker._dispatchers["http"]._curl.preconnector.connecting)
         assert site.seen == bench.results == []

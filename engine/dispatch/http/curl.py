@@ -153,7 +153,9 @@ class CurlHttp:
             if transfer.sends.is_pooled:  # otherwise it proves nothing about the pool
                 self._silence.record_response(prepared.target)
         elif error[0] == pycurl.E_OPERATION_TIMEDOUT:
-            self._silence.record_wait(prepared.target, request.job.spec.timeout_us)
+            # A busy node notices a timeout late, and must not overlook the responses before it.
+            waited_us = max(request.job.spec.timeout_us, self._clock.now_us() - transfer.started_us)
+            self._silence.record_wait(prepared.target, waited_us)
         if transfer.status in REDIRECTS and follows_redirects_for(prepared.webhook, self._settings):
             _, notes = transfer.headers()
             return ended_or_redirected(request, transfer.status, notes.location, transfer.result)
@@ -175,6 +177,8 @@ class CurlHttp:
         """Abort all transfers and close all connections."""
         for handle in tuple(self._running.values()):
             self._release(handle)
+        while self._idle_handles:
+            self._idle_handles.pop().curl.close()
         self.preconnector.close()
         self._multi.close()
 

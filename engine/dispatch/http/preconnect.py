@@ -21,10 +21,11 @@ from engine.core.containment import contained
 from engine.dispatch.dispatcher import MaySend, Unsendable, WorkerLimits
 from engine.dispatch.http.curl_handle import set_connection_limits
 from engine.dispatch.http.curl_network import CurlNetwork
-from engine.dispatch.http.prepared import Prepared, prepare_once
 from engine.dispatch.reactor import Reactor
+from engine.model.credentials.hosts import host_port_of
 from engine.model.egress import EgressPolicy
 from engine.model.jobs.job import Job
+from engine.model.validation.urls import sendable_url
 
 BURST_JOBS_MIN: Final = 8
 """The fewest jobs for one target that justify a handshake, which HTTP/1.1 would waste."""
@@ -72,11 +73,11 @@ class Preconnector:
         self.connecting: set[Any] = set()
         """The pycurl handles that are opening a connection."""
 
-    def expect(self, job: Job, prepared: Prepared) -> None:
-        """Count a job that is about to fire."""
+    def expect(self, job: Job, target: str) -> None:
+        """Count a job that is about to call a target, which is given as `host:port`."""
         if not self._upcoming:
             self._reactor.call_after(COUNTING_US, self._connect_to_busy_targets)
-        self._upcoming.setdefault(prepared.target, []).append(job)
+        self._upcoming.setdefault(target, []).append(job)
 
     def release(self, curl: Any) -> None:
         """Remove a handle that has ended. If it failed, the attempts will report why."""
@@ -106,7 +107,9 @@ class Preconnector:
 
     def _connect(self, job: Job, requests: int) -> None:
         """Open enough connections to a job's target for this many concurrent requests."""
-        url = prepare_once(job).url
+        if host_port_of(job.spec.webhook.url) is None:  # for example, the host is a secret
+            return
+        url = sendable_url(job.spec.webhook.url)
         try:
             reach = self._egress_of(job)
         except Unsendable:

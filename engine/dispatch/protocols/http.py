@@ -84,12 +84,15 @@ class HttpDispatcher:
 
     def expect(self, job: Job) -> None:
         """Build the parts of the request that a job's attempts share, and connect for a burst."""
+        webhook = job.spec.webhook
+        if webhook.connection:  # its URL and certificates are only resolved at send time
+            return
         try:
-            prepared = prepare_once(job)
+            target = target_of(webhook.url) if job.spec.secrets else prepare_once(job).target
         except ValueError:
             return  # `begin` reports the error
-        if prepared.url.startswith("https:"):
-            self._curl.preconnector.expect(job, prepared)
+        if webhook.url.startswith("https:"):
+            self._curl.preconnector.expect(job, target)
 
     def begin(self, request: Request) -> None:
         """Start sending an HTTP attempt without blocking.
