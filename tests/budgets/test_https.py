@@ -15,7 +15,8 @@ BURSTS = (41, 43, 47)
 def test_an_https_fire_stays_within_its_budget(tmp_path, monkeypatch):
     counter = CallCounter()
     monkeypatch.setattr(threading, "_profile_hook", counter.profile)
-    monkeypatch.setattr("engine.dispatch.http.curl.UNLOGGED_US", 600 * SECOND)  # for slow machines
+    # On a slow machine, requests would wait long enough to have their log turned on.
+    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", 600 * SECOND)
     counts, functions = [], set()
     with serving(tmp_path, "h2") as (site, bench):
         run(bench, site.url, "exe_first")

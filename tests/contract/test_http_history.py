@@ -104,8 +104,9 @@ def test_a_retry_avoids_a_dropped_connection(node, target, route):
     assert 1 <= target.started[run_id] < attempts
 
 
-def test_requests_that_goaway_refuses_are_resent(target, nginx, authority, monkeypatch):
-    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", -1)
+@pytest.mark.parametrize("limit_us", [-1, 60_000_000], ids=["late", "at once"])
+def test_requests_that_goaway_refuses_are_resent(target, nginx, authority, monkeypatch, limit_us):
+    monkeypatch.setattr("engine.dispatch.http.resending.CROSSING_US_MAX", limit_us)
     names = [f"exe_{number}" for number in range(REQUESTS_PER_CONNECTION + 10)]
     with closing(Loop()) as loop, working(ca_file=authority.file) as bench:
         relay = Relay(loop, nginx.http2_port)

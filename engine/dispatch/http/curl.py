@@ -8,14 +8,14 @@ import pycurl
 
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Ended, MaySend, Request, Unsendable, WorkerLimits
+from engine.dispatch.http import resending
 from engine.dispatch.http.curl_handle import CurlHandle
 from engine.dispatch.http.curl_network import CurlNetwork
-from engine.dispatch.http.curl_sends import UNLOGGED_US, SendGuard
+from engine.dispatch.http.curl_sends import SendGuard
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.http.preconnect import EgressOf, Preconnector
 from engine.dispatch.http.prepared import Prepared
 from engine.dispatch.http.redirects import REDIRECTS, ended_or_redirected, follows_redirects_for
-from engine.dispatch.http.resending import may_reuse_connection
 from engine.dispatch.http.response import READ_BYTES_MAX
 from engine.dispatch.http.transfer import CurlError, Transfer
 from engine.dispatch.reactor import FAULT, READ, WRITE, Reactor
@@ -82,7 +82,7 @@ class CurlHttp:
         kept_max = self._limits.response_limit(request.execution)
         # A status response is parsed, so it is needed in full.
         read_max = kept_max if request.execution.lease is None else READ_BYTES_MAX
-        sends = SendGuard(self._clock, is_pooled=may_reuse_connection(request))
+        sends = SendGuard(self._clock, is_pooled=resending.may_reuse_connection(request))
         started_us = self._clock.now_us()
         transfer = Transfer(
             request, prepared, self._settings, sends, started_us, kept_max, read_max, bytearray()
@@ -105,7 +105,7 @@ class CurlHttp:
             raise Unsendable(str(error)) from error
         self._running[handle.curl] = handle
         if not is_logged:
-            self._unlogged[handle.curl] = self._reactor.woke_us + UNLOGGED_US
+            self._unlogged[handle.curl] = self._reactor.woke_us + resending.CROSSING_US_MAX // 2
         self._multi.add_handle(handle.curl)
 
     def _start_transfers(self) -> None:

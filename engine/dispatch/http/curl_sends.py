@@ -5,7 +5,7 @@ no option to turn that off. It does call back before each send, and the callback
 
 Only libcurl's log distinguishes such a closure from a refusal by the target, and the log adds a
 quarter to a request's cost. But a pooled request is resent in both cases if they happen soon
-enough. So its log is turned on only once it has waited for `UNLOGGED_US`.
+enough. So its log is turned on only once it has waited for half of `CROSSING_US_MAX`.
 """
 
 from __future__ import annotations
@@ -15,9 +15,8 @@ from dataclasses import dataclass
 from typing import Final
 
 from engine.core.clock import Clock
-from engine.dispatch.http.resending import CROSSING_US_MAX, may_resend
+from engine.dispatch.http.resending import may_resend
 
-UNLOGGED_US: Final = CROSSING_US_MAX // 2
 _LOG_TEXT: Final = 0
 """The kind of debug information that is libcurl's own text, and not data from the target."""
 _REFUSAL: Final = re.compile(
