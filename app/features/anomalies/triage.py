@@ -12,8 +12,8 @@ from engine.core.ids import JobId
 
 RECENT_RUNS: Final = 20
 DURATION_FACTOR: Final = 1.5
-DURATION_MARGIN_US: Final = 250_000
-"""With `DURATION_FACTOR`, this is narrower than the narrowest range of `duration_outlier`."""
+DURATION_MARGIN_US: Final = 500_000
+"""`duration_outlier` reports no run that is closer than this to the job's usual duration."""
 JOBS_MAX: Final = 1_000
 """Number of jobs whose recent runs are remembered. Deleted jobs count until it is reached."""
 
@@ -42,6 +42,6 @@ class RunTriage:
         if not successes:
             return keeps_failing
         shortest, longest = min(successes), max(successes)
-        low = min(shortest / DURATION_FACTOR, shortest - DURATION_MARGIN_US)
-        high = max(longest * DURATION_FACTOR, longest + DURATION_MARGIN_US)
+        low = min(shortest / DURATION_FACTOR, longest - DURATION_MARGIN_US)
+        high = max(longest * DURATION_FACTOR, shortest + DURATION_MARGIN_US)
         return not low <= duration_us <= high
