@@ -1,8 +1,8 @@
 """Soak test: whether a node's memory grows with its runs, and with jobs that come and go.
 
 As a program, this module is a node that writes the number of Python's allocated blocks and the size
-of DuckDB's buffers to the file in its first argument on each SIGUSR1. Bounded caches, such as the
-results of the last 10,000 requests, fill up in the first half.
+of DuckDB's buffers to the file in its first argument on each SIGUSR1. Two bounded caches grow
+with the churn: the results of 10,000 API calls, and the prepared requests of 20,000 job versions.
 """
 
 from __future__ import annotations
