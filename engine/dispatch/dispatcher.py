@@ -100,6 +100,11 @@ class WorkerLimits:
     proxy: str = field(default="", repr=False)
     no_proxy: str = ""
 
+    @property
+    def at_once_max(self) -> int:
+        """The most attempts that one target can have in flight."""
+        return min(self.in_flight_max, self.per_target_max or self.in_flight_max)
+
     def response_limit(self, execution: Execution) -> int:
         """Return how many bytes of a response to read into memory for a run."""
         if execution.part is None and not execution.captures_output:

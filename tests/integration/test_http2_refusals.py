@@ -56,6 +56,8 @@ class RefusingServer:
                     self.versions.append(2)
                     words = self.script.pop(0).split() if self.script else []
                     time.sleep(LATE_S if "late" in words else 0)
+                    if "notify" in words:
+                        sock.unwrap()
                     if "close" in words:
                         return
                     if words:
@@ -82,6 +84,11 @@ def pair(tmp_path):
         (True, 3, ["REFUSED_STREAM"], 2, True),
         (True, 3, ["late REFUSED_STREAM"], 2, True),
         (True, 3, ["late close"], 1, False),
+        (True, 3, ["close"], 2, True),
+        (True, 3, ["notify close"], 2, True),
+        (True, 1, ["notify close"], 1, False),
+        (True, 3, ["notify close"] * 2, 2, False),
+        (True, 3, ["INTERNAL_ERROR"], 1, False),
         (True, 3, ["REFUSED_STREAM"] * 2, 2, False),
     ],
 )

@@ -23,6 +23,7 @@ from engine.dispatch.silent_targets import SilentTargets
 
 IDLE_HANDLES_MAX = 2000
 
+_EXPECT_CONTINUE = b"expect: 100-continue"
 _MASKS = {pycurl.POLL_IN: READ, pycurl.POLL_OUT: WRITE, pycurl.POLL_INOUT: READ | WRITE}
 
 
@@ -87,7 +88,11 @@ class CurlHttp:
         transfer = Transfer(
             request, prepared, self._settings, sends, started_us, kept_max, read_max, bytearray()
         )
-        is_logged = not sends.is_pooled or prepared.target in self._adapting_targets
+        is_logged = (
+            not sends.is_pooled
+            or prepared.target in self._adapting_targets
+            or _EXPECT_CONTINUE in map(bytes.lower, prepared.lines)
+        )
         idle = self._idle_handles
         handle = idle.pop() if idle else CurlHandle(self._network, self._limits)
         try:
@@ -135,7 +140,7 @@ class CurlHttp:
                 handle = self._running.get(curl)
                 if handle is None:
                     self.preconnector.release(curl)
-                elif handle.transfer.sends.is_blocked and handle.transfer.sends.needs_restart:
+                elif handle.needs_restart(number):
                     self._restart(handle)
                 else:
                     ended.append(self._finish(handle, (number, text)))

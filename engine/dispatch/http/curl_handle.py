@@ -89,6 +89,14 @@ class CurlHandle:
         curl.setopt(pycurl.HEADERFUNCTION, self._head.append)
         set_connection_limits(curl, self._limits)
 
+    def needs_restart(self, error_number: int) -> bool:
+        """Return whether the transfer, which has failed, is to be repeated on a new connection."""
+        sends = self.transfer.sends
+        is_reused = not self.curl.getinfo(pycurl.NUM_CONNECTS)
+        if error_number == pycurl.E_HTTP2 and is_reused and not self._head:
+            sends.on_http2_closed()
+        return sends.is_blocked and sends.needs_restart
+
     def finish(self, error: CurlError | None) -> None:
         """Copy what the result needs from the handle to its transfer, which has ended."""
         transfer, getinfo = self.transfer, self.curl.getinfo

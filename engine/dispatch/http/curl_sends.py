@@ -59,6 +59,14 @@ class SendGuard:
         if kind == _LOG_TEXT and (refusal := _REFUSAL.match(text)):
             self._was_refused, self.is_adapted = True, bool(refusal[1])
 
+    def on_http2_closed(self) -> None:
+        """Note that a reused HTTP/2 connection closed cleanly, which libcurl does not resend."""
+        self.is_blocked = self.needs_restart = may_resend(
+            was_resent=self.count > 1,
+            was_reused=self.is_pooled,
+            waited_us=self.clock.monotonic_us() - self._sent_us,
+        )
+
     def allows_send(self) -> bool:
         """Return whether libcurl may send the request now, and count the send if so."""
         now_us = self.clock.monotonic_us()

@@ -21,6 +21,7 @@ from engine.core.containment import contained
 from engine.dispatch.dispatcher import MaySend, Unsendable, WorkerLimits
 from engine.dispatch.http.curl_handle import set_connection_limits
 from engine.dispatch.http.curl_network import CurlNetwork
+from engine.dispatch.http.resending import uses_pooled_connections
 from engine.dispatch.reactor import Reactor
 from engine.model.credentials.hosts import host_port_of
 from engine.model.egress import EgressPolicy
@@ -75,6 +76,8 @@ class Preconnector:
 
     def expect(self, job: Job, target: str) -> None:
         """Count a job that is about to call a target, which is given as `host:port`."""
+        if not uses_pooled_connections(job.spec):
+            return
         if not self._upcoming:
             self._reactor.call_after(COUNTING_US, self._connect_to_busy_targets)
         self._upcoming.setdefault(target, []).append(job)
@@ -103,7 +106,7 @@ class Preconnector:
             if len(jobs) >= BURST_JOBS_MIN and not is_warm and self._may_send():
                 self._opened_us[target] = now_us
                 with contained("target", target):
-                    self._connect(jobs[0], min(len(jobs), self._limits.per_target_max or len(jobs)))
+                    self._connect(jobs[0], min(len(jobs), self._limits.at_once_max))
 
     def _connect(self, job: Job, requests: int) -> None:
         """Open enough connections to a job's target for this many concurrent requests."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import Final
 
 from engine.dispatch.dispatcher import Request
-from engine.model.jobs.job import Guarantee
+from engine.model.jobs.job import Guarantee, JobSpec
 
 CROSSING_US_MAX: Final = 500_000
 """The longest round trip. A close that arrives later was sent after the request had arrived."""
@@ -21,12 +21,12 @@ _AT_LEAST_ONCE: Final = Guarantee.AT_LEAST_ONCE
 
 def may_reuse_connection(request: Request) -> bool:
     """Return whether an attempt may use a pooled connection: the first one, if it has a retry."""
-    spec = request.job.spec
-    return (
-        spec.guarantee is _AT_LEAST_ONCE
-        and spec.retry_policy.max_attempts > 1
-        and not request.execution.failures
-    )
+    return not request.execution.failures and uses_pooled_connections(request.job.spec)
+
+
+def uses_pooled_connections(spec: JobSpec) -> bool:
+    """Return whether the first attempts of a job may use pooled connections."""
+    return spec.guarantee is _AT_LEAST_ONCE and spec.retry_policy.max_attempts > 1
 
 
 def may_resend(

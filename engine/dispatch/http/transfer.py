@@ -54,6 +54,7 @@ _ERROR_MESSAGES = {
     pycurl.E_GOT_NOTHING: "the server closed without an answer",
     pycurl.E_RECV_ERROR: "the connection broke while reading",
     pycurl.E_SEND_ERROR: "the connection broke while sending",
+    pycurl.E_HTTP2: "the HTTP/2 connection broke",
     pycurl.E_SSL_CONNECT_ERROR: "TLS could not be set up",
     pycurl.E_PEER_FAILED_VERIFICATION: "the server's certificate is not trusted",
     pycurl.E_PARTIAL_FILE: "the connection broke before the whole answer came",
@@ -137,8 +138,8 @@ class Transfer(msgspec.Struct, eq=False, gc=False):
         number, text = error
         if number == pycurl.E_OPERATION_TIMEDOUT:
             return timed_out(total_us, reached=self.reached, has_status=self.status > 0)
-        plain = _ERROR_MESSAGES.get(number)
-        return AttemptOutcome.FAILED, f"{plain}: {text}" if plain else text
+        message = ": ".join(filter(None, (_ERROR_MESSAGES.get(number), text)))
+        return AttemptOutcome.FAILED, message or f"the request failed with libcurl error {number}"
 
 
 def _parse_head(head: bytes) -> tuple[str, ResponseMetadata]:
