@@ -14,7 +14,16 @@ from contextlib import suppress
 from functools import cache, partial
 from typing import Final
 
+from engine.core.system.memory import cgroup_processes
+
 MEMORY_CHECK_S: Final = 0.02
+
+
+def process_limit() -> int:
+    """Return the lowest limit on the processes and threads of this user or container."""
+    soft, _ = resource.getrlimit(resource.RLIMIT_NPROC)
+    user_limit = sys.maxsize if soft == resource.RLIM_INFINITY else soft
+    return min([user_limit, *(limit for limit, _ in cgroup_processes())])
 
 
 def raise_open_file_limit(wanted: int) -> int:

@@ -1,28 +1,42 @@
-"""Reads the memory limits of the container or service in which this process runs."""
+"""Reads the memory and process limits of the container or service in which this process runs."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-_FILES: Final = {
+_MEMORY_FILES: Final = {
     "": ("memory.max", "memory.current"),
     "memory": ("memory.limit_in_bytes", "memory.usage_in_bytes"),
 }
 """The files with a cgroup's limit and usage, by controller. Version 2 has no controller name."""
+_PROCESS_FILES: Final = dict.fromkeys(("", "pids"), ("pids.max", "pids.current"))
 
 
 def cgroup_memory(
     proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")
 ) -> Iterator[tuple[int, int]]:
     """Yield the limit and the usage, in bytes, of each cgroup that limits this process."""
+    return _cgroup_limits(_MEMORY_FILES, proc, groups)
+
+
+def cgroup_processes(
+    proc: Path = Path("/proc"), groups: Path = Path("/sys/fs/cgroup")
+) -> Iterator[tuple[int, int]]:
+    """Yield the limit and the number of processes and threads of each cgroup that limits them."""
+    return _cgroup_limits(_PROCESS_FILES, proc, groups)
+
+
+def _cgroup_limits(
+    files: Mapping[str, tuple[str, str]], proc: Path, groups: Path
+) -> Iterator[tuple[int, int]]:
     with suppress(OSError):  # the system has no cgroups
         for line in (proc / "self/cgroup").read_text().splitlines():
             _, controller, path = line.split(":", 2)
             own = groups / controller / path.strip("/")
-            for folder in (own, *own.parents) if controller in _FILES else ():
+            for folder in (own, *own.parents) if controller in files else ():
                 with suppress(OSError, ValueError):  # no such file, or the limit is "max"
-                    limit, used = (int((folder / name).read_text()) for name in _FILES[controller])
+                    limit, used = (int((folder / name).read_text()) for name in files[controller])
                     yield limit, used

@@ -15,7 +15,7 @@ from typing import Final, NamedTuple
 from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
-from engine.dispatch.commands.shim_pool import ShimPool
+from engine.dispatch.commands.shim_pool import SPARES_MAX, ShimPool
 
 KILL_WAIT_S: Final = 7.0
 """Longest wait after an earlier command's grace period. It has had SIGKILL and cannot run code."""
@@ -68,10 +68,10 @@ class RunningCommands:
 class CommandRunner:
     """Runs the commands that `settings` allow, on one event loop. Its owner must close it."""
 
-    def __init__(self, settings: CommandSettings):
+    def __init__(self, settings: CommandSettings, running_max: int = SPARES_MAX):
         self._settings = settings
         self._commands = RunningCommands()
-        self._shims = ShimPool()
+        self._shims = ShimPool(running_max)
 
     def expect(self) -> None:
         """Prepare for a command that is about to start."""

@@ -22,6 +22,7 @@ import structlog
 from engine.core.system import descriptors, libc, processes
 from engine.core.system.descriptors import receive_descriptors
 from engine.core.system.files import anonymous_file
+from engine.core.system.limits import process_limit
 from engine.dispatch.commands import fork_server, shim
 
 log = structlog.get_logger(__name__)
@@ -34,6 +35,8 @@ EXPECT_S: Final = 3.0
 """How long a spare shim is held for a command that is expected but does not come."""
 CHECK_S: Final = 2.0
 SPARES_MAX: Final = 256
+PROCESSES_PER_SPARE: Final = 16
+"""Spare shims take at most one in this many of the processes that the system allows."""
 REQUESTS_MAX: Final = 64
 """The most requests that await a response. They must fit into the socket's buffer."""
 
@@ -73,13 +76,18 @@ class ShimHandle(NamedTuple):
 
 
 class ShimPool:
-    """The source of shims for the commands of one event loop. Its owner must close it."""
+    """The source of shims for the commands of one event loop. Its owner must close it.
 
-    def __init__(self) -> None:
+    Args:
+        running_max: the most commands that run at once. More spare shims would only wait.
+    """
+
+    def __init__(self, running_max: int = SPARES_MAX) -> None:
+        spares_max = min(SPARES_MAX, running_max, process_limit() // PROCESSES_PER_SPARE)
         self._server: _Server | None = None
         self._spares: deque[ShimHandle] = deque()
         self._waiting: deque[asyncio.Future[ShimHandle]] = deque()
-        self._expected_until: deque[float] = deque(maxlen=SPARES_MAX)
+        self._expected_until: deque[float] = deque(maxlen=spares_max)
         self._in_use = 0
         self._used_at = 0.0
         self._check_timer: asyncio.TimerHandle | None = None

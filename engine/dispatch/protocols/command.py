@@ -50,7 +50,7 @@ class CommandDispatcher(AsyncDispatcher):
     def __init__(
         self,
         reactor: Reactor,
-        _limits: WorkerLimits,
+        limits: WorkerLimits,
         clock: Clock,
         _may_send: MaySend,
         settings: CommandSettings = _NO_COMMANDS,
@@ -59,7 +59,7 @@ class CommandDispatcher(AsyncDispatcher):
         leases: CommandLeases | None = None,
     ):
         self._clock = clock
-        self._runner = CommandRunner(settings)
+        self._runner = CommandRunner(settings, limits.at_once_max)
         self._leases = leases or CommandLeases()
         self._on_live = on_live
         super().__init__(reactor)
@@ -73,8 +73,9 @@ class CommandDispatcher(AsyncDispatcher):
         return 2 * extra_grace_us(request.job.spec)
 
     def expect(self, job: Job) -> None:
-        """Have a shim ready for a job that is about to fire, unless a worker runs it."""
-        if job.spec.target is not None and not job.spec.target.options.get("labels"):
+        """Have a shim ready for an upcoming job, unless it may wait or run elsewhere."""
+        spec = job.spec
+        if not (spec.labels or spec.semaphores or spec.dependencies):
             self._loop.call_soon_threadsafe(self._runner.expect)
 
     async def leave(self) -> None:

@@ -15,6 +15,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from engine.core.clock import SystemClock
+from engine.core.system import limits
 from engine.dispatch.commands import CommandSettings, shim_pool
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.dispatcher import WorkerLimits
@@ -91,6 +92,19 @@ async def test_a_spare_shim_ends_if_its_command_does_not_come(runner, monkeypatc
     spare = await spare_shim(runner)
     runner._shims._expected_until[0] = 0
     await until(lambda: has_ended(spare))
+
+
+@pytest.mark.parametrize(("running_max", "processes", "spares"), [(3, 1_000, 3), (100, 32, 2)])
+async def test_spare_shims_leave_processes_for_the_commands(
+    monkeypatch, running_max, processes, spares
+):
+    monkeypatch.setattr(limits, "cgroup_processes", lambda: [(processes, 0)])
+    with contextlib.closing(shim_pool.ShimPool(running_max)) as pool:
+        for _ in range(20):
+            pool.expect()
+        await until(lambda: not pool._server.pending)
+        (server,) = fork_servers()
+        assert len(server.children()) == spares
 
 
 async def test_a_spare_shim_that_was_killed_is_not_used(runner, monkeypatch):
