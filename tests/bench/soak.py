@@ -68,7 +68,8 @@ def _churn(node: Node, url: str) -> Iterator[int]:
         paths.append(f"/api/v1/jobs/{node.request('POST', '/api/v1/jobs', json=document)['id']}")
         node.request("PATCH", paths[len(paths) // 2], json={"description": f"edit {step}"})
         if len(paths) > CHURNED_JOBS:
-            node.request("DELETE", paths.popleft())
+            # An overloaded node may delete the job and still ask for a retry.
+            node.request("DELETE", paths.popleft(), headers={"Idempotency-Key": f"delete-{step}"})
         yield step + 1 - len(paths)
 
 
