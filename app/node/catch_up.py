@@ -35,6 +35,7 @@ class CatchUp:
         """The log entry that the history must reach; None until the node has the log."""
         self._reached = -1
         self._is_stalled = False
+        self._journal_end = replication.raft.status().last_log_index
 
     @property
     def is_complete(self) -> bool:
@@ -73,7 +74,8 @@ class CatchUp:
     async def run(self) -> None:
         """Follow the node's progress, until cancelled."""
         node = self._node
-        stored = node.history.progress.watermark
+        # After a crash, the end of the journal has runs whose write was deferred.
+        stored = self._journal_end if self._journal_end > 1 else 0
         while not node.raft.status().has_caught_up:  # noqa: ASYNC110  # set in Raft's thread
             await asyncio.sleep(LOG_POLL_S)
         try:

@@ -48,8 +48,8 @@ def describe(
         "leader_silence_s": round(raft.silence_s, 3),
         "nodes": _node_statuses(raft, view, own_address, node_id),
         "history": {
-            "watermark": history.watermark,
-            "lag_entries": max(0, raft.applied_index - history.watermark),
+            "watermark": history.progress.watermark,
+            "lag_entries": max(0, raft.applied_index - history.progress.watermark),
             "rows": history.rows,
             "bytes": history.size_bytes,
             "oldest": rfc3339(history.oldest_us),

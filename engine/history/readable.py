@@ -51,6 +51,10 @@ class Readable(Protocol):
         """The cache of the history that has moved from the local tables to cold storage."""
         ...
 
+    def catch_up(self) -> None:
+        """Have the rows written whose write was deferred."""
+        ...
+
     def wait_for(self, index: int, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for a log entry's rows, and return whether they arrived."""
         ...
@@ -94,6 +98,10 @@ class VisibleHistory:
     def cold_storage(self) -> ColdStorageCache:
         """The cold storage cache. It is unfiltered, so use it only for runs the caller may see."""
         return self._full_history.cold_storage
+
+    def catch_up(self) -> None:
+        """Have the rows written whose write was deferred."""
+        self._full_history.catch_up()
 
     def wait_for(self, index: int, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for a log entry's rows, and return whether they arrived."""

@@ -8,11 +8,15 @@ from engine.core.clock import SystemClock
 from engine.history import write_queue
 from engine.history.export import exporter
 from engine.history.export.reader import SegmentReader
+from engine.history.queries.events import runs_of_accepted_events
 from engine.history.sandbox.pool import SqlSandbox
 from engine.history.storage.rounds import DEFERRED_ROWS_MAX
 from engine.history.store import History
+from engine.model.events.event_batch import Intake
+from engine.state.messages.events import TakeEvents, TakenEvent
 from tests.engine.history.events import committed, ended
 from tests.kit.cluster import wait_for
+from tests.kit.jobs import DAY, Log, new_job
 
 
 @pytest.fixture
@@ -45,6 +49,14 @@ def test_a_cursor_sees_a_deferred_run(history):
 
 def test_the_watermark_includes_a_deferred_run(history):
     assert history.watermark == 1
+
+
+def test_a_repeated_event_finds_its_deferred_run(history):
+    log = Log().with_jobs(new_job("a", DAY))
+    event = TakenEvent(0, 7, "exe_1", "", '{"id": "1", "source": "/shop", "type": "paid"}')
+    log.ok(TakeEvents(intakes=(Intake("trigger/default/t", "job_a"),), events=(event,)))
+    history.project(log.committed[-1])
+    assert runs_of_accepted_events(history, [7]) == {7: "exe_1"}
 
 
 def test_a_sql_query_sees_a_deferred_run(history):

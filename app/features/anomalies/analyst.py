@@ -57,6 +57,7 @@ PAST_FINDINGS_MAX: Final = FINDINGS_MAX // 2
 """Resolved anomalies of imported runs are only recorded while the cluster stores fewer."""
 IDLE_US: Final = 900_000_000
 """With many jobs, the subprocess (about 250 MiB) is stopped if no run finishes for this long."""
+EXPORT_WAIT_S: Final = 5.0
 FEW_JOBS_MAX: Final = 250
 """With more jobs, reading all their runs again would cost more than keeping the subprocess."""
 WATCH_US: Final = 300_000_000
@@ -74,7 +75,7 @@ class AnomalyMonitor:
         node: this node's ID, recorded as the actor of its commands.
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two rounds, in microseconds.
-        refresh_export: has recent runs exported; called in a thread.
+        wait_for_export: has a log entry exported, and returns False on timeout; called in a thread.
     """
 
     def __init__(
@@ -85,19 +86,19 @@ class AnomalyMonitor:
         *,
         export_dir: Path,
         interval_us: int,
-        refresh_export: Callable[[], None] = lambda: None,
+        wait_for_export: Callable[[int, float], bool] = lambda _index, _timeout_s: True,
     ):
         self._node = node
         self._store = store
         self._clock = clock
         self._export_dir = export_dir
-        self._refresh_export = refresh_export
+        self._wait_for_export = wait_for_export
         self._interval_s = interval_us / 1e6
         self._proposed: dict[str, Finding] = {}
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
-        self._imported_index = 0
+        self._imported_index = self._last_run_index = 0
         self._triage = RunTriage()
         self._has_added_detectors = self._examines_every_run = True
         self._has_new_runs, self._has_unusual_runs = True, False
@@ -106,7 +107,7 @@ class AnomalyMonitor:
     def on_committed(self, committed: Committed) -> None:
         """Record whether a committed log entry finished or changed any runs. Thread-safe."""
         if not RUN_END_EVENTS.isdisjoint(committed.event_types):
-            self._has_new_runs = True
+            self._last_run_index, self._has_new_runs = committed.index, True
         if ExecutionsImported in committed.event_types:
             self._imported_index, self._has_unusual_runs = committed.index, True
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
@@ -171,7 +172,8 @@ class AnomalyMonitor:
         self._extend_watch()
         self._has_new_runs = False
         self._routine_at_us = self._clock.monotonic_us() + ROUTINE_US
-        await asyncio.to_thread(self._refresh_export)
+        if not await asyncio.to_thread(self._wait_for_export, self._last_run_index, EXPORT_WAIT_S):
+            self._has_new_runs, self._routine_at_us = True, 0  # the next round sees the rest
 
     async def _run_rounds(self, worker: WorkerProcess[Finding]) -> None:
         """Run one round, and further ones while there is a reason to keep the subprocess."""

@@ -14,7 +14,7 @@ def anomaly_monitor(node: NodeContext) -> AnomalyMonitor:
         node.clock,
         export_dir=node.export_dir,
         interval_us=interval_us,
-        refresh_export=node.history.refresh_export,
+        wait_for_export=node.history.wait_for_export,
     )
     node.replication.replica.subscribe(monitor.on_committed, contain_errors=True)
     return monitor

@@ -70,7 +70,7 @@ def restore(
     try:
         for piece in way.rows:
             load_rows(storage, way.chain, piece, history.import_range)
-        replica = Replica(watermark=lambda: history.watermark, on_gap=_raise_history_gap)
+        replica = Replica(watermark=lambda: history.progress.watermark, on_gap=_raise_history_gap)
         replica.subscribe(history.project)
         load(storage, way.chain, way.state, replica.restore)
         reached = RestoredPosition(way.state.upto, way.state.at_us)

@@ -343,8 +343,9 @@ class ExperimentRunner:
                 return trial
         cutoff = progress.cutoff
         is_in_time = now < max(deadline, cutoff.at_us + GRACE_US)
-        await asyncio.to_thread(self._history.wait_for, cutoff.log_index, HISTORY_WAIT_S)
-        is_complete = self._history.watermark >= cutoff.log_index
+        is_complete = await asyncio.to_thread(
+            self._history.wait_for, cutoff.log_index, HISTORY_WAIT_S
+        )
         if is_in_time and not is_complete:
             return trial
         may_restart = spec.fault == RESTART and now < trial.until_us + GRACE_US

@@ -47,6 +47,7 @@ async def cluster_status(request: Request) -> Reply[ClusterStatus]:
         "pending": pending,
         "next_runs": [{"job_id": run["job_id"], "next_run": run["next_run"]} for run in runs],
     }
+    await run_in_threadpool(services.history.catch_up)  # deferred rows are not a lag
     status |= services.node.status(access_of(actor_of(request)).namespaces_with("job:read"))
     if details := status.get("alarm_details"):
         status["alarm_manual"] = {alarm["message"]: alarm["manual"] for alarm in details}

@@ -232,8 +232,7 @@ def _execution_not_found(execution_id: str) -> Exception:
 async def catch_up(services: Services) -> None:
     """Wait briefly for the history to catch up with this node, so that callers see their writes."""
     index = services.view.applied_index
-    if services.history.watermark < index:
-        await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
+    await run_in_threadpool(services.history.wait_for, index, HISTORY_WAIT_S)
 
 
 async def wait_for_stop(services: Services, run: str) -> bool:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import re
 from dataclasses import dataclass
 from functools import partial
@@ -101,7 +102,8 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
     media = next((media for media in accepted if media in supported), "application/json")
     form: Format = "json" if question.explain else FORMATS.get(media, "json")
     if form != "json" and question.limit is None:
-        stream = sandbox.stream(
+        stream = await asyncio.to_thread(
+            sandbox.stream,
             question.sql,
             form,
             parameters=question.parameters,

@@ -80,6 +80,7 @@ def runs_of_accepted_events(
     history: EventHistory, marks: Collection[int]
 ) -> dict[int, ExecutionId]:
     """Return the run id, by event hash, for each of these events that a trigger has accepted."""
+    history.catch_up()  # the filter knows only the events that are written
     if not (marks := history.marks.possibly_present(marks)):
         return {}
     with history.cursor() as db:

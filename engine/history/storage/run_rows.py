@@ -98,7 +98,7 @@ def context_row(head: tuple[int, Instant], position: int, event: ExecutionEnded)
     if len(context.sealed) > PART_LENGTH:
         data |= {"sealed": "", "has_parts": True}
     if run.captures_output and run.part is None and event.result and event.result.output:
-        data["output"] = event.result.output
+        data["output"] = event.result.output.encode(errors="replace").decode()
     columns = (*(getattr(context, name) for name in names), msgspec.json.encode(data).decode())
     return make_row(head, position, (run.id, run.job_id, event.job.namespace, *columns))
 

@@ -24,7 +24,7 @@ async def test_a_gap_that_no_peer_fills_ends_in_an_alarm(
     monkeypatch.setattr(catch_up, "HISTORY_POLL_S", 0.01)
     monkeypatch.setattr(catch_up, "STALL_US", 0)
     history = History(tmp_path, node="a", clock=SystemClock())
-    raft = SimpleNamespace(has_caught_up=True, obstacle="", peers=("b",))
+    raft = SimpleNamespace(has_caught_up=True, last_log_index=1, obstacle="", peers=("b",))
     node = SimpleNamespace(
         id="a",
         clock=SystemClock(),

@@ -111,6 +111,20 @@ def test_with_few_jobs_only_unusual_runs_keep_detection_running(tmp_path: Path) 
     assert after_run(1) == (True, True)
 
 
+@pytest.mark.parametrize("is_exported", [True, False])
+def test_a_round_stays_due_until_the_last_run_is_exported(tmp_path, is_exported):
+    store, wait = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0)), Mock()
+    wait.return_value = is_exported
+    monitor = AnomalyMonitor(
+        "n1", store, SystemClock(), export_dir=tmp_path, interval_us=1, wait_for_export=wait
+    )
+    monitor._has_added_detectors = False
+    monitor.on_committed(committed(7, "RecordExecutions", *ended(1)))
+    asyncio.run(monitor._begin_round())
+    assert wait.call_args.args[0] == 7
+    assert monitor._is_round_due() is not is_exported
+
+
 def test_past_anomalies_leave_room_for_live_ones(tmp_path: Path) -> None:
     stored = [Mock()] * (PAST_FINDINGS_MAX - 1)
     store = Mock(view=Mock(findings=lambda: stored, finding=lambda _: None))
