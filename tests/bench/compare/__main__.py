@@ -61,9 +61,9 @@ WORKLOADS = {
     "commands": Workload("200 shell commands due at once, one node", partial(commands, jobs=200)),
     "small": Workload(
         "60 jobs, one run a second, one node",
-        partial(recurring, jobs=60, nodes=1, period_s=60),
+        partial(recurring, jobs=60, nodes=1, period_s=60, warm_up_s=13),
         has_baseline=False,
-        seconds=15,
+        seconds=20,
     ),
     "burst": Workload(
         "10,000 plain HTTP jobs due at once, three nodes", partial(burst, jobs=10_000, nodes=3)

@@ -32,7 +32,6 @@ PLANNING_S = 1.5
 """How long before the due time the measurement starts, because a node plans runs ahead."""
 DELIVERY_TIMEOUT_S = 120.0
 DUPLICATE_WAIT_S = 0.3
-WARM_UP_S = 2
 SETTLE_S = 2.0
 FIRST_GUESS_JOBS_PER_S = 2_500
 
@@ -82,14 +81,16 @@ def burst(
     return _checked(figures, jobs, [arrival.path for arrival in arrivals])
 
 
-def recurring(candidate: Candidate, jobs: int, nodes: int, period_s: int, seconds: int) -> Round:
+def recurring(
+    candidate: Candidate, jobs: int, nodes: int, period_s: int, seconds: int, warm_up_s: int = 2
+) -> Round:
     """Fire HTTP jobs every second, or spread over a minute if `period_s` is 60."""
     with running_target() as target, running_scheduler(candidate, nodes, {}) as scheduler:
         fields = ["*" if period_s == 1 else number % period_s for number in range(jobs)]
         scheduler.store(
             [Job(f"{field} * * * * *", target.url(n)) for n, field in enumerate(fields)]
         )
-        first = math.ceil(time.time()) + WARM_UP_S
+        first = math.ceil(time.time()) + warm_up_s
         _sleep_until(first - 0.5)
         scheduler.wait_until_recorded(target.count())
         cpu_before, begun = cpu_seconds(scheduler.pids), time.monotonic()
