@@ -14,8 +14,8 @@ from tests.budgets.counts import DETAILS, measure, per_fire
 pytestmark = pytest.mark.slow
 
 BUDGETS = {
-    "calls per fire": 153,
-    "empty node: own modules": 945,
+    "calls per fire": 147,
+    "empty node: own modules": 953,
     "empty node: libraries": 35,
     "empty node: library modules": 474,
     "chronosctl job list: own modules": 54,

@@ -79,6 +79,10 @@ class Rows:
     def watermark(self) -> int:
         return self.durable[-1] if self.durable else 0
 
+    @property
+    def progress(self) -> Rows:
+        return self
+
     def project(self, committed: Committed) -> None:
         """Queue an entry unless it was already received, like `History.project`."""
         last_index = self.queue[-1] if self.queue else self.watermark
