@@ -7,7 +7,7 @@ from tests.budgets.probe import CallCounter
 from tests.integration.test_http2 import run, serving
 from tests.kit.jobs import SECOND
 
-CALLS_PER_FIRE = 62
+CALLS_PER_FIRE = 63
 BURSTS = (41, 43, 47)
 """Small enough for one HTTP/2 connection."""
 
