@@ -65,10 +65,12 @@ def _churn(node: Node, url: str) -> Iterator[int]:
     paths: deque[str] = deque()
     for step in count():
         document = each_second(STEADY_JOBS + step, url)
-        paths.append(f"/api/v1/jobs/{node.request('POST', '/api/v1/jobs', json=document)['id']}")
+        # An overloaded node may carry out a request and still ask for a retry.
+        key = {"Idempotency-Key": f"create-{step}"}
+        created = node.request("POST", "/api/v1/jobs", json=document, headers=key)
+        paths.append(f"/api/v1/jobs/{created['id']}")
         node.request("PATCH", paths[len(paths) // 2], json={"description": f"edit {step}"})
         if len(paths) > CHURNED_JOBS:
-            # An overloaded node may delete the job and still ask for a retry.
             node.request("DELETE", paths.popleft(), headers={"Idempotency-Key": f"delete-{step}"})
         yield step + 1 - len(paths)
 

@@ -186,7 +186,7 @@ def restart(candidate: Candidate, jobs: int) -> Round:
 
 @cache
 def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
-    """Return a stopped node. Its folder is removed when this program exits."""
+    """Return a stopped node whose snapshot has all jobs. Its folder is removed at exit."""
     folder = scratch_folder()
     atexit.register(folder.cleanup)
     (node,) = Cluster(Path(folder.name), 1).nodes
@@ -196,9 +196,20 @@ def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
             wait_until_healthy(node.start())
             add(node, 0, jobs)
             wait_until_idle(node, under=0.1)
+            node.stop()
+            _take_snapshot(node)
         finally:
             node.stop()
     return node
+
+
+def _take_snapshot(node: Node) -> None:
+    """Compact the journal, as any node that has been running for a while has done."""
+    journal = node.data_dir / "raft" / "raft.journal"
+    node.settings = {"snapshot_threshold": 2}
+    wait_until_healthy(node.start())
+    wait_for(lambda: journal.stat().st_size < 1 << 20, what="a snapshot")
+    node.settings = {}
 
 
 def _store_due_at_once(
