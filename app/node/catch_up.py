@@ -35,7 +35,9 @@ class CatchUp:
         """The log entry that the history must reach; None until the node has the log."""
         self._reached = -1
         self._is_stalled = False
-        self._journal_end = replication.raft.status().last_log_index
+        last_index = replication.raft.status().last_log_index  # 1 in an empty journal
+        self._journal_end = last_index if last_index > 1 else 0
+        """The last entry from before this start. After a crash, the history may still lack it."""
 
     @property
     def is_complete(self) -> bool:
@@ -74,8 +76,6 @@ class CatchUp:
     async def run(self) -> None:
         """Follow the node's progress, until cancelled."""
         node = self._node
-        # After a crash, the end of the journal has runs whose write was deferred.
-        stored = self._journal_end if self._journal_end > 1 else 0
         while not node.raft.status().has_caught_up:  # noqa: ASYNC110  # set in Raft's thread
             await asyncio.sleep(LOG_POLL_S)
         try:
@@ -84,7 +84,7 @@ class CatchUp:
             log.warning("encryption keys not fetched", error=str(error))
         # A single node has missed nothing, so it need not wait for the entries of its own start.
         await self._wait_for_history(
-            node.view.applied_index if node.raft.status().peers else stored
+            node.view.applied_index if node.raft.status().peers else self._journal_end
         )
         while True:
             await asyncio.sleep(HISTORY_POLL_S)

@@ -101,8 +101,11 @@ class PrivateFile:
 def _memory_descriptor() -> int | None:
     """Create a file in memory, or return None if the system cannot."""
     if hasattr(os, "memfd_create"):
-        with suppress(OSError):
+        try:
             return os.memfd_create("chronos")
+        except OSError as error:
+            if error.errno in (errno.EMFILE, errno.ENFILE):  # a temporary file would hide the cause
+                raise
     elif create := libc_function("memfd_create"):
         descriptor = create(b"chronos", _MFD_CLOEXEC)
         return descriptor if descriptor >= 0 else None

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import os
 import pwd
+import resource
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -182,7 +183,8 @@ def _is_within(path: str, folder: str) -> bool:
 
 def _prlimit_arguments(command: Command, is_bounded: bool) -> Iterator[str]:
     """Yield the `prlimit` arguments that set resource limits and then execute the command."""
-    yield from ("prlimit", "--core=0", "--nofile=1024:4096")
+    _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)  # which cannot be raised
+    yield from ("prlimit", "--core=0", f"--nofile={min(hard, 1024)}:{min(hard, 4096)}")
     # This counts only the sandbox's processes, because it has its own user namespace.
     yield f"--nproc={command.processes + _OVERHEAD_PROCESSES}"
     if not is_bounded:

@@ -223,7 +223,10 @@ class Shim:
 
 
 def _spawn_command(spec: dict[str, Any]) -> int:
-    """Start a command without copying this process, and return its process ID."""
+    """Start a command without copying this process, and return its process ID.
+
+    glibc leaves its two internal signals ignored in the command, which programs cannot use anyway.
+    """
     arguments, environment = spec["arguments"], spec["environment"]
     return os.posix_spawn(
         arguments[0], arguments, environment, setpgroup=0, setsigdef=_IGNORED_BY_PYTHON

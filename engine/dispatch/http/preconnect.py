@@ -110,7 +110,7 @@ class Preconnector:
 
     def _connect(self, job: Job, requests: int) -> None:
         """Open enough connections to a job's target for this many concurrent requests."""
-        if host_port_of(job.spec.webhook.url) is None:  # for example, the host is a secret
+        if host_port_of(job.spec.webhook.url) is None:
             return
         url = sendable_url(job.spec.webhook.url)
         try:
