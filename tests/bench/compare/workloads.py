@@ -205,10 +205,10 @@ def _node_with_jobs(candidate: Candidate, jobs: int) -> Node:
 
 def _take_snapshot(node: Node) -> None:
     """Compact the journal, as any node that has been running for a while has done."""
-    journal = node.data_dir / "raft" / "raft.journal"
+    snapshot, begun = node.data_dir / "raft" / "raft.snapshot", time.time()
     node.settings = {"snapshot_threshold": 2}
     wait_until_healthy(node.start())
-    wait_for(lambda: journal.stat().st_size < 1 << 20, what="a snapshot")
+    wait_for(lambda: snapshot.exists() and snapshot.stat().st_mtime > begun, what="a snapshot")
     node.settings = {}
 
 
