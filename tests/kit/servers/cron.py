@@ -199,7 +199,8 @@ def _read_record(record: Path) -> dict[str, object]:
         "group": status["Gid"].split(),
         "groups": sorted({*status["Gid"].split(), *status["Groups"].split()}),
         "umask": status["Umask"].strip(),
-        "signal": {name: status[name].strip() for name in ("SigIgn", "SigBlk")},
+        # Signals 32 and 33 are glibc's own. Any ancestor that used posix_spawn left them ignored.
+        "signal": {name: int(status[name], 16) & ~(0b11 << 31) for name in ("SigIgn", "SigBlk")},
         "directory": files["directory"].removesuffix("\n"),
         "shell": shell,
         "command": command,
