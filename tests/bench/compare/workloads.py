@@ -218,7 +218,8 @@ def _store_due_at_once(
     """Store hourly jobs that are due soon. Return their due time, PLANNING_S before it."""
     guess_s = count / FIRST_GUESS_JOBS_PER_S if candidate.source else count / 50_000
     begun = time.time()
-    due = math.ceil(begun + 1.25 * _storing_s.get((candidate, count), guess_s) + 0.3 + PLANNING_S)
+    storing_s = 1.25 * _storing_s.get((candidate, count), guess_s)
+    due = math.ceil(begun + storing_s + _settling_s(candidate, count) + PLANNING_S)
     schedule = f"{due % 60} {due // 60 % 60} * * * *"
     scheduler.store([job(schedule, number) for number in range(count)])
     _storing_s[candidate, count] = time.time() - begun
@@ -226,6 +227,13 @@ def _store_due_at_once(
         raise StoredTooLateError
     _sleep_until(due - PLANNING_S)
     return due
+
+
+def _settling_s(candidate: Candidate, jobs: int) -> float:
+    """Return the time that nodes get to export new jobs, and to check them against policies."""
+    if candidate.source is None:
+        return 0.3
+    return 0.3 + jobs / (1_250 if candidate.has_features else 3_000)
 
 
 def _wait_for_deliveries(delivered: Callable[[], int], expected: int, due: float) -> None:
