@@ -75,6 +75,7 @@ class AnomalyMonitor:
         node: this node's ID, recorded as the actor of its commands.
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two rounds, in microseconds.
+        is_interval_configured: whether a user set the interval, which then applies to every run.
         wait_for_export: has a log entry exported, and returns False on timeout; called in a thread.
     """
 
@@ -86,6 +87,7 @@ class AnomalyMonitor:
         *,
         export_dir: Path,
         interval_us: int,
+        is_interval_configured: bool = False,
         wait_for_export: Callable[[int, float], bool] = lambda _index, _timeout_s: True,
     ):
         self._node = node
@@ -94,6 +96,7 @@ class AnomalyMonitor:
         self._export_dir = export_dir
         self._wait_for_export = wait_for_export
         self._interval_s = interval_us / 1e6
+        self._is_interval_configured = is_interval_configured
         self._proposed: dict[str, Finding] = {}
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
@@ -215,7 +218,9 @@ class AnomalyMonitor:
     def _extend_watch(self) -> None:
         view, now_us = self._store.view, self._clock.monotonic_us()
         has_many_jobs = len(view.oldest_jobs(FEW_JOBS_MAX + 1)) > FEW_JOBS_MAX
-        self._examines_every_run = self._has_added_detectors or has_many_jobs
+        self._examines_every_run = (
+            self._is_interval_configured or self._has_added_detectors or has_many_jobs
+        )
         is_edited, self._job_changes = view.job_changes != self._job_changes, view.job_changes
         if self._examines_every_run and self._has_new_runs:
             self._watch_until_us = now_us + IDLE_US

@@ -73,7 +73,7 @@ class JobView(BaseView):
         return sorted_jobs
 
     def oldest_jobs(self, most: int | None = None) -> list[Job]:
-        """Return the oldest `most` jobs, or all of them, oldest first. This sorts nothing."""
+        """Return up to `most` jobs, or all of them, in the order of their creation."""
         with self._lock:
             return list(islice(self._state.jobs.values(), most))
 

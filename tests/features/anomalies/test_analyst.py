@@ -12,9 +12,11 @@ from msgspec.structs import replace
 from structlog.testing import capture_logs
 
 from analytics.models.detector import detectors
+from app.config.sections import AnalyticsSettings
 from app.features.anomalies import analyst
 from app.features.anomalies.analyst import PAST_FINDINGS_MAX, AnomalyMonitor, can_have_anomalies
 from app.features.anomalies.queries import FREQUENT_RUNS_MIN
+from app.features.anomalies.wiring import anomaly_monitor
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest
 from engine.core.clock import DAY_US, SystemClock
 from engine.core.containment import ItemFailures, item_failures
@@ -109,6 +111,18 @@ def test_with_few_jobs_only_unusual_runs_keep_detection_running(tmp_path: Path) 
     assert after_run(1) == (False, False)
     jobs *= analyst.FEW_JOBS_MAX + 1
     assert after_run(1) == (True, True)
+
+
+@pytest.mark.parametrize(("settings", "stays"), [({}, False), ({"interval": "30s"}, True)])
+def test_a_configured_interval_applies_to_ordinary_runs_of_few_jobs(tmp_path, settings, stays):
+    store = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0))
+    config = Mock(analytics=AnalyticsSettings.model_validate(settings))
+    monitor = anomaly_monitor(
+        Mock(config=config, store=store, clock=SystemClock(), export_dir=tmp_path)
+    )
+    monitor._has_added_detectors = False
+    monitor.on_committed(committed(1, "RecordExecutions", *ended(1)))
+    assert monitor._is_watching() is stays
 
 
 @pytest.mark.parametrize("is_exported", [True, False])
