@@ -60,7 +60,7 @@ test: setup         ## the quick suite, which needs nothing but Python
 	@$(PY) $(HAS_ALL_LIBRARIES) || { echo "The tests need Python 3.11 to 3.14: install one, then run make clean test"; exit 1; }
 	@$(PYTEST) --suite=quick
 
-test-extended: setup ## real servers, browsers, installation and full-size tests: GROUP=browser runs one group
+test-extended: setup ## real servers, browsers, installation and full-size tests: GROUP=gate or GROUP=browser runs one group
 	@$(PYTEST) --suite=extended $(GROUP:%=--group=%)
 
 test-all: test test-extended ## both suites

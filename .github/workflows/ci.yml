@@ -5,13 +5,15 @@ on:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
@@ -35,10 +37,11 @@ jobs:
       - run: make check
       - run: make test
 
-  full:
-    name: All tests
+  # Pushes and pull requests run the gate. The nightly run and a manual one run all tests.
+  tests:
+    name: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'Gate' || 'All tests' }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 30 || 120 }}
     # .ci/run installs Debian packages as root, and its tests create namespaces and containers.
     container:
       image: buildpack-deps:bookworm
@@ -57,3 +60,6 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: .ci/run
+        if: github.event_name == 'push' || github.event_name == 'pull_request'
+      - run: .ci/run --all
+        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'

@@ -150,7 +150,7 @@ def test_reports_export_as_pdf_and_as_html_with_charts(used: Installation) -> No
 
 def test_the_console_draws_its_pages_with_its_own_fonts_and_logo(used: Installation) -> None:
     with sync_playwright() as playwright:
-        browser = launch_chromium(playwright)
+        browser = launch_chromium(playwright, program="chromium-headless-shell")
         page = browser.new_page()
         page.set_default_timeout(PATIENCE_S * 1000)
         page.goto(f"{used.console}/cluster")

@@ -1,6 +1,7 @@
 """A pytest plugin that reports which modules and tests use the most CPU time.
 
-The time includes fixtures and child processes. It is a report, and never fails a test.
+The time includes fixtures and child processes. The plugin can also store it in the record of
+`cpu_record.py`. It never fails a test.
 """
 
 from __future__ import annotations
@@ -8,11 +9,14 @@ from __future__ import annotations
 import contextlib
 import os
 import time
-from collections import Counter
+from collections import Counter, defaultdict
 from pathlib import Path
 
 import psutil
 import pytest
+
+from tests.kit import cpu_record
+from tests.kit.groups import is_in_group
 
 
 def pytest_addoption(parser):
@@ -23,11 +27,19 @@ def pytest_addoption(parser):
         metavar="N",
         help="list the N modules and the N tests that used the most CPU time",
     )
+    parser.addoption(
+        "--record-cpu",
+        action="store_true",
+        help=f"store the CPU time of the modules that pass in {cpu_record.FILE}",
+    )
 
 
 def pytest_configure(config):
-    if rows := config.getoption("cpu_report"):
+    rows, is_recorded = config.getoption("cpu_report"), config.getoption("record_cpu")
+    if rows or is_recorded:
         config.pluginmanager.register(CpuReport(rows))
+    if is_recorded:
+        config.pluginmanager.register(CpuRecorder(config))
 
 
 def cpu_seconds() -> float:
@@ -72,6 +84,8 @@ class CpuReport:
         self._tests[report.nodeid] += getattr(report, "cpu_seconds", 0.0)
 
     def pytest_terminal_summary(self, terminalreporter):
+        if not self._rows:
+            return
         modules: Counter[str] = Counter()
         for test, seconds in self._tests.items():
             modules[test.partition("::")[0]] += seconds
@@ -79,3 +93,65 @@ class CpuReport:
             terminalreporter.section(f"{kind} by CPU time, of {costs.total():.0f} s in total")
             for name, seconds in costs.most_common(self._rows):
                 terminalreporter.line(f"{seconds:7.2f} s  {name}")
+
+
+class CpuRecorder:
+    """Stores the times that `CpuReport` measures, for the modules that ran in full and passed."""
+
+    def __init__(self, config: pytest.Config):
+        self._config = config
+        self._columns = _measured_columns(config)
+        self._modules: defaultdict[str, Counter[str]] = defaultdict(Counter)
+        self._incomplete: set[str] = set()
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_runtest_makereport(self, item):
+        report = yield
+        report.is_in_gate = is_in_group(item, "gate")
+        return report
+
+    def pytest_runtest_logreport(self, report):
+        module = report.nodeid.partition("::")[0]
+        if not report.passed and not hasattr(report, "wasxfail"):
+            self._incomplete.add(module)
+            return
+        for column in self._columns:
+            if column != "gate" or report.is_in_gate:
+                self._modules[module][column] += getattr(report, "cpu_seconds", 0.0)
+
+    def pytest_terminal_summary(self, terminalreporter, exitstatus):
+        if hasattr(self._config, "workerinput"):
+            return
+        has_finished = exitstatus in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
+        if not self._columns or not has_finished:
+            terminalreporter.line(
+                "No CPU time was recorded. --record-cpu needs --suite=quick or --suite=extended, "
+                "and all tests of a module or of --group=gate."
+            )
+            return
+        root = self._config.rootpath
+        record = cpu_record.read(root)
+        passed = self._modules.keys() - self._incomplete
+        for module in passed:
+            row = record.get(module, {})
+            other_suites = {name: row[name] for name in row if name not in self._columns}
+            record[module] = other_suites | self._modules[module]
+        cpu_record.write(root, record)
+        terminalreporter.line(
+            f"Recorded the CPU time of {len(passed)} modules in {cpu_record.FILE}. The gate takes "
+            f"{cpu_record.gate_seconds(root):.0f} s of its {cpu_record.GATE_BUDGET_S} s."
+        )
+
+
+def _measured_columns(config: pytest.Config) -> tuple[str, ...]:
+    """Return the record's columns that this run measures, which are none if it selects tests."""
+    option = config.option
+    filters = (option.keyword, option.markexpr, option.deselect, option.maxfail, option.lf)
+    if any(filters) or any("::" in argument for argument in config.args):
+        return ()
+    columns = {
+        ("quick", None): ("quick",),
+        ("extended", None): ("extended", "gate"),
+        ("extended", "gate"): ("gate",),
+    }
+    return columns.get((option.suite, option.group), ())

@@ -39,6 +39,22 @@ SERVERS = {
 }
 """Smaller groups, with the tests of one server, and the words for it in the names of tests."""
 
+GATE = (
+    # What earlier releases wrote, documented and ran
+    "tests/app/test_released",
+    "tests/cluster/test_upgrade_waits.py",
+    "tests/docs/test_released",
+    "tests/integration/test_added_packages.py",
+    "tests/integration/test_old_data.py",
+    "tests/integration/test_older_node.py",
+    "tests/integration/test_released",
+    # An installed wheel
+    "tests/integration/test_installation.py",
+    # One browser journey
+    "tests/browser/test_journeys.py::test_user_finds_why_a_run_failed",
+)
+"""The group `gate` has the tests whose IDs start like this, and those marked `delivery`."""
+
 
 def group_of(item: pytest.Item) -> str:
     path = item.nodeid.partition("::")[0]
@@ -50,7 +66,16 @@ def group_of(item: pytest.Item) -> str:
 
 
 def is_in_group(item: pytest.Item, name: str) -> bool:
+    if name == "gate":
+        return item.nodeid.startswith(GATE) or item.get_closest_marker("delivery") is not None
     return name == group_of(item) or name in _servers(item)
+
+
+def has_gate_tests(module: Path, root: Path) -> bool:
+    """Return whether a module has tests in the group `gate`, without importing it."""
+    paths = tuple(prefix.partition("::")[0] for prefix in GATE)
+    is_listed = module.relative_to(root).as_posix().startswith(paths)
+    return is_listed or re.search(r"pytest\.mark\.delivery\b", module.read_text()) is not None
 
 
 def may_retry(item: pytest.Item) -> bool:

@@ -9,7 +9,7 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from tests.kit import programs
-from tests.kit.groups import GROUPS, SERVERS, is_in_group
+from tests.kit.groups import GROUPS, SERVERS, has_gate_tests, is_in_group
 
 EXTERNAL = frozenset({"browser", "external"})
 EXTENDED = EXTERNAL | {"slow"}
@@ -78,7 +78,7 @@ def pytest_addoption(parser):
         help="run only the tests of `make check`, `make test` or `make test-extended`",
     )
     parser.addoption(
-        "--group", choices=[*GROUPS, *SERVERS], help="run one group of the extended suite"
+        "--group", choices=[*GROUPS, *SERVERS, "gate"], help="run one group of the extended suite"
     )
     parser.addoption("--shuffle", type=int, metavar="SEED", help="run a suite in a random order")
     parser.addoption("--no-skips", action="store_true", help="fail tests that would be skipped")
@@ -101,6 +101,8 @@ def pytest_ignore_collect(collection_path, config):
     suite, source = config.getoption("suite"), collection_path.read_text()
     if suite == "quick" and EXTENDED_MODULE.search(source):
         return True
+    if config.getoption("group") == "gate":
+        return not has_gate_tests(collection_path, config.rootpath) or None
     if suite == "check" and collection_path.parent.name != "tidy":
         return "mark.convention" not in source or None
     return None
