@@ -1,30 +1,43 @@
 """Decides which namespaces a selector means if it names none, such as a tag or a bare job name.
 
-For a caller who may make the same change in every namespace, it means all namespaces. For anyone
-else it means their own, which is written into the stored document. A document that omits the field
-keeps the stored scope, whoever saves it. An explicit value is stored or refused, never replaced.
+In an alert rule or a report, it means all namespaces for a caller who may read the runs of all. For
+anyone else it means their own, which is written into the stored document. A document that omits the
+field keeps the stored scope, whoever saves it. An explicit value is stored or refused.
+
+A team that may read all namespaces gets its own for the forms that 0.1.3 introduced, because no
+release gave those a wider scope. The response names the scope that such a team's document gets.
 """
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any
+from typing import Any, Final
 
 from msgspec import structs
 
+from app.writes.policies import add_warning
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
+from engine.model.incident import AlertKind
 from engine.model.jobs.job import JobSpec
 from engine.model.kinds import NAME, ValidatedResource
+from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec
 from engine.model.pause import Scope, ScopeKind
 from engine.model.resource import Resource, key_of
 
+_OWN_NAMESPACE_ALERTS: Final = frozenset({AlertKind.SUCCEEDED, AlertKind.APPROVAL})
+_CLUSTER_WIDE_REPORTS: Final = ("capacity", "failures", "reliability", "weekly")
+
 
 def _has_everywhere(actor: str, *permissions: str) -> bool:
     return all(access_of(actor).namespaces_with(name).is_everywhere for name in permissions)
+
+
+def _only_reads_everywhere(actor: str, write_permission: str) -> bool:
+    return _has_everywhere(actor, "execution:read") and not _has_everywhere(actor, write_permission)
 
 
 def scoped_rule(
@@ -41,23 +54,54 @@ def scoped_rule(
     if spec.namespaces:
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
+    namespaces = _rule_namespaces(rule, spec, before, actor, is_explicit=is_explicit)
+    if spec.is_cluster_wide:
+        is_team = _only_reads_everywhere(actor, "rule:update" if before else "rule:create")
+        _warn_about_rule(rule, spec, namespaces, names_any_scope=is_team and not is_explicit)
+    return rule._replace(body=rule.body | {"namespaces": namespaces}) if namespaces else rule
+
+
+def _rule_namespaces(
+    rule: ValidatedResource,
+    spec: RuleSpec,
+    before: RuleSpec | None,
+    actor: str,
+    *,
+    is_explicit: bool,
+) -> list[str]:
+    """Return the `namespaces` to store for a rule that lists none."""
     named = set(filter(NAME.fullmatch, spec.named_namespaces))
     has_patterns = named != spec.named_namespaces
-    can_fill_in = not is_explicit and not has_patterns
-    if can_fill_in and before and before.namespaces:
+    means_all = has_patterns or (
+        spec.is_cluster_wide
+        and _OWN_NAMESPACE_ALERTS.isdisjoint(spec.on)
+        and _has_everywhere(actor, "execution:read")
+    )
+    was_unlimited = before is not None and _is_unlimited(before)
+    if before and before.namespaces and not (is_explicit or has_patterns):
         own = tuple(before.namespaces)
     elif _may_omit_namespaces(rule, spec, before, actor):
-        return rule
-    elif can_fill_in:
-        own = (rule.namespace,)
-    elif has_patterns and not is_explicit:  # storing it requires read access to all namespaces
-        own = (ANY_NAMESPACE,)
-    else:
+        return []
+    elif is_explicit and not was_unlimited:
         message = f"{actor} may not write alert rules and read runs in all that this rule selects"
         hint = f"list the namespaces that the rule covers, such as [{rule.namespace}]"
         raise Refused("FORBIDDEN", message, (Problem("namespaces", message, hint),))
-    namespaces = [*dict.fromkeys((*own, *sorted(named)))]
-    return rule._replace(body=rule.body | {"namespaces": namespaces})
+    elif not (means_all or (was_unlimited and spec.is_cluster_wide)):
+        own = (rule.namespace,)
+    elif _has_selectors(spec):
+        own = (ANY_NAMESPACE,)  # watches other teams' jobs, without taking their alerts away
+    else:
+        return []
+    return [*dict.fromkeys((*own, *sorted(named)))]
+
+
+def _is_unlimited(spec: RuleSpec) -> bool:
+    return spec.is_cluster_wide and not spec.namespaces
+
+
+def _has_selectors(spec: RuleSpec) -> bool:
+    """Return whether a rule selects jobs, which takes their alerts from the rule `default`."""
+    return bool(spec.jobs or spec.tags)
 
 
 def _may_omit_namespaces(
@@ -65,7 +109,9 @@ def _may_omit_namespaces(
 ) -> bool:
     """Return whether a rule may be stored without `namespaces`, and so cover all it selects."""
     is_default = key_of(rule.kind, rule.namespace, rule.name) == DEFAULT_RULE
-    if (before.is_cluster_wide and not before.namespaces) if before else is_default:
+    if is_default and (before is None or _is_unlimited(before)):
+        return True
+    if before and _is_unlimited(before) and _has_selectors(before):
         return True
     permission = "rule:update" if before else "rule:create"
     if spec.is_cluster_wide:
@@ -75,6 +121,26 @@ def _may_omit_namespaces(
     return all(name in writable for name in spec.named_namespaces - earlier - {rule.namespace})
 
 
+def _warn_about_rule(
+    rule: ValidatedResource, spec: RuleSpec, namespaces: list[str], *, names_any_scope: bool
+) -> None:
+    """Name the scope of a rule whose selectors could match a job of any namespace."""
+    own = rule.namespace
+    has_own_channel = own != GLOBAL_CHANNEL_NAMESPACE and any(
+        name.removeprefix("@").rpartition("/")[0] in ("", own) for name in spec.channels
+    )
+    widen = 'to cover all namespaces, set namespaces: ["*"]'
+    if has_own_channel and not (namespaces or _has_selectors(spec)):
+        scope = f"reports only the jobs of {own} to the channels of {own}; {widen}"
+    elif not names_any_scope:
+        return
+    elif namespaces and ANY_NAMESPACE not in namespaces:
+        scope = f"covers only the jobs of {', '.join(namespaces)}; {widen}"
+    else:
+        scope = f"covers all namespaces; to limit it, set namespaces: [{own}]"
+    add_warning("rule", (own, rule.name), "namespaces", f"the rule {rule.name} {scope}")
+
+
 def scoped_job(
     spec: JobSpec, before: JobSpec | None, actor: str, written: Mapping[str, Any]
 ) -> JobSpec:
@@ -82,17 +148,28 @@ def scoped_job(
 
     `written` is the document or the patch that the caller sent.
     """
-    if spec.report is None or spec.report.scope:
+    report = spec.report
+    if report is None or report.scope:
         return spec
     if "namespace" in ((written.get("dispatch") or {}).get("report") or {}):
         return spec
     stored = before.report if before else None
-    permission = "job:update" if before else "job:create"
+    is_team = _only_reads_everywhere(actor, "job:update" if before else "job:create")
     if stored and (stored.namespace or not stored.scope):
         namespace = stored.namespace
+    elif is_team and (report.channel or report.kind not in _CLUSTER_WIDE_REPORTS):
+        namespace = spec.namespace
     else:
-        namespace = "" if _has_everywhere(actor, permission, "execution:read") else spec.namespace
-    return structs.replace(spec, report=structs.replace(spec.report, namespace=namespace))
+        namespace = "" if _has_everywhere(actor, "execution:read") else spec.namespace
+    if is_team:
+        scope = (
+            f'only the jobs of {namespace}; to cover all namespaces, set namespace: ""'
+            if namespace
+            else f"all namespaces; to limit it, set namespace: {spec.namespace}"
+        )
+        message = f"the report of {spec.name} covers {scope}"
+        add_warning("job", (spec.namespace, spec.name), "dispatch.report.namespace", message)
+    return structs.replace(spec, report=structs.replace(report, namespace=namespace))
 
 
 def scoped_pause(scope: Scope, actor: str) -> Scope:

@@ -66,8 +66,8 @@ class RuleSpec(Spec):
         Names,
         Field(
             description=(
-                "Limits the rule to these namespaces, or * for any. If you may not write rules in "
-                "all namespaces, the default is the rule's own namespace."
+                "Limits the rule to these namespaces, or * for any. If you may not read the runs "
+                "of all namespaces, the default is the rule's own namespace."
             ),
             json_schema_extra=reference_schema("namespace"),
         ),

@@ -27,6 +27,7 @@ from tests.kit.cluster import wait_for
 from tests.kit.door import scratch_door
 
 TAGS = {"team": "data"}
+CHANNEL = "http://127.0.0.1:9/pager"
 JOB = {"schedule": "@yearly", "concurrency": "allow", "webhook": {"url": "http://127.0.0.1:9"}}
 
 
@@ -88,12 +89,61 @@ async def test_alert_rules_cover_the_namespace_of_a_team_and_all_for_an_administ
         assert response.status_code == 403
 
 
-async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
+@pytest.fixture
+async def bea(teams):
+    """Adds the caller `bea`, who is a viewer in all namespaces and an operator in `b`."""
     await teams.ok("root", "users", {"name": "bea", "roles": ["viewer"]})
     team = {"name": "b", "namespaces": ["b"], "members": {"bea": "operator"}}
     await teams.ok("root", "teams", team)
     key = await teams.ok("root", "keys", {"name": "beas", "owner": "bea"})
     teams.keys["bea"] = bearer(key["secret"])
+
+
+async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams, bea):
+    await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
+
+    async def save(name, by="bea", **fields):
+        rule = {"kind": "rule", "name": name, "namespace": "b", "channels": ["pager"]} | fields
+        response = await teams.call(by, "apply", {"documents": [rule]})
+        assert response.is_success, response.text
+        return teams.covered(f"b/{name}"), response.headers.get("X-Chronos-Warnings", "")
+
+    for _ in range(2):
+        covered, warning = await save("tagged", tags=["team:data"])
+        assert covered == "ab"
+        assert "covers all namespaces" in warning
+    assert await save("explicit", tags=["team:data"], namespaces=["b"]) == ("b", "")
+    assert await save("named", jobs=["a/backup"]) == ("a", "")
+    assert await save("teams", by="b", jobs=["backup"]) == ("b", "")
+    for name, by, fields in (
+        ("teams", "bea", {"jobs": ["backup"]}),  # keeps its stored scope
+        ("outputs", "bea", {"jobs": ["backup"], "on": ["succeeded"]}),
+        ("plain", "bea", {}),
+        ("plain", "root", {}),
+    ):
+        covered, warning = await save(name, by, **fields)
+        assert covered == "b"
+        assert "only the jobs of b" in warning
+    await save("alarms", on=["alarm"])
+    (rule,) = [rule for rule in rules_of(teams.view) if rule.key == "rule/b/alarms"]
+    assert rule.spec.covers_namespace("")
+    assert rule.may_notify("channel/b/pager", "")
+
+
+async def test_the_report_of_a_team_that_reads_everything_covers_everything(teams, bea):
+    await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
+    for name, fields, scope, warning in (
+        ("plain", {}, "", "covers all namespaces"),
+        ("sent", {"channel": "pager"}, "b", "only the jobs of b"),
+    ):
+        dispatch = {"type": "report", "report": {"kind": "weekly"} | fields}
+        job = {"name": name, "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
+        response = await teams.call("bea", "jobs", job)
+        assert teams.view.job(f"b/{name}").spec.report.scope == scope
+        assert warning in response.headers["X-Chronos-Warnings"]
+
+
+async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams, bea):
     await teams.ok("root", "rules", {"name": "default"})
 
     def left_to_default():
@@ -101,11 +151,14 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
         jobs = (teams.view.job(f"{team}/backup") for team in "ab")
         return "".join(job.namespace for job in jobs if rule.applies_to(job, AlertKind.FAILED))
 
-    for name, jobs, covered in (("own", ["backup"], "b"), ("other", ["a/backup"], "a")):
+    for name, jobs, covered in (("own", ["backup"], "ab"), ("other", ["a/backup"], "a")):
         await teams.ok("bea", "rules", {"name": name, "namespace": "b", "jobs": jobs})
         assert (teams.covered(f"b/{name}"), left_to_default()) == (covered, "a")
     await teams.ok("bea", "rules", {"name": "all", "namespace": "b", "jobs": ["*/backup"]})
     assert (teams.covered("b/all"), left_to_default()) == ("ab", "a")
+    await teams.ok("bea", "rules", {"name": "later", "namespace": "b"})
+    await teams.ok("bea", "rules/b/later", {"jobs": ["backup"]}, "PATCH")
+    assert (teams.covered("b/later"), left_to_default()) == ("ab", "a")
     for name in ("own", "all"):
         widened = await teams.call("bea", f"rules/b/{name}", {"namespaces": []}, "PATCH")
         assert widened.status_code == 403
@@ -117,9 +170,6 @@ async def test_a_team_that_reads_everything_takes_no_alerts_from_another(teams):
     await teams.ok("bea", "rules/b/earlier", earlier, "PUT")
     assert (teams.covered("b/earlier"), left_to_default()) == ("ab", "")
 
-    dispatch = {"type": "report", "report": {"kind": "weekly"}}
-    job = {"name": "weekly", "namespace": "b", "schedule": "@daily", "dispatch": dispatch}
-    assert (await teams.ok("bea", "jobs", job))["dispatch"]["report"]["namespace"] == "b"
     assert (await teams.ok("bea", "pauses", {"scope": "tag:team:data"}))["namespace"] == "b"
 
 
