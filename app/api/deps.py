@@ -218,7 +218,8 @@ def job_response(services: Services, job: Job) -> Document:
             f"{dependent.namespace}/{dependent.name}" for dependent in view.waited_for_by(job.id)
         ],
     }
-    if view.level() >= 5:  # an older node would refuse the field if a client sent the job back
+    # An older node would refuse the field if a client sent the job back.
+    if view.rules().records_losses:
         document["health"] = view.health(job, now).value
     if job.needs_review:
         document |= {"needs_review": True, "authored_by": list(job.authored_by)}

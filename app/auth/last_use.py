@@ -16,7 +16,6 @@ from engine.state.messages.callers import NoteUses
 log = structlog.get_logger(__name__)
 
 FLUSH_INTERVAL_S: Final = 300.0
-LEVEL: Final = NoteUses.LEVEL
 
 
 class LastUse:
@@ -42,7 +41,7 @@ class LastUse:
 
     async def flush_uses(self, node: str, store: Store, level: Callable[[], int]) -> None:
         """Write new API key uses to the Raft log, keeping them for the next try on failure."""
-        if not self._new or level() < LEVEL:
+        if not self._new or level() < NoteUses.LEVEL:
             return
         batch, self._new = self._new, {}
         try:

@@ -49,7 +49,7 @@ from engine.history.queries.run_contexts import contexts_of
 from engine.history.sandbox.pool import SqlSandbox
 from engine.raft.leadership import Leadership
 from engine.scheduler.loop import Scheduler
-from engine.state.messages.cluster import CERTIFICATE_LEVEL, RegisterNode
+from engine.state.messages.cluster import RegisterNode
 from engine.state.rules.encryption import ciphertexts_of
 
 log = structlog.get_logger(__name__)
@@ -366,7 +366,7 @@ class Node:
         if tls is not None and tls.renew():
             self._replication.peers.renew()
         # Older nodes would drop it from their state.
-        if tls is None or self._replication.level() < CERTIFICATE_LEVEL:
+        if tls is None or not self._replication.view.rules().stores_node_certificates:
             return self._registration
         return structs.replace(self._registration, certificate=tls.certificate)
 

@@ -106,11 +106,12 @@ class Executions:
                 (Problem("version", message, "roll back to that version first"),),
             )
         job = self._view.requested_version(job, version)
+        is_traced = self._level.rules.propagates_trace_context
         command = TriggerJob(
             job_id=job.id,
             execution_id=requested_execution_id(job.id, request_id),
             version=self._canary_version(job),
-            traceparent=valid_traceparent(traceparent) if self._view.level() >= 4 else "",
+            traceparent=valid_traceparent(traceparent) if is_traced else "",
             inputs=await self._stored_inputs(job, inputs or {}),
         )
         return await self._start(command, actor, request_id)
@@ -148,7 +149,7 @@ class Executions:
         inputs = await self._stored_inputs(job, overrides or {})
         command = structs.replace(command, inputs=inputs, planned_at=planned_at)
         needs_checkpoint = checkpoint.entries or checkpoint.sub_runs or checkpoint.marks
-        if self._level.has_checkpoints or needs_checkpoint:
+        if self._level.rules.has_checkpoints or needs_checkpoint:
             command = structs.replace(command, checkpoint=checkpoint, force=force)
         else:
             command = structs.replace(command, kept=checkpoint.steps)
@@ -373,7 +374,7 @@ class Executions:
             change = await asyncio.to_thread(self._request, job, command)
             self._check_policies(job, change)
             self._check_residency(job)
-        if not self._level.has_run_contexts:
+        if not self._level.rules.has_run_contexts:
             command = _without_context(command, known_job(self._view, command.job_id), change)
 
         def make() -> TriggerJob:

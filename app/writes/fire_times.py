@@ -77,7 +77,7 @@ class FireTimes:
         from engine.timing.moves import find_move  # few edits get here
 
         view, now = self._store.view, self._store.now_us()
-        if spec.region_config or view.level() < 5:
+        if spec.region_config or not view.rules().hands_over_moved_fire_times:
             return None
         is_move = find_move(job.spec.timing, spec.timing, job.id, now) is not None
         return view.handover(job.id, spec, now) if is_move else None
@@ -128,7 +128,7 @@ class FireTimes:
         """Return a record that skips a job's due, unprocessed fire times when the job is edited."""
         view, now = self._store.view, self._store.now_us()
         first = view.next_us(job.id)
-        if first is None or first > now or not self._level.is_exact:
+        if first is None or first > now or not self._level.rules.edits_decide_due_fires:
             return None
         reason = f"superseded: {cause} came before it was decided"
         if regions := view.locator.other_runners(job):

@@ -205,7 +205,7 @@ class Jobs:
                 if_version=if_version,
                 comment=comment,
                 superseded=None if keeps else self._fires.due(present, cause),
-                is_exact=self._level.is_exact,
+                is_exact=self._level.rules.edits_decide_due_fires,
                 by_calendar=by_calendar,
                 canary=canary,
                 generation=shared.generation if shared else 0,
@@ -256,13 +256,15 @@ class Jobs:
                 return EnableJob(
                     id=job.id,
                     next_us=self._fires.next(present.spec, job.id),
-                    is_exact=self._level.is_exact,
+                    is_exact=self._level.rules.edits_decide_due_fires,
                     by_calendar=by_calendar,
                     generation=self._level.generation_if_supported(present.generation),
                     review=self._review(actor, job, job.spec, enables=True),
                 )
             superseded = self._fires.due(present, f"the job was disabled by {actor}")
-            return DisableJob(id=job.id, superseded=superseded, is_exact=self._level.is_exact)
+            return DisableJob(
+                id=job.id, superseded=superseded, is_exact=self._level.rules.edits_decide_due_fires
+            )
 
         await self._proposer.decide(switch, actor, request_id)
         return self._view.job(job.id) or structs.replace(job, enabled=enabled)
@@ -294,7 +296,7 @@ class Jobs:
                 return None
             return Review(approves=before.version if before else 0, authors=shared.authors)
         review = review_of_write(self._view, actor, before, spec, enables=enables)
-        return review if review and self._level.has_reviews else None
+        return review if review and self._level.rules.has_reviews else None
 
     async def delete(
         self, ref: str, *, actor: str, request_id: str, deleted_with: tuple[JobId, ...] = ()
@@ -312,7 +314,7 @@ class Jobs:
             return DeleteJob(
                 id=job.id,
                 superseded=superseded,
-                is_exact=self._level.is_exact,
+                is_exact=self._level.rules.edits_decide_due_fires,
                 deleted_with=deleted_with,
             )
 
@@ -335,7 +337,7 @@ class Jobs:
                 warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
         if spec.is_workflow or not (stored or spec.has_expressions):
             return spec, enabled
-        if not self._level.has_run_contexts:
+        if not self._level.rules.has_run_contexts:
             spec = structs.replace(spec, has_expressions=False)
         if not spec.has_expressions and evaluates_expressions(spec, None):
             reason = "runs without inputs or an event send ${{ ... }} as text, as in release 0.1.2"
@@ -373,7 +375,7 @@ class Jobs:
         user_fields: Mapping[str, Any] | None = None,
     ) -> JobSpec:
         """Return a job spec that records which fields the user explicitly set to their defaults."""
-        if not self._level.has_written_fields:
+        if not self._level.rules.records_written_fields:
             return spec
         written = explicit_field_markers(document, spec, job.spec if job else None, user_fields)
         changed = structs.replace(spec, written=written)
@@ -450,7 +452,7 @@ class Jobs:
         an earlier URL never becomes valid again.
         """
         heartbeat = heartbeat_of(spec)
-        if heartbeat is None or not self._level.has_ping_keys:
+        if heartbeat is None or not self._level.rules.has_ping_keys:
             return ""
         if shared is not None:
             return shared.ping_key

@@ -135,7 +135,7 @@ class Outbox:
 
         Older nodes would mistake the notice for a result.
         """
-        if self._store.view.level() >= 4:
+        if self._store.view.rules().labels_injected_faults:
             self.put([notice])
 
     def _wake(self) -> None:

@@ -17,10 +17,6 @@ from msgspec import field
 from engine.core.ids import ExecutionId, Instant, JobId, message_id
 from engine.core.value import Record, Value
 
-TRACKING_LEVEL: Final = 4
-"""The log format level that added `affected`, `namespace`, `job_name`, updates and reminders."""
-OUTCOME_LEVEL: Final = 5
-"""The log format level from which incidents follow `LastRun.loss`."""
 LAST_TEST: Final = "last_test"
 """The key in a channel's `own` data that holds the result of its latest test message."""
 

@@ -16,8 +16,6 @@ UNKNOWN: Final = "unknown"
 """The verdict of a trial that ran, but whose observations were inconclusive."""
 STOPPED: Final = "stopped"
 NOTES_MAX: Final = 20
-UNKNOWN_LEVEL: Final = 4
-"""The log format level from which all nodes know `UNKNOWN` and every count of `Measured`."""
 
 
 class Note(NamedTuple):
@@ -82,7 +80,7 @@ def node_of(trial: Trial) -> str:
 def for_older_nodes(trial: Trial) -> Trial:
     """Remove from a chaos experiment run (trial) what older nodes cannot read.
 
-    Older nodes are those below log format version `UNKNOWN_LEVEL`. The trial's notes still give the
+    Older nodes are those below log format level 4. The trial's notes still give the
     reason for its verdict.
     """
     before, during = (

@@ -175,7 +175,11 @@ def _prepare_batch(view: View, job: Job | None, batch: EventBatch, now: Instant)
         return ReadyBatch(batch.id, count, error=f"the trigger is {reason}")
     if job is not None and job.spec.runs_elsewhere:
         return ReadyBatch(batch.id, count, error="the job runs elsewhere, and only reports here")
-    if job is None or view.level() >= 5 or not (job.spec.is_workflow or takes_values(job.spec)):
+    if (
+        job is None
+        or view.rules().has_run_contexts
+        or not (job.spec.is_workflow or takes_values(job.spec))
+    ):
         return ReadyBatch(batch.id, count)
     events = [orjson.loads(text) for text in batch.events]
     event_values = {"event": events[-1], "events": events}

@@ -25,6 +25,7 @@ from engine.model.runs.reason import Reason
 from engine.model.targets.heartbeat import heartbeat_of, period_of
 from engine.scheduler.backlog import OVERLAP, Backlog, backlog_of, runs_backlog_serially
 from engine.scheduler.regions import RegionRouter
+from engine.state.levels import rules_at
 from engine.state.messages.executions import Fire, Skip, StartExecutions
 from engine.state.view import View
 from engine.timing.interval import shortest_interval
@@ -53,9 +54,6 @@ CATCH_UP_MAX = 1000
 
 FAULT_PAUSE_US = 60_000_000
 """How long to wait before retrying a job that could not be planned."""
-
-IN_LINE_LEVEL = 3
-"""The log format level from which nodes leave backlog fire times undecided while a job is busy."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +146,7 @@ def plan(
             in_line += decided[1][:1]
         if backlog or line:
             new_backlogs[job_id] = line if is_next or decided[1] else None
-    if level < IN_LINE_LEVEL:
+    if not rules_at(level).queues_missed_fires:
         fires, in_line = fires + in_line, []
     command = structs.replace(
         view.begin_command([*_due_runs(view, executions, log_now)], epoch, log_now),

@@ -144,7 +144,7 @@ def check_change(view: View, job: Job, change: Change | None, now: Instant) -> N
     change, _ = opened_change(change, view.sealer(job.id))
     if change is None:
         return
-    if change_has_escapes(change) and view.level() < 4:
+    if change_has_escapes(change) and not view.rules().escapes_secret_references:
         raise ExpressionError(
             "an expression's value looks like a secret reference, which older nodes cannot send "
             "as literal text; upgrade all nodes"

@@ -325,7 +325,7 @@ class _RunPlan:
             return allowed_change(self._view, job, variables, self._now), {}
         written = OtherJob.model_validate(node.config).inputs
         inputs = {name: variables.resolve(value) for name, value in written.items()}
-        if job.spec.is_workflow or self._view.level() >= 5:
+        if job.spec.is_workflow or self._view.rules().has_run_contexts:
             return None, self._stored_inputs(self._view.requested_version(job), inputs)
         values = variables.with_value("inputs", combined(inputs))
         return allowed_change(self._view, job, values, self._now) if inputs else None, {}

@@ -83,7 +83,7 @@ def _is_paused_since(state: State, job: Job, since_us: Instant) -> bool:
 
 def is_outdated(state: State, skip: Skip) -> bool:
     """Return whether a skip was proposed for a pause that a user has ended in the meantime."""
-    job = state.jobs.get(skip.job_id) if state.level >= 5 else None
+    job = state.jobs.get(skip.job_id) if state.rules.ignores_skips_of_ended_pauses else None
     if job is None or job.spec.runs_elsewhere or reason_of(skip.reason) is not Reason.PAUSE:
         return False
     return pause_of(pauses_for(state, job.id), job, skip.last_us) is None
@@ -95,7 +95,9 @@ def why_skipped(state: State, job: Job, run: Execution, next_us: Instant | None)
     # The leader may have proposed the claim before it saw the pause.
     if pause := pause_of(pauses_for(state, job.id), job, fire_us):
         return Obstacle(Reason.PAUSE, describe_pause(pause))
-    is_rare = state.level >= 5 and (next_us is None or next_us - fire_us >= RARE_US)
+    is_rare = state.rules.holds_rare_fires_on_overlap and (
+        next_us is None or next_us - fire_us >= RARE_US
+    )
     if overlap := _overlap(state, job, run, is_rare=is_rare):
         return overlap
     check = check_dependencies(state, job.spec, fire_us)
@@ -201,7 +203,7 @@ def find_obstacle(
     """Return what holds or refuses a pending run at a time, whatever other runs do."""
     job = state.job_of(run)
     # These runs go on with the version that they started with.
-    if state.level < 5 or run.lease or (run.started_us and job.spec.is_workflow):
+    if not state.rules.holds_waiting_runs or run.lease or (run.started_us and job.spec.is_workflow):
         return None
     restriction = restrictions.get(job.id)
     if restriction and restriction.reason is Reason.RESIDENCY:
@@ -283,7 +285,11 @@ def _after_dependencies(state: State, run: Execution) -> Execution | Obstacle:
 
 
 def _waits_for_turn(state: State, job: Job, run: Execution) -> bool:
-    if state.level < 5 and job.spec.concurrency is not _QUEUE and not run.is_queued:
+    if (
+        not state.rules.holds_waiting_runs
+        and job.spec.concurrency is not _QUEUE
+        and not run.is_queued
+    ):
         others = (state.executions[key] for key in state.open_by_job.get(job.id, ()))
         if job.spec.concurrency is not _REPLACE or not any(other.stop_reason for other in others):
             return False

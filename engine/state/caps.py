@@ -65,12 +65,10 @@ class ReachedLimit(NamedTuple):
         return f"{text}: {self.cause}" if self.cause else text
 
 
-def reject_over_limit(
-    state: State, cap: Cap, growth: Mapping[str, int], level: int
-) -> Rejected | None:
+def reject_over_limit(state: State, cap: Cap, growth: Mapping[str, int]) -> Rejected | None:
     """Return a rejection if a namespace would exceed a limit after growing by the given amount."""
     limit, total = cap.limit, cap.total(state)
-    if level < 5:
+    if not state.rules.limits_each_namespace:
         if total + sum(growth.values()) <= limit.maximum:
             return None
         message, hint = cap.shared_message, cap.shared_hint
@@ -115,7 +113,9 @@ def surplus_ids(
     A namespace may have `retained` of them.
     """
     own = [
-        (key, is_over) for key, owner, is_over in records if owner == namespace or state.level < 5
+        (key, is_over)
+        for key, owner, is_over in records
+        if owner == namespace or not state.rules.limits_each_namespace
     ]
     return [key for key, is_over in own if is_over][: max(0, len(own) - retained + 1)]
 

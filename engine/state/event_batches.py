@@ -9,6 +9,7 @@ from typing import Final, TypeAlias
 
 from engine.core.ids import ExecutionId, Instant
 from engine.model.events.event_batch import EventBatch, PartialSequence, SequenceSenders
+from engine.state.levels import Rules
 
 TAKEN_MAX: Final = 100_000
 """Maximum number of accepted events remembered in the state. Older ones are in the history."""
@@ -105,13 +106,13 @@ def namespace_of(key: str) -> str:
     return key.partition("/")[2].partition("/")[0]
 
 
-def surplus_keys(group_keys: Collection[str], level: int) -> list[str]:
+def surplus_keys(group_keys: Collection[str], rules: Rules) -> list[str]:
     """Return the grouping keys to drop when there are too many, given all of them, oldest first.
 
     They are the oldest of the namespace that has the most. Counting takes a pass over all keys, so
     a hundredth is dropped at once.
     """
-    if level < 5:
+    if not rules.limits_each_namespace:
         return [next(iter(group_keys))]
     ((largest, _),) = Counter(map(namespace_of, group_keys)).most_common(1)
     return [key for key in group_keys if namespace_of(key) == largest][: len(group_keys) // 100 + 1]

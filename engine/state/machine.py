@@ -14,6 +14,7 @@ from msgspec import structs
 
 from engine.core.ids import Instant
 from engine.state.entry import Entry
+from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
 from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
@@ -46,12 +47,13 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
         The resulting events, in order, and the command's result. A request id that was seen before
         gets its original result and no events.
     """
+    rules = rules_at(entry.level)
     if entry.clock == state.clock and entry.at > state.now:
-        if entry.at - state.now > LEAP_US and entry.level >= 3:
+        if entry.at - state.now > LEAP_US and rules.notes_clock_leaps:
             state.leapt_us = entry.at
         state.now = entry.at
     state.applied_index = index
-    level = entry.level if entry.level >= 4 else 0
+    level = entry.level if rules.stores_level_in_state else 0
     if level != state.level:
         state.level = level
         release_workflow_slots(state)
@@ -63,7 +65,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
         repeat = _committed(index, state.now, entry, (), first_result, person)
         return replace(repeat, repeated=True)
     is_replicated = entry.origin.notes is not None
-    context = Context(index, state.now, entry.actor, entry.request_id, entry.level, is_replicated)
+    context = Context(index, state.now, entry.actor, entry.request_id, rules, is_replicated)
     events: list[Event] = []
     result: Result = OUTDATED
     if not is_outdated(state, entry):

@@ -27,7 +27,7 @@ def record_skip(state: State, event: FiresSkipped) -> None:
     last = state.last_runs.get(event.job.id)
     result = _following(last, event.last_us, Status.SKIPPED, is_injected=bool(event.experiment))
     outcome = outcome_of_skip(event)
-    if outcome.is_loss and state.level >= 5 and not event.experiment:
+    if outcome.is_loss and state.rules.records_losses and not event.experiment:
         loss = Loss(outcome=outcome, fire_us=event.last_us, run=event.id, count=event.fires)
         result = _with_loss(state, result, loss, event.first_us)
     state.last_runs[event.job.id] = result
@@ -54,14 +54,19 @@ def record_end(state: State, event: ExecutionEnded, *, is_injected: bool) -> Non
         return
     outcome = outcome_of(event.status, event.reason)
     was_repaired = run.is_repeat and run.full_context.work in state.repairs
-    if state.level >= 5 and (run.is_repeat or run.part):
+    if (run.is_repeat or run.part) and state.rules.records_repairs:
         record_repair(state, event)
     is_repair = run.is_repeat and _needs_repair(run) and settles_work(event) and not is_injected
     if is_repair and last and last.loss and last.loss.unrepaired:
         state.last_runs[run.job_id] = _repaired(last, last.loss, event, is_again=was_repaired)
         return
     if run.is_repeat and not _concerns_latest_result(last, event):
-        if run.backfill and outcome is Outcome.FAILED and state.level >= 5 and not is_injected:
+        if (
+            run.backfill
+            and outcome is Outcome.FAILED
+            and state.rules.records_losses
+            and not is_injected
+        ):
             last = last or LastRun(run.scheduled_us, event.status)
             state.last_runs[run.job_id] = _with_lost_run(state, last, run, outcome)
         return
@@ -86,11 +91,11 @@ def _judged(state: State, result: LastRun, event: ExecutionEnded, outcome: Outco
         return _after_success(state, result, run)
     if outcome is Outcome.FAILED:
         result = structs.replace(result, failures=result.failures + 1)
-        if state.level >= 5 and state.jobs[run.job_id].spec.pause_after_failures:
+        if state.rules.pauses_after_failures and state.jobs[run.job_id].spec.pause_after_failures:
             state.failed_jobs.append(run.job_id)
     elif outcome is Outcome.SKIPPED or not run.full_context.cause.has_fire_time:
         return result
-    return result if state.level < 5 else _with_lost_run(state, result, run, outcome)
+    return _with_lost_run(state, result, run, outcome) if state.rules.records_losses else result
 
 
 def _needs_repair(run: Execution) -> bool:

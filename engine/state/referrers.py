@@ -20,11 +20,10 @@ from engine.model.references import (
 )
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.workflows.workflow import jobs_run_by
+from engine.state.levels import Rules
 from engine.state.messages import Rejected
 from engine.state.state import State, full_name
 
-LEVEL: Final = 5
-"""The log format level from which references follow renames, moves and deletions."""
 _WAITS: Final = "waits for"
 _STARTS: Final = "starts"
 _NAMES: Final = "names"
@@ -68,26 +67,26 @@ def key_in_references(item: Job | Resource) -> str:
     return key_of(JOB, item.namespace, item.name) if isinstance(item, Job) else item.key
 
 
-def uses_of(state: State, target: Job | Resource, level: int = LEVEL) -> Iterator[Use]:
+def uses_of(state: State, target: Job | Resource, rules: Rules) -> Iterator[Use]:
     """Yield the references that need a job or resource, including suspended ones."""
     if isinstance(target, Resource):
-        yield from (Use(item, _NAMES) for item in _users_of_resource(state, target, level))
+        yield from (Use(item, _NAMES) for item in _users_of_resource(state, target, rules))
         return
     yield from (Use(state.jobs[key], _WAITS) for key in state.awaited.users.get(target.id, ()))
-    if level >= 4:
+    if rules.protects_started_jobs:
         yield from (Use(item, _STARTS) for item in _starters_of(state, target))
 
 
-def _users_of_resource(state: State, target: Resource, level: int) -> Iterator[Job | Resource]:
+def _users_of_resource(state: State, target: Resource, rules: Rules) -> Iterator[Job | Resource]:
     key, kind = target.key, target.kind
     for resource in state.resources.values():
-        if key in (protected_keys(resource) if level >= LEVEL else resource.refs):
+        if key in (protected_keys(resource) if rules.follows_references else resource.refs):
             yield resource
     stable_versions = (state.stable_version(state.jobs[job_id]) for job_id in state.canaries)
     jobs = chain(state.jobs.values(), stable_versions)
     if kind == NAMESPACE:
         yield from (state.jobs[job_id] for job_id in state.by_name.get(target.name, {}).values())
-    elif level >= LEVEL and kind in KINDS_USED_BY_JOBS:
+    elif rules.follows_references and kind in KINDS_USED_BY_JOBS:
         yield from (job for job in jobs if key in keys_used_by(job.spec, kind, state.resources.get))
     elif kind in JOB_REFERENCES:
         name = full_name(target.namespace, target.name)
@@ -132,17 +131,17 @@ def gives_way(state: State, referrer: Job | Resource, target: Job | Resource) ->
     return is_suspended and is_foreign
 
 
-def blocking_uses(state: State, target: Job | Resource, level: int = LEVEL) -> Iterator[Use]:
+def blocking_uses(state: State, target: Job | Resource, rules: Rules) -> Iterator[Use]:
     """Yield the references that keep a job or resource from being deleted, renamed or moved."""
-    for use in uses_of(state, target, level):
-        if level < LEVEL or not gives_way(state, use.referrer, target):
+    for use in uses_of(state, target, rules):
+        if not rules.follows_references or not gives_way(state, use.referrer, target):
             yield use
 
 
 def reject_in_use(
     state: State,
     target: Job | Resource,
-    level: int,
+    rules: Rules,
     deleted_with: Collection[str] = (),
     is_visible: Callable[[Job | Resource], bool] | None = None,
 ) -> Rejected | None:
@@ -151,21 +150,21 @@ def reject_in_use(
     Args:
         state: the current state.
         target: the job or resource.
-        level: the log format level whose rules apply.
+        rules: the rules of the log format level that applies.
         deleted_with: the IDs and keys of referrers that do not count. Dependencies always do.
         is_visible: returns whether the rejection may name a referrer. By default, it names those in
             the target's namespace, because that team can read the audit record.
     """
     uses = [
         use
-        for use in blocking_uses(state, target, level)
+        for use in blocking_uses(state, target, rules)
         if use.verb == _WAITS or identity_of(use.referrer) not in deleted_with
     ]
     if not uses:
         return None
     if is_visible is not None:
         uses = [use for use in uses if is_visible(use.referrer)]
-    elif level >= LEVEL and target.namespace:
+    elif rules.follows_references and target.namespace:
         uses = [use for use in uses if use.referrer.namespace == target.namespace]
     if not uses:
         return used_by_hidden(target)
@@ -179,7 +178,7 @@ def reject_in_use(
         return _conflict(f"the job {name}{more} waits for {target.name}", _HINTS[verb])
     kind = "workflow" if isinstance(referrer, Job) else "trigger"
     message = f"the {kind} {name} starts {target.name}"
-    if is_visible is None and referrer.namespace != target.namespace:  # only below `LEVEL`
+    if is_visible is None and referrer.namespace != target.namespace:  # only in old entries
         message = f"a {kind} in the namespace {referrer.namespace} starts {target.name}"
     return _conflict(message, _HINTS[kind])
 

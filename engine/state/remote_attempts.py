@@ -25,7 +25,7 @@ RETRACKING_US: Final = 60 * SECOND_US
 def is_tracked(state: State, run: Execution) -> bool:
     """Return whether a running attempt has remote work that the current leader can reach."""
     spec = state.dispatched_version(run).spec
-    if state.level < 5 or spec.target is None or not spec.has_remote_work:
+    if not state.rules.tracks_remote_work or spec.target is None or not spec.has_remote_work:
         return False
     has_server = spec.connection or spec.target.options.get("url")
     return bool(has_server) or run.node == state.leader  # otherwise it is on that node's engine
@@ -33,7 +33,7 @@ def is_tracked(state: State, run: Execution) -> bool:
 
 def has_session_work(state: State, run: Execution) -> bool:
     """Return whether only the dispatcher that sent an attempt can confirm the end of its work."""
-    return state.level >= 5 and state.dispatched_version(run).spec.has_session_work
+    return state.rules.tracks_remote_work and state.dispatched_version(run).spec.has_session_work
 
 
 def confirms_stop(state: State, run: Execution) -> bool:

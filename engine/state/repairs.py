@@ -41,8 +41,10 @@ def outcome_for_backfill(state: State, backfill: Backfill, fire_us: Instant) -> 
     job_id, work = backfill.job_id, fire_time_key(backfill.job_id, fire_us)
     if backfill.skips_done:
         return recent_outcome(state, job_id, work)
+    if not state.rules.backfills_wait_for_open_work:
+        return None
     is_due = state.next_us.get(job_id, fire_us + 1) <= fire_us
-    return Outcome.OPEN if state.level >= 5 and (is_due or _is_open(state, job_id, work)) else None
+    return Outcome.OPEN if is_due or _is_open(state, job_id, work) else None
 
 
 def awaits_backfill(state: State, work: str) -> bool:

@@ -26,7 +26,9 @@ def competing_runs(state: State, run: Execution) -> list[Execution]:
     so that a backfill, a repeat or an event never costs a fire time.
     """
     others = [state.executions[key] for key in state.open_by_job.get(run.job_id, ())]
-    return [other for other in others if state.level < 5 or not _is_other_work(state, run, other)]
+    if not state.rules.separates_repeats_from_fires:
+        return others
+    return [other for other in others if not _is_other_work(state, run, other)]
 
 
 def _is_other_work(state: State, run: Execution, other: Execution) -> bool:

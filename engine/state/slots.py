@@ -65,7 +65,7 @@ def required_slots(state: State, job: Job) -> tuple[str, ...]:
 
 def takes_slot(state: State, job: Job) -> bool:
     """Return whether a job's runs count against the concurrency quota of its namespace."""
-    return state.level < 4 or not job.spec.is_workflow
+    return not state.rules.lends_slots_to_steps or not job.spec.is_workflow
 
 
 def is_slot(key: str) -> bool:
@@ -78,7 +78,7 @@ def with_loans(state: State, execution: Execution, slots: tuple[str, ...]) -> tu
 
     A loan key replaces each semaphore permit that an enclosing workflow holds.
     """
-    if execution.part is None or state.level < 4:
+    if execution.part is None or not state.rules.lends_slots_to_steps:
         return slots
     loans = {
         _semaphore_key(key): f"{_LOAN}{run.id}/{_semaphore_key(key)}"

@@ -38,6 +38,7 @@ from engine.proof.head import AuditHead
 from engine.state.dependency_state import DependencyState
 from engine.state.event_batches import EventBatches
 from engine.state.flows import Flow
+from engine.state.levels import Rules, rules_at
 from engine.state.messages import Accepted, Rejected, Result
 from engine.state.messages.audit import AuditCheck
 from engine.state.messages.cluster import NodeRegistered, NodeStarted
@@ -124,8 +125,7 @@ class State:
         flows: the progress of each workflow run, by run id.
         register: what this cluster has agreed on with other regions.
         resumed: maps recently resumed workflow runs to the runs that resumed them.
-        level: the log format level of the current or latest entry, or 0 below level 4. Rules that
-            have no `Context` read it.
+        level: the log format level of the current or latest entry, or 0 below level 4.
         node_starts: each node's latest start. Like `cluster_started_us`, it is only updated while
             there are `@reboot` jobs.
         ownerships: the owners of jobs and resources that use delegated permissions, by job id or
@@ -204,6 +204,11 @@ class State:
     alerted_index: int = 0
     active_key: str = ""
     deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
+
+    @property
+    def rules(self) -> Rules:
+        """The rules of the current or latest entry. Below level 4, use `Context.rules`."""
+        return rules_at(self.level)
 
     def expiry_cutoff(self, age_us: int) -> Instant:
         """Return the time before which records are older than `age_us` and may expire.

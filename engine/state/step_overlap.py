@@ -24,7 +24,7 @@ def blockers(state: State, job: Job, run: Execution) -> list[ExecutionId]:
     policy, open_ids = job.spec.concurrency, state.open_by_job.get(job.id)
     if not open_ids or policy not in (Concurrency.FORBID, Concurrency.REPLACE):
         return []
-    if state.level < 4:
+    if not state.rules.applies_concurrency_to_steps:
         return [*open_ids] if policy is Concurrency.FORBID else []
     lineage = [ancestor.id for ancestor in state.lineage(run)]
     open_runs = (state.executions[key] for key in open_ids)

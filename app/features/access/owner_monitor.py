@@ -17,7 +17,7 @@ from engine.guard.caller import responsible_user
 from engine.guard.delegation import is_job_takeover, is_resource_takeover
 from engine.model.ownership import Ownership
 from engine.raft.store import Store
-from engine.state.messages.owners import LEVEL, Review, ReviewOwners
+from engine.state.messages.owners import Review, ReviewOwners
 
 log = structlog.get_logger(__name__)
 
@@ -58,7 +58,7 @@ class OwnerMonitor:
             await asyncio.sleep(POLL_S)
             edition = self._view.resource_changes, self._view.job_changes
             began_us = self._clock.monotonic_us()
-            if (edition == reviewed and began_us < due_us) or self._view.level() < LEVEL:
+            if (edition == reviewed and began_us < due_us) or not self._view.rules().records_owners:
                 continue
             try:
                 await self.review(adopts=reviewed is None)

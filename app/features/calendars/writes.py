@@ -34,7 +34,7 @@ class CalendarWrites:
                 if_version=if_version,
                 moved=self._fires.recompute_for_calendar(observers, calendar),
                 superseded=tuple(skip for skip in due if skip is not None),
-                is_exact=self._level.is_exact,
+                is_exact=self._level.rules.edits_decide_due_fires,
             )
 
         await self._proposer.decide(save, actor, request_id)

@@ -37,7 +37,6 @@ from engine.model.trial import (
     RUNS,
     STOPPED,
     UNKNOWN,
-    UNKNOWN_LEVEL,
     Measured,
     Note,
     Trial,
@@ -173,7 +172,7 @@ class ExperimentRunner:
         self._renewed_us = self._clock.monotonic_us()
 
     async def _save(self, experiment: Resource, trial: Trial) -> bool:
-        if self._store.view.level() < UNKNOWN_LEVEL:
+        if not self._store.view.rules().has_unknown_experiment_results:
             trial = for_older_nodes(trial)
         command = NoteTrial(epoch=self._epoch(), experiment=_name(experiment), trial=trial)
         return bool(accepted(await self._store.propose(command, actor=self._node)))

@@ -90,7 +90,7 @@ def known_files(
         return []
     if stored_warnings(synced.ignored):  # duplicates and skipped documents have no records
         return []
-    is_upgraded = view.level() >= 4
+    is_upgraded = view.rules().stores_git_sync_details
     stale = {
         file_of(record.digest)
         for key, record in synced.things.items()
@@ -117,7 +117,7 @@ def plan_sync(
     for key, record in synced.things.items():
         by_file.setdefault(file_of(record.digest), []).append(key)
     plan, problems = Plan(commit), list[Problem]()
-    owners, is_upgraded = _other_owners(view, repository), view.level() >= 4
+    owners, is_upgraded = _other_owners(view, repository), view.rules().stores_git_sync_details
 
     digests: dict[str, str] = {}
 

@@ -101,7 +101,7 @@ class PingWrites:
             exit_status=exit_status,
             text=text,
             source=source,
-            sent_by=str(sender) if sender and self._level.has_run_contexts else "",
+            sent_by=str(sender) if sender and self._level.rules.has_run_contexts else "",
         )
         await self._batcher.take(ping)
 

@@ -9,7 +9,7 @@ from typing import Final
 from app.features.notifications.alerts import Alert
 from engine.core.alarms import Alarm, AlarmCode
 from engine.core.ids import Instant
-from engine.model.incident import OUTCOME_LEVEL, AlertKind, Incident
+from engine.model.incident import AlertKind, Incident
 from engine.state.view import View
 
 _QUANTITY: Final = re.compile(r"(?<!\w)(?<!\w[.-])\d[\w.,:+-]*")
@@ -32,7 +32,7 @@ def alarm_alerts(
     for alarm in alarms:
         key = "alarm:" + _QUANTITY.sub("", alarm.message)[:200]
         is_open = any(old.key == key and old.is_open for old in (*view.incidents(), *local))
-        if alarm.code != AlarmCode.OTHER and view.level() >= OUTCOME_LEVEL and not is_open:
+        if alarm.code != AlarmCode.OTHER and view.rules().keys_alarms_by_code and not is_open:
             key = f"alarm:{alarm.code}:{alarm.namespace}:{alarm.subject}"
         title, _, cause = alarm.message.partition(": ")
         yield Alert(

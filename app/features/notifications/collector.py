@@ -24,7 +24,7 @@ from app.features.notifications.run_alerts import (
 from engine.core.containment import contained
 from engine.core.ids import Instant
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.incident import OUTCOME_LEVEL, AlertKind
+from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of, reason_of
@@ -154,7 +154,7 @@ class AlertCollector:
         disabled by default, so being disabled shows no intent in that case. Steps follow their
         workflow.
         """
-        if run.trigger is Trigger.BACKFILL and self._view.level() < OUTCOME_LEVEL:
+        if run.trigger is Trigger.BACKFILL and not self._view.rules().records_losses:
             return False
         if run.part and (parent := self._view.execution(run.part.run)):
             workflow = self._view.job(parent.job_id)
@@ -169,7 +169,7 @@ class AlertCollector:
         """Return whether a missed run raises no alert unless more follow; see `MissStreaks`."""
         is_event = isinstance(event, ExecutionEnded) and event.execution.trigger is Trigger.EVENT
         is_debounced = is_event and reason_of(event.reason) is Reason.REPLACED
-        if self._view.level() >= OUTCOME_LEVEL and not is_debounced:
+        if self._view.rules().records_losses and not is_debounced:
             return False
         from app.features.notifications.miss_streaks import MissStreaks  # rarely used
 

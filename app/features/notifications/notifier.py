@@ -28,9 +28,10 @@ from engine.core.errors import ChronosError, OutcomeUnknown
 from engine.core.ids import Instant, JobId
 from engine.history.queries.recent_failures import PastFailure
 from engine.history.readable import Readable
-from engine.model.incident import OUTCOME_LEVEL, Incident, Message
+from engine.model.incident import Incident, Message
 from engine.raft.batches import propose_batch
 from engine.raft.store import Store
+from engine.state.levels import rules_at
 from engine.state.messages.incidents import RecordIncidents
 
 POLL_INTERVAL_S: Final = 0.5
@@ -198,7 +199,8 @@ class Notifier:
     def _collected_index(self) -> int:
         """Return the log index up to which all alerts are collected, or 0 to store none."""
         index = self._collector.index
-        return index if not self._collector.gaps and self._level() >= OUTCOME_LEVEL else 0
+        is_supported = rules_at(self._level()).records_alerted_index
+        return index if is_supported and not self._collector.gaps else 0
 
     def _as_news(self, alerts: list[Alert], now: Instant) -> list[Alert]:
         """Date alerts after the recorded recoveries, and drop those from before the first channel.

@@ -24,7 +24,9 @@ from app.features.notifications.tracking import (
 )
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, incident_id
-from engine.model.incident import OUTCOME_LEVEL, AlertKind, Incident
+from engine.core.version import LEVEL
+from engine.model.incident import AlertKind, Incident
+from engine.state.levels import rules_at
 from engine.state.view import View
 
 GROUP_WAIT_US: Final = 2_000_000
@@ -40,7 +42,7 @@ def plan(
     now: Instant,
     *,
     incidents: Iterable[Incident] | None = None,
-    level: int = OUTCOME_LEVEL,
+    level: int = LEVEL,
 ) -> list[Incident]:
     """Return the incidents that are new or have changed, with the messages to send.
 
@@ -80,7 +82,7 @@ def plan(
         except Exception as error:
             report_item_failure("incident", key, error)
             continue
-        if incident is not before and level < OUTCOME_LEVEL:
+        if incident is not before and not rules_at(level).records_losses:
             incident = downgraded(incident, level)
         if incident != before:
             changed.append(incident)

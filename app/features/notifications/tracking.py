@@ -11,7 +11,6 @@ from app.features.notifications.alerts import FRESH_US, PAUSE_TOPIC, Alert
 from app.features.notifications.grouping import is_shared
 from engine.core.ids import Instant, JobId
 from engine.model.incident import (
-    TRACKING_LEVEL,
     AffectedJob,
     AlertKind,
     Incident,
@@ -21,6 +20,7 @@ from engine.model.jobs.health import LastRun
 from engine.model.runs.execution import Status
 from engine.model.runs.outcome import Outcome
 from engine.model.workflows.workflow import graph_of, is_step, workflow_id
+from engine.state.levels import rules_at
 from engine.state.view import View
 
 TRACKED_KINDS: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
@@ -183,7 +183,7 @@ def upgraded(view: View, incident: Incident) -> Incident:
 
 def downgraded(incident: Incident, level: int) -> Incident:
     """Remove the fields and messages that older releases cannot read from an incident."""
-    if level >= TRACKING_LEVEL:
+    if rules_at(level).tracks_jobs_of_incidents:
         affected = {
             job_id: structs.replace(job, name="", tags={}, losses=0, work="")
             for job_id, job in incident.affected.items()

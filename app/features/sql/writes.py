@@ -48,7 +48,8 @@ class SavedQueryWrites:
         if old and (is_moved or self._gate.view.resource(old.key) is None):
             _check_version(old, if_version)
             if_version = 0  # the resource is new
-            previous_version = old.version if self._gate.level.continues_versions else 0
+            if self._gate.level.rules.continues_resource_versions:
+                previous_version = old.version
         saved = await self._gate.resources.save(
             KINDS[KIND],
             document,
@@ -106,7 +107,7 @@ class SavedQueryWrites:
             ),
             chart=Chart(**spec.chart.model_dump()) if spec.chart else Chart(),
         )
-        stays = edited == earlier or not self._gate.level.continues_versions
+        stays = edited == earlier or not self._gate.level.rules.continues_resource_versions
         return edited if stays and not spec.columns else None
 
 

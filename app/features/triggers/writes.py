@@ -204,7 +204,7 @@ class EventWrites:
         namespaces = access_of(actor).namespaces_with("event:create")
         if namespace is not None:
             namespaces = namespaces.within(NamespaceSet(frozenset((namespace,))))
-        sender = str(actor) if self._level.has_run_contexts else ""
+        sender = str(actor) if self._level.rules.has_run_contexts else ""
         async with self._matching[_namespace_of_trigger(only) if only else namespaces]:
             fates, passed, ignored = await asyncio.to_thread(
                 self._match, events, sender, namespaces, only, on_unfit, can_redirect, lookback_us

@@ -171,7 +171,7 @@ class WorkerService:
         """
         namespaces = access_of(actor).where_unconditional(RUN_PERMISSION)
         is_repeated = worker.turn == turn and bool(worker.given)
-        is_outdated = namespaces != worker.scope and self._view.level() >= 4
+        is_outdated = namespaces != worker.scope and self._view.rules().records_worker_namespaces
         return most > 0 and (is_repeated or is_outdated or self._view.has_work(worker, namespaces))
 
     def _claim_limit(self, name: str, free_slots: int) -> int:
@@ -326,7 +326,7 @@ class WorkerService:
 
     async def _renew(self, name: str, claim: Claim) -> ClaimResponse | None:
         """Return the response to a claim that renews leases, or None for any other claim."""
-        if claim.most or claim.wait_s or not claim.holds or self._view.level() < 4:
+        if claim.most or claim.wait_s or not claim.holds or not self._view.rules().leases_commands:
             return None
         await self._confirmations.take(name)  # which also brings the view up to date
         worker = self._view.worker(name)
@@ -342,7 +342,8 @@ class WorkerService:
 
     async def _fence_orders(self, name: str, orders: Iterable[Order]) -> tuple[HeldAttempt, ...]:
         """Return the runs given to a worker that need a lease, after recording that it is alive."""
-        if self._view.level() < 4:  # an older node would count an expired lease as a failure
+        # An older node would count an expired lease as a failure.
+        if not self._view.rules().leases_commands:
             return ()
         fenced = self._repeatable(
             name, (HeldAttempt(new.execution_id, new.attempt) for new in orders)

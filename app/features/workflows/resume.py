@@ -124,7 +124,8 @@ class ResumePlanner:
         incomplete = [node for node in graph.nodes if not work.is_complete(node)]
         sub_runs = dict[str, dict[str, Checkpoint]]()
         restarted = graph.with_descendants(restart_from)
-        if self._view.level() >= 5:  # later resumes and retries must know about the repairs too
+        # Later resumes and retries must know about the repairs too.
+        if self._view.rules().records_repairs:
             work.add_marks(work.repairs_as_marks(repaired))
         earlier = {**graph.workflow.inputs, **context.inputs}
         changed = [

@@ -1,4 +1,4 @@
-"""Which steps a retry repeats in log entries below level 5, which must replay unchanged."""
+"""Which steps a retry repeats in log entries of level 4, which must replay unchanged."""
 
 from __future__ import annotations
 
@@ -10,12 +10,8 @@ from engine.model.workflows.repeats import Repeats, computed_steps, steps_to_rep
 from engine.model.workflows.workflow import Graph
 
 
-def former_repeats(
-    level: int, graph: Graph, failed: Collection[str], succeeded: Collection[str]
-) -> set[str]:
+def former_repeats(graph: Graph, failed: Collection[str], succeeded: Collection[str]) -> set[str]:
     """Return the steps that a run's next attempt repeats, which ignores what was undone."""
-    if level < 4:
-        return graph.following(failed)
     return steps_to_repeat(graph, failed, {*succeeded} - {*graph.undoing.values()}).steps
 
 
@@ -28,5 +24,5 @@ def former_sub_run_repeats(
     readers = output_readers(graph, compensated)
     repeated = compensated | readers
     repeated |= computed_steps(graph, graph.following(repeated))
-    repeated |= former_repeats(4, graph, failed, [*done.steps, *done.entries])
+    repeated |= former_repeats(graph, failed, [*done.steps, *done.entries])
     return Repeats(repeated, readers & effective)

@@ -2,15 +2,10 @@
 
 from __future__ import annotations
 
-from typing import Final
-
 from engine.core.ids import Instant, JobId
 from engine.model.jobs.job import Document
 from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
-
-CERTIFICATE_LEVEL: Final = 3
-"""The log format level from which nodes store each other's TLS certificates."""
 
 
 class ClaimLeadership(Command, frozen=True, kw_only=True):

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from engine.guard.need import Need, StateLookup
 from engine.model.kinds.experiment import ExperimentSpec
 from engine.model.resource import EXPERIMENT
-from engine.model.trial import UNKNOWN_LEVEL, Trial, for_older_nodes
+from engine.model.trial import Trial, for_older_nodes
 from engine.state.messages import Command, Event
 
 FEATURE = "experiments"
@@ -26,7 +26,7 @@ class NoteTrial(Command, frozen=True, kw_only=True):
 
     def required_level(self) -> tuple[int, str]:
         is_released = self.trial == for_older_nodes(self.trial)
-        return self.LEVEL if is_released else UNKNOWN_LEVEL, self.FEATURE
+        return self.LEVEL if is_released else 4, self.FEATURE
 
 
 class AskTrial(Command, frozen=True, kw_only=True):

@@ -12,7 +12,6 @@ from engine.guard.need import Need, StateLookup
 from engine.model.ownership import Ownership
 from engine.state.messages import Command, Event
 
-LEVEL: Final = 4
 FEATURE: Final = "resource owners"
 
 
@@ -27,7 +26,7 @@ class Review(NamedTuple):
 class ReviewOwners(Command, frozen=True, kw_only=True):
     """Suspend or resume jobs and resources, and assign owners to those of earlier releases."""
 
-    LEVEL = LEVEL
+    LEVEL = 4
     FEATURE = FEATURE
     IS_AUTOMATIC = True
 
@@ -38,7 +37,7 @@ class ReviewOwners(Command, frozen=True, kw_only=True):
 class TransferOwnership(Command, frozen=True, kw_only=True):
     """Transfer jobs and resources to a new owner, and resume them."""
 
-    LEVEL = LEVEL
+    LEVEL = 4
     FEATURE = FEATURE
 
     keys: tuple[str, ...]

@@ -74,13 +74,13 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             late += 1
             continue
         if (label := result.injected) is not UNSET:
-            if context.level >= 4:
+            if context.rules.labels_injected_faults:
                 execution = yield from _label(state, execution, label.experiment, result)
             else:  # older nodes would write different history rows
                 result = structs.replace(result, injected=UNSET)
             if label.is_held:
                 continue
-        if result.lease is not UNSET and context.level >= 3:
+        if result.lease is not UNSET and context.rules.leases_accepted_attempts:
             yield AttemptLeased(execution=_with_lease(execution, result, context))
             continue
         if execution.lease is not None:
@@ -88,7 +88,7 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             result = structs.replace(result, started_us=execution.attempt_started_us, trace=trace)
         if result.outcome is _LOST and is_out_of_sight(state, execution, result):
             yield from _lose_sight(state, execution, result, context)
-        elif result.outcome is _LOST and context.level >= 4:
+        elif result.outcome is _LOST and context.rules.accepts_reported_losses:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
         elif result.error and is_stop_unconfirmed(state, execution, result):
             yield from end_as_unknown(state, execution, result, context)
@@ -147,7 +147,7 @@ def _with_lease(execution: Execution, result: AttemptResult, context: Context) -
         until_us=previous.until_us if previous else result.lease.until_us,
         steps=previous.steps if previous else unfinished_trace_json(result.trace),
         stop_reason=execution.stop_reason,
-        expects_state=result.lease.expects_state and context.level >= 4,
+        expects_state=result.lease.expects_state and context.rules.expects_polled_states,
     )
     output = result.response or execution.said
     return structs.replace(execution, epoch=EXTERNAL_EPOCH, lease=lease, said=output)
@@ -213,7 +213,7 @@ def _end_or_retry(
             reason = result.error + obstacle
             return end_execution(sender, execution, Status.FAILED, reason, at, result)
     is_last = _is_final_attempt(job, execution, context)
-    asked_us = result.retry_after_us if context.level >= 3 else 0
+    asked_us = result.retry_after_us if context.rules.honors_retry_after else 0
     if failures >= policy.max_attempts or is_last or asked_us is None:
         tries = f"{failures} attempts" if failures > 1 else "its attempt"
         reason = f"{tries} failed, the last with: {result.error}"
@@ -236,7 +236,7 @@ def _end_or_retry(
 
 def _is_doubtful(execution: Execution, result: AttemptResult, context: Context) -> bool:
     """Return whether a failed attempt may have had its effect on the target."""
-    if context.level < 4:
+    if not context.rules.dispatchers_report_doubt:
         return result.reached and not result.status_code
     # If a status poll could not be sent, the target has still accepted the work.
     is_polled = execution.lease is not None and bool(execution.lease.status_url)
@@ -252,7 +252,9 @@ def _without_lease(execution: Execution) -> Execution:
 
 def _is_final_attempt(job: Job, execution: Execution, context: Context) -> bool:
     """Return whether a run gets no retry because its job was disabled during the attempt."""
-    return not job.enabled and ends_when_disabled(execution) and context.level >= 3
+    return (
+        not job.enabled and ends_when_disabled(execution) and context.rules.disabling_ends_retries
+    )
 
 
 def _in_doubt_reason(error: str) -> str:
@@ -287,7 +289,8 @@ def recover(state: State, command: RecoverExecutions, context: Context) -> Decis
     recovered = 0
     for execution in tuple(state.executions.values()):
         if execution.status is Status.RUNNING and execution.epoch < command.epoch:
-            if context.level >= 4 and is_command(job := state.dispatched_version(execution)):
+            job = state.dispatched_version(execution)
+            if context.rules.leases_commands and is_command(job):
                 yield AttemptLeased(execution=lease_to_former_leader(execution, job, context.at))
                 continue
             recovered += yield from _recover(state, execution, context)

@@ -103,7 +103,7 @@ def sign(state: State, command: SignAudit, context: Context) -> Decision:
     if previous is not None and command.head.size <= previous.size:
         message = f"{previous.size} records are signed already"
         return Rejected(code="CONFLICT", message=message, field="size")
-    salt = command.head.signature[:16] if context.level >= 4 else ""
+    salt = command.head.signature[:16] if context.rules.salts_audit_signatures else ""
     yield AuditSigned(index=context.index, head=command.head, salt=salt)
     return Accepted(value=command.head.size)
 
@@ -163,7 +163,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
     """Erase a person, unless something still grants them access or a legal hold names them."""
     name = command.name
     user = next(_account_references(state, name), None)
-    if user is None and context.level >= 4:
+    if user is None and context.rules.approvers_block_erasure:
         user = next(_approvals(state, name), None)
     if user:
         return _conflict(
@@ -180,7 +180,7 @@ def erase(state: State, command: ErasePerson, context: Context) -> Decision:
         return _conflict("another erasure ran at the same time", "try again")
     # Position 0 is reserved for the caller, in case they have no pseudonym yet.
     person = state.people.get(name) or person_id(context.index, 1)
-    people = command.people if context.level >= 4 else None
+    people = command.people if context.rules.erases_listed_records else None
     yield PersonErased(
         name=name,
         person=person,

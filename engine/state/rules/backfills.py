@@ -45,9 +45,9 @@ def start(state: State, command: StartBackfill, context: Context) -> Decision:
         return job_not_found(backfill.job_id)
     if refusal := reject_stale_generation(job, command.generation):
         return refusal
-    if refusal := caps.reject_over_limit(state, caps.BACKFILLS, {job.namespace: 1}, context.level):
+    if refusal := caps.reject_over_limit(state, caps.BACKFILLS, {job.namespace: 1}):
         return refusal
-    skips_done = backfill.skips_done and context.level >= 5
+    skips_done = backfill.skips_done and context.rules.records_repairs
     for run in state.executions.values() if skips_done and job.spec.is_workflow else ():
         if run.replay_of and run.job_id != job.id and backfill.will_run(run.full_context.work):
             message = f"run {run.id} is repeating a step of one of these fire times"
@@ -127,7 +127,7 @@ def cancel(state: State, command: CancelBackfill, context: Context) -> Decision:
         return Rejected(code="NOT_FOUND", message=message, field="id")
     if backfill.state is BackfillState.RUNNING:
         yield backfill_cancellation(backfill, f"cancelled by {context.actor}", context.at)
-        if context.level >= 4:
+        if context.rules.cancels_unstarted_backfill_runs:
             reason = f"its backfill was cancelled by {context.actor}"
             for key in tuple(state.open_by_job.get(backfill.job_id, ())):
                 run = state.executions[key]

@@ -46,7 +46,7 @@ def save(state: State, command: SaveCalendar, context: Context) -> Decision:
             message = f"there is a calendar {calendar.name} already"
         hint = "reload the calendar and repeat the edit"
         return Rejected(code="CONFLICT", message=message, field="version", hint=hint)
-    if stored and context.level >= 3:
+    if stored and context.rules.ignores_unchanged_saves:
         metadata = {name: getattr(stored, name) for name in ("version", "updated_at", "updated_by")}
         if replace(calendar, **metadata) == stored:  # unchanged: leave jobs and backfills alone
             return Accepted(value=version)

@@ -107,7 +107,7 @@ def end(state: State, command: EndCanary, context: Context) -> Decision:
         comment=f"{comment}: {command.reason}" if command.reason else comment,
         former=job if is_version_in_use(state, job) else None,
         before=job,
-        is_restored=context.level >= 5 and not command.is_promoted,
+        is_restored=context.rules.marks_restored_versions and not command.is_promoted,
     )
     for backfill in running_backfills(state, job.id) if is_trial else ():
         yield backfill_cancellation(backfill, "the schedule was edited", context.at)

@@ -53,7 +53,7 @@ def time_out(
 
 def _can_clean_up(state: State, run: Execution, context: Context) -> bool:
     flow = state.flows.get(run.id)
-    if context.level < 4 or flow is None or not run.started_us:
+    if not context.rules.cleans_up_stopped_workflows or flow is None or not run.started_us:
         return False
     if flow.abort and run.status is Status.RUNNING:
         return False

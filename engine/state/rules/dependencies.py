@@ -9,6 +9,7 @@ from engine.model.jobs.dependencies import FIELD, cycle_message, find_dependency
 from engine.model.jobs.dependencies import sort_by_dependencies as in_order
 from engine.model.jobs.job import Job, JobSpec
 from engine.state.dependencies import job_id_by_name
+from engine.state.levels import rules_at
 from engine.state.messages import Rejected
 from engine.state.messages.jobs import NewJob
 from engine.state.referrers import reject_in_use
@@ -65,7 +66,8 @@ def reject_if_referenced(
     """
     # Changes from other regions arrive in any order and have to converge, so for them only
     # dependencies count, as they did at level 3.
-    return reject_in_use(state, job, 3 if context.is_replicated else context.level, deleted_with)
+    rules = rules_at(3) if context.is_replicated else context.rules
+    return reject_in_use(state, job, rules, deleted_with)
 
 
 def _reject_missing(state: State, waits: Mapping[str, Sequence[str]]) -> Rejected | None:

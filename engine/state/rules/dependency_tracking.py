@@ -150,7 +150,7 @@ def note_end(state: State, event: ExecutionEnded) -> None:
     """Record the final status of a run of a job that other jobs depend on."""
     run = event.execution
     fates = state.awaited.fates.get(run.job_id, [])
-    work = run.full_context.work if fates and state.level >= 5 else ""
+    work = run.full_context.work if fates and state.rules.records_repairs else ""
     for index, fate in enumerate(fates):
         is_same = work == fire_time_key(run.job_id, fate.last_us)
         is_awaited = fate.status is Status.PENDING and fate.runs[-1] == run.id

@@ -121,6 +121,7 @@ def interrupted_result(
     execution: Execution, outcome: AttemptOutcome, error: str, context: Context
 ) -> AttemptResult:
     """Return the result of an attempt that ends without a report from its dispatcher."""
+    is_traced = context.rules.traces_interrupted_attempts
     end = max(context.at, execution.attempt_started_us)
     return AttemptResult(
         execution_id=execution.id,
@@ -130,7 +131,7 @@ def interrupted_result(
         finished_us=end,
         error=error,
         response=execution.said,
-        trace=interrupted_trace_json(execution, end, error) if context.level >= 3 else "[]",
+        trace=interrupted_trace_json(execution, end, error) if is_traced else "[]",
         injected=(execution.failed_by and execution.injection) or UNSET,
     )
 
@@ -151,7 +152,7 @@ def stop(
     """Cancel an open run. With a running command or remote work, it ends once that has ended."""
     if execution.id not in state.executions:  # it already ended with its parent workflow run
         return
-    is_running = context.level >= 4 and execution.status is Status.RUNNING
+    is_running = context.rules.waits_for_cancelled_work and execution.status is Status.RUNNING
     if is_running and confirms_stop(state, execution):
         if not execution.stop_reason:
             yield AttemptLeased(execution=lease_to_leader(state, execution, reason or "cancelled"))
@@ -167,7 +168,7 @@ def stop(
 
 def has_steps_to_drain(state: State, run: Execution) -> bool:
     """Return whether a workflow run has a step that does not end at once when it is cancelled."""
-    flow = state.flows.get(run.id) if state.level >= 5 else None
+    flow = state.flows.get(run.id) if state.rules.tracks_remote_work else None
     steps = (state.executions[key] for key in (flow.executions if flow else ()))
     return any(
         confirms_stop(state, step)
@@ -213,7 +214,7 @@ def stop_now(
         return
     yield from stop_steps(state, execution, reason, context)
     job = state.dispatched_version(execution)
-    if execution.status is Status.RUNNING and context.level >= 3:
+    if execution.status is Status.RUNNING and context.rules.cancelling_ends_attempts:
         result = interrupted_result(execution, AttemptOutcome.CANCELLED, reason, context)
         if execution.exposure is not UNSET:
             execution = attribute_to_experiment(state, execution, result)
@@ -243,7 +244,7 @@ def cancel_pending_scheduled_runs(
     state: State, job: Job, context: Context
 ) -> Generator[Event, None, None]:
     """Cancel a disabled job's scheduled runs that are waiting for an attempt."""
-    if context.level < 3:
+    if not context.rules.disabling_ends_retries:
         return
     for key in tuple(state.open_by_job.get(job.id, ())):
         execution = state.executions[key]

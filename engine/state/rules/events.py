@@ -31,6 +31,7 @@ from engine.state.event_batches import (
     namespace_of,
     surplus_keys,
 )
+from engine.state.levels import Rules
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.events import (
     BatchLeft,
@@ -72,7 +73,7 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
     if command.known_upto and batches.forgotten > command.known_upto:
         message = "the history that was searched for these events is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
-    if command.events and (refusal := _reject_over_limit(state, command, context.level)):
+    if command.events and (refusal := _reject_over_limit(state, command)):
         return refusal
     runs: list[ExecutionId] = [""] * len(command.events)
     numbers_by_key: defaultdict[str, list[int]] = defaultdict(list)
@@ -102,15 +103,15 @@ def take(state: State, command: TakeEvents, context: Context) -> Decision:
     return Accepted(value=[[run, len([*group])] for run, group in groupby(run_ids)])
 
 
-def _reject_over_limit(state: State, command: TakeEvents, level: int) -> Rejected | None:
+def _reject_over_limit(state: State, command: TakeEvents) -> Rejected | None:
     """Return a rejection if too many events would wait in the namespace of one of the triggers."""
     namespaces = [namespace_of(intake.trigger) for intake in command.intakes]
     sizes, runs = Counter[str](), Counter[str]()
     for event in command.events:
         sizes[namespaces[event.intake]] += len(event.event)
         runs[namespaces[event.intake]] += command.intakes[event.intake].size == 1
-    refusal = caps.reject_over_limit(state, caps.WAITING_EVENT_BYTES, sizes, level)
-    return refusal or caps.reject_over_limit(state, caps.WAITING_EVENT_RUNS, runs, level)
+    refusal = caps.reject_over_limit(state, caps.WAITING_EVENT_BYTES, sizes)
+    return refusal or caps.reject_over_limit(state, caps.WAITING_EVENT_RUNS, runs)
 
 
 def _add_to_batches(
@@ -199,7 +200,7 @@ def taken(state: State, event: EventsTaken) -> None:
     if event.next_us:
         batches.from_us.pop(batch.place, None)  # reinsert it, so that the latest is last
         batches.from_us[batch.place] = event.next_us
-        _prune_throttles(batches, state.now, state.level)
+        _prune_throttles(batches, state.now, state.rules)
     _remember(batches, (incoming.mark for incoming in event.events), event.index)
 
 
@@ -212,14 +213,14 @@ def _remember(batches: EventBatches, marks: Iterable[int], index: int) -> None:
         batches.forgotten = batches.taken.pop(mark)
 
 
-def _prune_throttles(batches: EventBatches, at: Instant, level: int) -> None:
+def _prune_throttles(batches: EventBatches, at: Instant, rules: Rules) -> None:
     """Drop triggers' throttle deadlines that have passed or are too many, oldest first."""
     while batches.from_us:
         oldest = next(iter(batches.from_us))
         if batches.from_us[oldest] <= at:
             del batches.from_us[oldest]
         elif len(batches.from_us) > PLACES_MAX:
-            for group_key in surplus_keys(batches.from_us, level):
+            for group_key in surplus_keys(batches.from_us, rules):
                 del batches.from_us[group_key]
         else:
             return
@@ -239,7 +240,7 @@ def hear(state: State, command: HearJobs, context: Context) -> Decision:
 
     Never refused, because completions that are read again are recognized as duplicates.
     """
-    is_new = context.level >= 5 and dict(command.behind) != state.batches.behind
+    is_new = context.rules.limits_each_namespace and dict(command.behind) != state.batches.behind
     if command.upto > state.batches.heard or (is_new and command.upto == state.batches.heard):
         yield JobsHeard(upto=command.upto, behind=command.behind)
     return Accepted()
@@ -285,6 +286,7 @@ def start(state: State, command: StartBatches, context: Context) -> Decision:
 
 
 def _batch_run(state: State, job: Job, batch: EventBatch, ready: ReadyBatch) -> Execution:
+    is_traced = state.rules.propagates_trace_context
     return new_run(
         state,
         state.requested_version(job, ready.version),
@@ -299,7 +301,7 @@ def _batch_run(state: State, job: Job, batch: EventBatch, ready: ReadyBatch) -> 
             initiator=batch.sent_by[0] if batch.sent_by else "",
         ),
         change=ready.change,
-        traceparent=traceparent_of_events(batch.events) if state.level >= 4 else "",
+        traceparent=traceparent_of_events(batch.events) if is_traced else "",
     )
 
 

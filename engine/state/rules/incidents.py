@@ -36,7 +36,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
     changed = 0
     for reported in command.incidents:
         stored = state.incidents.get(reported.id)
-        if stored and context.level >= 4 and _is_outdated(reported, stored):
+        if stored and context.rules.ignores_outdated_incidents and _is_outdated(reported, stored):
             continue
         incident = _merged(stored, reported) if stored else reported
         if incident != stored:
@@ -44,7 +44,7 @@ def record(state: State, command: RecordIncidents, context: Context) -> Decision
             yield _change(state, context, incident, stored)
     if old := _expired_ids(state, state.expiry_cutoff(INCIDENT_RETENTION_US)):
         yield IncidentsForgotten(ids=old)
-    if command.alerted_index and context.level >= 5:
+    if command.alerted_index and context.rules.records_alerted_index:
         yield AlertsRecorded(index=command.alerted_index)
     return Accepted(value=changed)
 
@@ -79,7 +79,7 @@ def _expired_ids(state: State, before: Instant) -> tuple[str, ...]:
         key=lambda incident: (not _is_sent_success(incident), incident.resolved_us, incident.id),
     )
     surplus = len(state.incidents) - INCIDENTS_MAX
-    if surplus > 0 and state.level >= 5:
+    if surplus > 0 and state.rules.limits_each_namespace:
         remaining = Counter(incident.namespace for incident in resolved)
         ranks = {}
         for incident in resolved:
@@ -132,7 +132,8 @@ def _change(
     state: State, context: Context, incident: Incident, before: Incident | None, by: str = ""
 ) -> IncidentChanged:
     # A step is listed as its workflow, so that a legal hold on the workflow covers the incident.
-    keys = dict.fromkeys(map(workflow_id, incident.jobs) if context.level >= 4 else incident.jobs)
+    lists_workflows = context.rules.records_workflow_of_steps
+    keys = dict.fromkeys(map(workflow_id, incident.jobs) if lists_workflows else incident.jobs)
     jobs = tuple(
         full_name(job.namespace, job.name)
         for key in keys

@@ -27,7 +27,7 @@ from engine.state.messages.jobs import (
     UpdateJob,
 )
 from engine.state.pause_index import pauses_for, remove_pause
-from engine.state.referrers import LEVEL, index_steps, unindex_steps
+from engine.state.referrers import index_steps, unindex_steps
 from engine.state.rules.dependencies import (
     reject_broken_dependencies,
     reject_if_referenced,
@@ -229,7 +229,8 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
     review = command.review
     if review and job.spec == command.spec and not context.is_replicated:
         review = Review(approves=review.approves) if review.approves else None  # nothing authored
-    if is_equal and not (command.comment or command.canary or review) and context.level >= 3:
+    is_unchanged = is_equal and not (command.comment or command.canary or review)
+    if is_unchanged and context.rules.ignores_unchanged_saves:
         return Accepted(value=job.version)
     if refusal := _reject_canary_conflict(state, job, command):
         return refusal
@@ -268,9 +269,11 @@ def update(state: State, command: UpdateJob, context: Context) -> Decision:
         yield from cancel_pending_scheduled_runs(state, job, context)
     next_us = state.next_us.get(job.id) if keeps else next_us
     next_us = next_us if command.enabled else None
-    is_kept = command.canary is not None or (context.level >= 3 and is_version_in_use(state, job))
+    is_kept = command.canary is not None or (
+        context.rules.records_attempt_versions and is_version_in_use(state, job)
+    )
     former = job if is_kept else None
-    is_renamed = context.level >= LEVEL and _is_renamed(job, changed)
+    is_renamed = context.rules.follows_references and _is_renamed(job, changed)
     if is_renamed:
         yield from note_lost_target(state, job)
     yield JobUpdated(
@@ -451,7 +454,7 @@ def delete(state: State, command: DeleteJob, context: Context) -> Decision:
         yield from stop_now(state, state.executions[execution_id], "the job was deleted", context)
     for backfill in running_backfills(state, job.id):
         yield backfill_cancellation(backfill, "the job was deleted", context.at)
-    if context.level >= LEVEL:
+    if context.rules.follows_references:
         yield from note_lost_target(state, job)
     yield JobDeleted(job=job)
     yield from disown(state, job.id)

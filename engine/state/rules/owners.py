@@ -14,7 +14,6 @@ from engine.model.resource import REPOSITORY, Resource
 from engine.state import referrers
 from engine.state.messages import Accepted, Event, Rejected
 from engine.state.messages.owners import (
-    LEVEL,
     OwnershipChanged,
     OwnershipTransferred,
     ReviewOwners,
@@ -27,7 +26,7 @@ from engine.state.state import State
 
 def own_job(state: State, job: Job, before: Job | None, context: Context) -> Iterator[Event]:
     """Make the caller the owner of a job that they saved, if the change calls for it."""
-    if context.level >= LEVEL and is_job_takeover(job.spec, before.spec if before else None):
+    if context.rules.records_owners and is_job_takeover(job.spec, before.spec if before else None):
         yield _takeover_event(state, job.id, context.actor)
     yield from _forget_lost_targets(state, job)
 
@@ -36,15 +35,15 @@ def own_resource(
     state: State, resource: Resource, before: Resource | None, context: Context
 ) -> Iterator[Event]:
     """Make the caller the owner of a resource that they saved, if the change calls for it."""
-    is_current = context.level >= referrers.LEVEL
-    if context.level >= LEVEL and is_resource_takeover(
-        resource, before, counts_channels=is_current
+    if context.rules.records_owners and is_resource_takeover(
+        resource, before, counts_channels=context.rules.channels_change_owners
     ):
         yield _takeover_event(state, resource.key, context.actor)
     yield from _forget_lost_targets(state, resource)
     # An earlier release did not record that a previous owner of this name was deleted.
     actor = actor_name_of(resource)
-    if is_current and before is None and actor and actor not in state.identities:
+    is_new_name = before is None and actor not in state.identities
+    if actor and is_new_name and context.rules.follows_references:
         yield from note_deleted_owner(state, actor, only_suspended=True)
 
 
@@ -76,7 +75,7 @@ def note_lost_target(state: State, target: Job | Resource) -> Iterator[Event]:
     if not state.ownerships:
         return
     lost = referrers.key_in_references(target)
-    for referrer, _ in list(referrers.uses_of(state, target)):
+    for referrer, _ in list(referrers.uses_of(state, target, state.rules)):
         key = referrers.identity_of(referrer)
         ownership = state.ownerships.get(key)
         if (

@@ -30,13 +30,14 @@ def pause(state: State, command: PauseJobs, context: Context) -> Decision:
     if scope.kind is ScopeKind.JOB and scope.value not in state.jobs:
         return job_not_found(scope.value)
     namespace, forgotten = caps.pause_namespace(state, command.pause), _expired_ids(state)
-    if (context.level >= 5 or not forgotten) and (
-        refusal := caps.reject_over_limit(state, caps.PAUSES, {namespace: 1}, context.level)
+    if (context.rules.limits_each_namespace or not forgotten) and (
+        refusal := caps.reject_over_limit(state, caps.PAUSES, {namespace: 1})
     ):
         return refusal
-    if context.level >= 5:
+    if context.rules.limits_each_namespace:
         forgotten = tuple(dict.fromkeys((*forgotten, *_surplus_ids(state, namespace))))
-    new_pause = replace(command.pause, changed_us=context.at if context.level >= 3 else 0)
+    changed_us = context.at if context.rules.dates_pause_changes else 0
+    new_pause = replace(command.pause, changed_us=changed_us)
     yield JobsPaused(pause=new_pause, forgotten=forgotten)
     return Accepted(value=command.pause.id)
 
@@ -83,7 +84,7 @@ def resume(state: State, command: ResumeJobs, context: Context) -> Decision:
         message = f"there is no pause {command.id}"
         return Rejected(code="NOT_FOUND", message=message, field="id")
     if stored.until_us is None or stored.until_us > context.at:
-        changed_us = context.at if context.level >= 3 else 0
+        changed_us = context.at if context.rules.dates_pause_changes else 0
         yield JobsResumed(pause=replace(stored, until_us=context.at, changed_us=changed_us))
     return Accepted(value=command.id)
 

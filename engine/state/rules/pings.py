@@ -59,7 +59,8 @@ def record(state: State, command: RecordPings, context: Context) -> Decision:
         if job is not None and (job.spec.runs_elsewhere or ping.signal is Signal.OVERDUE):
             accepted += 1
             at = min(ping.at_us, context.at)
-            if not (context.level >= 4 and _is_repeated_start(state, job, ping, at)):
+            ignores_repeats = context.rules.ignores_repeated_start_pings
+            if not (ignores_repeats and _is_repeated_start(state, job, ping, at)):
                 yield from _apply_ping(state, job, ping, at)
     return Accepted(value=accepted)
 

@@ -29,7 +29,7 @@ def save(state: State, command: SaveQuery, context: Context) -> Decision:
     stale = _reject_stale_version(query.name, stored.version if stored else 0, command.if_version)
     if stale:
         return stale
-    if stored and context.level >= 3:
+    if stored and context.rules.ignores_unchanged_saves:
         metadata_fields = ("owner", "version", "updated_at", "updated_by")
         if replace(query, **{name: getattr(stored, name) for name in metadata_fields}) == stored:
             return Accepted(value=stored.version)

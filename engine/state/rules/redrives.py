@@ -43,7 +43,7 @@ CATCH_UP_US: Final = 2 * SECOND_US
 def start(state: State, command: StartRedrive, context: Context) -> Decision:
     """Start a redrive. Its first run may start immediately."""
     growth = {caps.redrive_namespace(command.redrive): 1}
-    if refusal := caps.reject_over_limit(state, caps.REDRIVES, growth, context.level):
+    if refusal := caps.reject_over_limit(state, caps.REDRIVES, growth):
         return refusal
     at = context.at
     yield RedriveStarted(redrive=replace(command.redrive, started_us=at, next_us=at))
@@ -84,7 +84,8 @@ def begin(state: State, command: BeginRedrive, context: Context) -> Decision:
             yield RedriveAdvanced(id=redrive.id, run=run, begun=False, next_us=redrive.next_us)
             continue
         # The leader may have proposed the run before it saw the pause.
-        is_paused = context.level >= 5 and pause_of(pauses_for(state, job.id), job, context.at)
+        pauses = pauses_for(state, job.id)
+        is_paused = context.rules.holds_waiting_runs and pause_of(pauses, job, context.at)
         is_busy = job.id in state.open_by_job and job.spec.concurrency is not Concurrency.ALLOW
         if outcome or is_paused or is_busy:
             continue

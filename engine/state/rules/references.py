@@ -30,7 +30,6 @@ from engine.model.workflows.workflow import workflow_id
 from engine.state.messages import Event
 from engine.state.messages.jobs import JobUpdated
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
-from engine.state.referrers import LEVEL
 from engine.state.rules.owners import disown, note_deleted_owner, note_lost_target
 from engine.state.rules.registry import Context
 from engine.state.state import State, full_name
@@ -40,7 +39,7 @@ def delete_resource(
     state: State, resource: Resource, comment: str, context: Context
 ) -> Iterator[Event]:
     """Delete a resource. Afterwards, call `release_resource`."""
-    if context.level >= LEVEL:
+    if context.rules.follows_references:
         yield from note_lost_target(state, resource)
     yield ResourceDeleted(resource=resource, comment=comment)
     yield from disown(state, resource.key)
@@ -48,7 +47,7 @@ def delete_resource(
 
 def release_resource(state: State, resource: Resource, context: Context) -> Iterator[Event]:
     """Remove what a deleted resource leaves behind, which the next of its name would inherit."""
-    if context.level < LEVEL:
+    if not context.rules.follows_references:
         return
     yield from remove_references(state, resource.key, state.resources, context)
     if actor := actor_name_of(resource):
@@ -78,7 +77,7 @@ def remove_references(
 def forget_name(state: State, resource: Resource) -> None:
     """Detach the workers of a deleted user or API key, and record where it was an approver."""
     actor = actor_name_of(resource)
-    if state.level < LEVEL or not (actor or resource.kind == "team"):
+    if not state.rules.follows_references or not (actor or resource.kind == "team"):
         return
     for workers in (state.workers.known, state.workers.stopped):
         for key, worker in workers.items():
@@ -126,7 +125,7 @@ def follow_job(state: State, before: Job, job: Job, context: Context) -> Iterato
 
 def release_job(state: State, job: Job, context: Context) -> Iterator[Event]:
     """Delete the comments on a deleted job. Another region's deletion sends its own."""
-    if context.level >= LEVEL and not context.is_replicated:
+    if context.rules.follows_references and not context.is_replicated:
         for discussion in _discussions_of(state, job):
             yield ResourceDeleted(resource=discussion, comment=f"the job {job.name} was deleted")
 

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias, TypeVar
 
 from engine.core.ids import Instant, RequestId
+from engine.state.levels import Rules
 from engine.state.messages import Event, Result
 from engine.state.state import State
 
@@ -20,15 +21,15 @@ from engine.state.state import State
 class Context:
     """The metadata of the log entry being applied. `at` is the state machine's own time.
 
-    A rule that was introduced after log format level 2 must check `level`. `is_replicated` means
-    that another region has already accepted the change.
+    `rules` are those of the entry's log format level. `is_replicated` means that another
+    region has already accepted the change.
     """
 
     index: int
     at: Instant
     actor: str
     request_id: RequestId
-    level: int
+    rules: Rules
     is_replicated: bool = False
 
 

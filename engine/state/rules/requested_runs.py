@@ -36,7 +36,7 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
         return Accepted(value=command.execution_id)
     if refusal := reject_repeated_resume(state, command):
         return refusal
-    searched_upto = command.known_upto if context.level >= 3 else 0
+    searched_upto = command.known_upto if context.rules.refuses_stale_run_lookups else 0
     if searched_upto and context.index - searched_upto > REQUESTS_MAX:
         message = "the history that was searched for this run is too far behind"
         return Rejected(code="CONFLICT", message=message, field="moved", hint="try again")
@@ -52,7 +52,11 @@ def trigger(state: State, command: TriggerJob, context: Context) -> Decision:
     is_flow = job.spec.is_workflow or not run.context
     if is_flow and (inputs or command.kept or command.checkpoint):
         yield flow_prepared_event(state, job, run.id, inputs, command.kept, command.checkpoint)
-    covers_latest = context.level >= 4 and command.trigger is Trigger.MANUAL and job.enabled
+    covers_latest = (
+        context.rules.manual_runs_cover_latest_fire
+        and command.trigger is Trigger.MANUAL
+        and job.enabled
+    )
     yield add_run(state, run, covers_latest=covers_latest)
     return Accepted(value=run.id)
 

@@ -52,7 +52,7 @@ def apply(state: State, command: ApplyResources, context: Context) -> Decision:
     """Save and delete resources atomically, after validating all against the resulting state."""
     saved = {draft.key: draft for draft in command.save}
     remaining_keys = (state.resources.keys() | saved.keys()) - set(command.delete)
-    if refusal := _refusal(state, command, saved, remaining_keys, context.level):
+    if refusal := _refusal(state, command, saved, remaining_keys):
         return refusal
     for referrer, key in command.outdated:
         if key in saved and key not in state.resources:
@@ -94,7 +94,6 @@ def _refusal(
     command: ApplyResources,
     saved: dict[str, Draft],
     remaining_keys: Collection[str],
-    level: int,
 ) -> Rejected | None:
     for key, draft in saved.items():
         stored = state.resources.get(key)
@@ -109,10 +108,10 @@ def _refusal(
     for key in command.delete:
         if key not in state.resources:
             return Rejected(code="NOT_FOUND", message=f"there is no {key}", field="name")
-        if refusal := reject_in_use(state, state.resources[key], level, command.delete):
+        if refusal := reject_in_use(state, state.resources[key], state.rules, command.delete):
             return refusal
     growth = caps.resource_growth(state, saved, command.delete)
-    return caps.reject_over_limit(state, caps.RESOURCES, growth, state.level) if saved else None
+    return caps.reject_over_limit(state, caps.RESOURCES, growth) if saved else None
 
 
 def _next_version(stored: Resource | None, draft: Draft, context: Context) -> Resource:
@@ -171,7 +170,7 @@ def deleted(state: State, event: ResourceDeleted) -> None:
     del state.resources[event.resource.key]
     state.last_uses.pop(event.resource.key, None)
     forget_name(state, event.resource)
-    if event.resource.kind == "trigger" and state.level >= 5:
+    if event.resource.kind == "trigger" and state.rules.discards_events_of_deleted_triggers:
         state.batches.discard_trigger(event.resource.key)
     if event.resource.kind == NAMESPACE:
         set_quotas(state, event.resource, gone=True)

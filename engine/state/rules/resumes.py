@@ -25,6 +25,7 @@ from engine.model.workflows.workflow import (
     jobs_within,
 )
 from engine.state.flows import Flow, Items
+from engine.state.levels import Rules
 from engine.state.messages import Rejected
 from engine.state.messages.executions import USER_CANCELLATION, ExecutionEnded, TriggerJob
 from engine.state.messages.workflows import FlowPrepared
@@ -45,7 +46,7 @@ def reject_repeated_resume(state: State, command: TriggerJob) -> Rejected | None
         message = f"run {run} was already resumed as {first}"
         hint = "set force to resume it again"
     elif (
-        state.level >= 5
+        state.rules.records_repairs
         and command.repeats
         and is_repeated_since(state, command.repeats.work, command.planned_at)
     ):
@@ -72,7 +73,7 @@ def flow_prepared_event(
     checkpoint: Checkpoint | None = None,
 ) -> FlowPrepared:
     """Return the event that gives a new workflow run its inputs and the work that it reuses."""
-    namespace = job.namespace if state.level >= 4 else ""
+    namespace = job.namespace if state.rules.records_workflow_of_steps else ""
     return FlowPrepared(
         run=run, inputs=inputs, kept=step_outputs or {}, checkpoint=checkpoint, namespace=namespace
     )
@@ -121,19 +122,21 @@ def sub_run_checkpoint(flow: Flow, part: Part, job: Job) -> Checkpoint | None:
     return checkpoint if checkpoint and checkpoint.job_id == job.id else None
 
 
-def prepare_retry(flow: Flow, graph: Graph, level: int) -> None:
+def prepare_retry(flow: Flow, graph: Graph, rules: Rules) -> None:
     """Keep the results of a failed attempt that the next one reuses, and discard the others."""
-    if level >= 5:
+    if rules.repeats_undone_steps:
         repeated = _repeats(flow, graph, flow.effective).steps
         repeated.update(graph.undoing.values())
         flow.undone = {}
         for name in repeated:
             for results in (flow.known, flow.known_entries, flow.marks):
                 results.pop(name, None)
-    else:
+    elif rules.has_checkpoints:
         from engine.model.workflows.repeats_before_level_5 import former_repeats
 
-        repeated = former_repeats(level, graph, flow.failed, flow.succeeded)
+        repeated = former_repeats(graph, flow.failed, flow.succeeded)
+    else:
+        repeated = graph.following(flow.failed)
     flow.sub_runs = {name: runs for name, runs in flow.sub_runs.items() if name not in repeated}
     flow.known |= {name: step for name, step in flow.succeeded.items() if name not in repeated}
     flow.items = {name: items for name, items in flow.items.items() if name not in repeated}
@@ -156,7 +159,7 @@ def retry_obstacle(state: State, run: Execution) -> str:
         return f"; not retried, because a user stopped step {next(iter(flow.stopped))}"
     if flow.in_doubt:
         return f"; not retried, because step {flow.in_doubt} may have had its effect"
-    if state.level < 5 or not workflow.spec.is_workflow:
+    if not state.rules.repeats_undone_steps or not workflow.spec.is_workflow:
         return ""
     graph = graph_of(workflow)
     # Compensations start because no retry follows, so they must not change the answer.
@@ -180,7 +183,8 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     assert part is not None
     inner = state.flows.get(step.id) if event.job.spec.is_workflow else None
     is_cancelled = event.status is Status.CANCELLED and event.reason.startswith(USER_CANCELLATION)
-    if state.level >= 5 and (is_cancelled or (inner and _is_stopped_by_user(inner, event.job))):
+    is_stopped = is_cancelled or (inner and _is_stopped_by_user(inner, event.job))
+    if is_stopped and state.rules.remembers_stopped_steps:
         flow.stopped[part.node] = flow.stopped.get(part.node, 0) + 1
     elif inner and inner.stopped:
         flow.stopped.setdefault(part.node, 0)
@@ -196,7 +200,7 @@ def remember_for_retry(state: State, flow: Flow, event: ExecutionEnded) -> None:
     if any(state.job_of(run).spec.retry_policy.max_attempts > 1 for run in enclosing):
         key = NO_ENTRY if part.item < 0 else _keys(flow.items[part.node])[part.item]
         graph, done = graph_of(event.job), _finished_work(inner, step, event.job)
-        if state.level >= 5:
+        if state.rules.repeats_undone_steps:
             repeats = _repeats(inner, graph, inner.effective)
         else:
             from engine.model.workflows.repeats_before_level_5 import former_sub_run_repeats
@@ -214,7 +218,8 @@ def _is_at_most_once(state: State, workflow: Job, node: str) -> bool:
         namespace, _, name = full_name.partition("/")
         return state.jobs.get(state.by_name.get(namespace, {}).get(name, ""))
 
-    jobs = islice(jobs_within(workflow, node, find), None if state.level >= 5 else 1)
+    jobs_max = None if state.rules.checks_nested_at_most_once_steps else 1
+    jobs = islice(jobs_within(workflow, node, find), jobs_max)
     return any(job.spec.has_at_most_once_request for job in jobs)
 
 

@@ -42,7 +42,7 @@ def new_run(
         "planned_us": state.now if context.first_run else 0,
         # If a workflow's step is repeated on its own, a resume of the workflow needs its output.
         "captures_output": bool(context.first_run) and context.cause is Trigger.WORKFLOW,
-        "context": context if stores_context and state.level >= 5 else UNSET,
+        "context": context if stores_context and state.rules.has_run_contexts else UNSET,
     }
     return Execution(
         id=identity,
@@ -82,7 +82,7 @@ def begin_attempt(
         return _refusal(state, run, admitted)
     if admitted.status is Status.PENDING:
         return None if admitted == run else ExecutionQueued(execution=admitted)
-    if context.level < 3:
+    if not context.rules.records_attempt_versions:
         admitted = structs.replace(admitted, job_version=run.job_version)
     return AttemptBegun(execution=admitted, claimed=False, next_us=None)
 

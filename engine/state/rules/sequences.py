@@ -174,7 +174,7 @@ def moved(state: State, event: SequenceMoved) -> None:
         if batches.begun[oldest][0] <= state.now:
             batches.remove_sequence(oldest)
         elif len(batches.begun) > PLACES_MAX:
-            for group_key in surplus_keys(batches.begun, state.level):
+            for group_key in surplus_keys(batches.begun, state.rules):
                 batches.remove_sequence(group_key)
         else:
             return

@@ -27,6 +27,7 @@ from engine.model.workflows.workflow import (
 )
 from engine.state.broadcast import failure_summary
 from engine.state.flows import Flow, Items
+from engine.state.levels import Rules
 from engine.state.messages import Event
 from engine.state.messages.executions import ExecutionEnded
 from engine.state.messages.workflows import EntriesAbandoned, InternalStepResult, StepSettled
@@ -53,11 +54,11 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     """Start an attempt of a workflow run, from its first steps or those that failed before."""
     flow = state.flows.setdefault(execution.id, Flow())
     graph, at = graph_of(workflow), execution.attempt_started_us
-    if state.level >= 4:
+    if state.rules.captures_step_outputs:
         flow.keeps_all_outputs = bool(graph.dynamic_readers)
     if flow.steps:
-        prepare_retry(flow, graph, state.level)
-    elif execution.is_repeat and state.level >= 5:
+        prepare_retry(flow, graph, state.rules)
+    elif execution.is_repeat and state.rules.records_repairs:
         supersede_steps(state, execution)
     flow.abort, flow.is_draining, flow.injected = None, False, {}
     flow.steps, flow.ready, flow.waits, flow.open = {}, {}, {}, 0
@@ -181,9 +182,13 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
         return
     graph = graph_of(state.dispatched_version(run))
     status = _STEP_STATUS_BY_RUN_STATUS.get(event.status, StepStatus.FAILED)
-    if status is not StepStatus.SUCCESS and state.level >= 4 and part.node not in flow.marks:
+    if (
+        status is not StepStatus.SUCCESS
+        and state.rules.has_checkpoints
+        and part.node not in flow.marks
+    ):
         remember_for_retry(state, flow, event)
-        if state.level >= 5 and may_still_run(event):
+        if state.rules.tracks_remote_work and may_still_run(event):
             flow.unconfirmed = part.node
         if event.execution.failed_by:
             flow.injected[part.node] = flow.injected.get(part.node, 0) + 1
@@ -255,9 +260,9 @@ def abandon_step(
         yield StepSettled(job=job, settled=settled, started_us=step.started_us or at, at=at)
 
 
-def next_step_to_undo(flow: Flow, graph: Graph, level: int) -> str:
+def next_step_to_undo(flow: Flow, graph: Graph, rules: Rules) -> str:
     """Return the latest step that can be undone and has not been yet, or "" if there is none."""
-    effective = flow.effective if level >= 5 else {*flow.succeeded}
+    effective = flow.effective if rules.repeats_undone_steps else {*flow.succeeded}
     done = [
         (step.ended_us, position, name)
         for position, (name, step) in enumerate(flow.steps.items())

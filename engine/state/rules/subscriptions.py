@@ -78,7 +78,7 @@ def move(state: State, command: MoveSubscriptions, context: Context) -> Decision
             waits_since_us=progress.waits_since_us,
             fault=progress.fault,
         )
-        if context.level >= 5:
+        if context.rules.has_subscription_cursors:
             before = positions[progress.subscription]
             # A command that was built below level 5 has positions, but no cursors.
             reported = structs.replace(now, cursors={}).ranges
@@ -118,7 +118,7 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
         message = f"there is no {command.subscription}"
         return Rejected(code="NOT_FOUND", message=message, field="name")
     now = structs.replace(delivered, turn=delivered.turn + 1)
-    if context.level >= 5:
+    if context.rules.has_subscription_cursors:
         now = _with_resend(delivered, command.after, context.index)
     elif command.after is None:
         now = structs.replace(now, again_upto=context.index)

@@ -9,6 +9,7 @@ from engine.core.clock import rfc3339
 from engine.core.ids import Instant
 from engine.model.circuit import Circuit
 from engine.model.runs.execution import Execution, Status, Trigger
+from engine.state.levels import Rules
 from engine.state.messages import Accepted, Rejected
 from engine.state.messages.targets import (
     AttemptPutOff,
@@ -93,11 +94,11 @@ def put_off(state: State, command: PutOffAttempts, context: Context) -> Decision
             if execution.stop_reason and has_session_work(state, execution):
                 yield from stop_now(state, execution, execution.stop_reason, context)
                 continue
-            yield AttemptPutOff(execution=_waiting(execution, deferred, context.level))
+            yield AttemptPutOff(execution=_waiting(execution, deferred, context.rules))
     return Accepted(value=count)
 
 
-def _waiting(execution: Execution, deferred: PutOff, level: int) -> Execution:
+def _waiting(execution: Execution, deferred: PutOff, rules: Rules) -> Execution:
     """Return the run marked as waiting for its target to become available.
 
     Its concurrency slots are released unless it may still be active.
@@ -112,11 +113,12 @@ def _waiting(execution: Execution, deferred: PutOff, level: int) -> Execution:
         waited=deferred.waited,
         awaits=deferred.target,
     )
-    if level >= 4 and (execution.was_lost or execution.lease is not None):
+    may_be_active = execution.was_lost or execution.lease is not None
+    if may_be_active and rules.yields_slots_while_target_is_down:
         return waiting
     if execution.attempt == 1:
         return structs.replace(waiting, started_us=0, permits=())
-    if level >= 4 and execution.permits:
+    if rules.yields_slots_while_target_is_down and execution.permits:
         return structs.replace(waiting, permits=(), has_yielded=True)
     return waiting
 
@@ -151,9 +153,13 @@ def give_up(state: State, command: GiveUpRuns, context: Context) -> Decision:
         reason = f"not {attempt}: it could wait until {until}"
         circuit = state.circuits.get(run.awaits)
         is_ordered = circuit is not None and circuit.is_open and bool(circuit.by)
-        if is_ordered and context.level >= 5 and run.attempt == 1:
+        if is_ordered and context.rules.names_circuits_opened_by_users and run.attempt == 1:
             reason = f"not sent, because a user opened the circuit: it could wait until {until}"
-        is_replaced = context.level >= 4 and run.trigger is Trigger.SCHEDULE and run.lease is None
+        is_replaced = (
+            context.rules.skips_unsent_scheduled_runs
+            and run.trigger is Trigger.SCHEDULE
+            and run.lease is None
+        )
         is_skipped = run.attempt == 1 and (is_ordered or is_replaced)
         status = Status.SKIPPED if is_skipped else Status.FAILED
         yield end_execution(state.dispatched_version(run), run, status, reason, context.at)

@@ -31,7 +31,7 @@ def publish(state: State, command: PublishTemplate, context: Context) -> Decisio
     namespace, category, name = parts
     versions = state.templates.get(command.id)
     if versions is None and (
-        refusal := caps.reject_over_limit(state, caps.TEMPLATES, {namespace: 1}, context.level)
+        refusal := caps.reject_over_limit(state, caps.TEMPLATES, {namespace: 1})
     ):
         return refusal
     if versions is not None and order <= (version_order(versions[0].version) or ()):

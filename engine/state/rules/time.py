@@ -82,7 +82,7 @@ def time_set_back(state: State, event: TimeSetBack) -> None:
     ahead_us = event.from_us - event.to_us
     for execution in state.executions.values():
         state.executions[execution.id] = _shift_execution(execution, event.to_us, ahead_us)
-    if state.level >= 5:
+    if state.rules.time_correction_shifts_waits:
         _shift_steps(state, event.to_us, ahead_us)
         _shift_batches(state.batches, event.to_us, ahead_us)
     for pause in state.pauses.values():

@@ -80,7 +80,7 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
         since_us=context.at,
         heard_us=context.at,
     )
-    if context.level >= 4:
+    if context.rules.records_worker_namespaces:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
     existing = state.workers.known.get(command.worker)
     if existing is None:
@@ -89,7 +89,7 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
             message = f"the name {fresh.name} is reserved for another key's stopped worker"
             hint = f"choose another name, or have that key send DELETE /api/v1/workers/{fresh.name}"
             return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
-        refusal = caps.reject_over_limit(state, caps.WORKERS, {fresh.namespace: 1}, context.level)
+        refusal = caps.reject_over_limit(state, caps.WORKERS, {fresh.namespace: 1})
     else:
         refusal = _reject_takeover(existing, fresh, context)
     if refusal:
@@ -116,7 +116,9 @@ def _reject_takeover(existing: Worker, fresh: Worker, context: Context) -> Rejec
 
 def _may_manage(worker: Worker, scope: NamespaceSet, context: Context) -> bool:
     """Return whether the caller registered a worker, or serves all of its namespaces."""
-    return context.level < 5 or worker.by == context.actor or not worker.scope.except_for(scope)
+    if not context.rules.reserves_worker_names:
+        return True
+    return worker.by == context.actor or not worker.scope.except_for(scope)
 
 
 def _another_keys_worker(worker: Worker) -> Rejected:
@@ -147,7 +149,7 @@ def claim(state: State, command: ClaimAttempts, context: Context) -> Decision:
     scope = NamespaceSet(frozenset(command.namespaces), command.others)
     if not _may_manage(worker, scope, context):
         return _another_keys_worker(worker)
-    if context.level >= 4 and scope != worker.scope:
+    if context.rules.records_worker_namespaces and scope != worker.scope:
         worker = structs.replace(worker, namespaces=command.namespaces, others=command.others)
         yield WorkerJoined(worker=worker)
     if command.turn <= worker.turn:  # a retry; earlier claims are no longer awaited
@@ -223,7 +225,7 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
         reported = result if command.worker else _merge_target_result(execution, result, context.at)
         # The time may have been set back since the result was recorded.
         reported = structs.replace(reported, finished_us=min(reported.finished_us, context.at))
-        if reported.outcome is AttemptOutcome.LOST and context.level >= 4:
+        if reported.outcome is AttemptOutcome.LOST and context.rules.accepts_reported_losses:
             yield from lose_attempt(state, execution, context, reported.error, reported=reported)
         else:
             yield from finish_attempt(state, execution, reported, context)
@@ -300,7 +302,7 @@ def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
         return _another_keys_worker(worker)
     error = f"the worker {command.worker} was ended"
     yield from _lose(state, _runs_of(state, command.worker), error, context)
-    is_reserved = context.level >= 5 and not stopped
+    is_reserved = context.rules.reserves_worker_names and not stopped
     if is_reserved:
         worker = structs.replace(worker, heard_us=context.at)
     yield WorkerGone(worker=worker, is_over=True, is_reserved=is_reserved)
@@ -333,10 +335,11 @@ def end_leases(state: State, command: EndLeases, context: Context) -> Decision:
         if not (error := lease_expiry_reason(execution, at)):
             continue
         ended += 1
-        if context.level >= 4 and is_node_command(execution, state.dispatched_version(execution)):
+        dispatched = state.dispatched_version(execution)
+        if context.rules.leases_commands and is_node_command(execution, dispatched):
             yield from lose_attempt(state, execution, context)
         else:
-            if context.level >= 4:
+            if context.rules.names_exceeded_timeouts:
                 error = exceeded_timeout(execution, job, at) or error
             yield from time_out(state, execution, error, context)
     return Accepted(value=ended)

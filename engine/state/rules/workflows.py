@@ -70,7 +70,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
             workflow = state.dispatched_version(state.executions[spread.run])
             yield StepSpread(
                 spread=spread,
-                namespace=workflow.namespace if context.level >= 4 else "",
+                namespace=workflow.namespace if context.rules.records_workflow_of_steps else "",
                 is_broadcast=graph_of(workflow).nodes[spread.node].every_worker,
             )
     for settled in command.settled:
@@ -82,7 +82,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
         begun += yield from _start_step(state, going, context)
     for run in command.over:
         yield from _finish_run(state, run, context)
-    if command.deadlocked and context.level >= 4:
+    if command.deadlocked and context.rules.resolves_deadlocks:
         yield from resolve_deadlocks(state, context)
     return Accepted(value=begun)
 
@@ -92,7 +92,7 @@ def _apply_step_result(
 ) -> Generator[Event, None, None]:
     """End a step as the leader reports it. A fan-out step first waits for its open entries."""
     run, node = settled.run, settled.node
-    if context.level >= 4 and node in state.flows[run].items:
+    if context.rules.drains_fan_outs and node in state.flows[run].items:
         yield from abandon_step(state, run, node, settled.status, settled.error, context.at)
     else:
         yield _step_settled_event(state, settled, context)
@@ -114,7 +114,7 @@ def _start_step(
     flow, run = state.flows.get(going.run), state.executions.get(going.run)
     if flow is None or run is None or going.node not in flow.ready:
         return []
-    if run.status is not Status.RUNNING and context.level >= 4:  # it waits for its retry
+    if run.status is not Status.RUNNING and context.rules.holds_steps_until_retry:
         return []
     items = flow.items.get(going.node)
     if (items is None) != (going.item < 0) or (items and going.item not in items.left):
@@ -145,8 +145,10 @@ def _start_step(
         change=going.change,
         replay_of=checkpoint.run if checkpoint else "",
         part=part,
-        root=(run.root or run.id) if context.level >= 4 else "",
-        captures_output=context.level >= 4 and flow.keeps_output(graph, going.node),
+        root=(run.root or run.id) if context.rules.records_workflow_of_steps else "",
+        captures_output=(
+            context.rules.captures_step_outputs and flow.keeps_output(graph, going.node)
+        ),
     )
     yield from replace_runs(state, job, execution, context)
     yield StepBegun(part=part, execution=identity, at=context.at)
@@ -197,7 +199,7 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
         (failed or flow.abort)
         and not flow.is_draining
         and _is_last_attempt(state, execution)
-        and next_step_to_undo(flow, graph, state.level)
+        and next_step_to_undo(flow, graph, state.rules)
     ):
         yield FlowUndone(run=run)
         return
@@ -234,7 +236,9 @@ def _is_last_attempt(state: State, run: Execution) -> bool:
     """Return whether no retry follows if a workflow run's current attempt does not succeed."""
     flow, job = state.flows[run.id], state.job_of(run)
     is_cancelled = flow.abort is not None and flow.abort.outcome is AttemptOutcome.CANCELLED
-    is_disabled = state.level >= 4 and not job.enabled and ends_when_disabled(run)
+    is_disabled = (
+        state.rules.disabling_ends_workflow_retries and not job.enabled and ends_when_disabled(run)
+    )
     is_exhausted = run.failures + 1 >= job.spec.retry_policy.max_attempts
     return is_exhausted or is_cancelled or is_disabled or bool(retry_obstacle(state, run))
 
@@ -320,7 +324,7 @@ def step_settled(state: State, event: StepSettled) -> None:
     if event.mark:
         apply_mark(state, event, event.mark)
         return
-    if event.by and settled.status is StepStatus.FAILED and state.level >= 5:
+    if event.by and settled.status is StepStatus.FAILED and state.rules.remembers_stopped_steps:
         flow.stopped[settled.node] = 1
     if settled.status is StepStatus.WAITING:
         step = Step(status=settled.status, started_us=event.started_us, due_us=settled.due_us)
@@ -345,4 +349,4 @@ def undone(state: State, event: FlowUndone) -> None:
         state.flows[event.run],
         graph_of(state.dispatched_version(state.executions[event.run])),
     )
-    start_compensation(flow, graph, next_step_to_undo(flow, graph, state.level))
+    start_compensation(flow, graph, next_step_to_undo(flow, graph, state.rules))

@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from typing import Final, NamedTuple
 
 from engine.core.version import LEVEL, RELEASED_LEVEL
+from engine.state.levels import Rules, rules_at
 from engine.state.messages.cluster import NodeRegistered
 from engine.state.view.position import BaseView
 
@@ -49,6 +50,10 @@ class ClusterView(BaseView):
     def level(self) -> int:
         """Return the highest log format level that all nodes support."""
         return min(self._levels().values(), default=LEVEL)
+
+    def rules(self) -> Rules:
+        """Return the rules that all nodes support."""
+        return rules_at(self.level())
 
     def older_than(self, level: int) -> list[str]:
         """Return the members that may not support a log format level."""

@@ -7,10 +7,12 @@ from itertools import islice
 from typing import Any
 
 from engine.core.ids import Instant, JobId
+from engine.core.version import LEVEL
 from engine.model.jobs.canary import Canary
 from engine.model.jobs.job import AfterLastRun, Job
 from engine.model.workflows.workflow import step_job
 from engine.state.dependencies import check_dependencies
+from engine.state.levels import rules_at
 from engine.state.referrers import blocking_uses
 from engine.state.spent import is_spent
 from engine.state.view.position import BaseView
@@ -137,4 +139,4 @@ class JobView(BaseView):
     def is_referenced(self, job: Job) -> bool:
         """Return whether a dependency, a workflow step or a trigger refers to a job."""
         with self._lock:
-            return any(blocking_uses(self._state, job))
+            return any(blocking_uses(self._state, job, rules_at(LEVEL)))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
+from engine.core.version import LEVEL
 from engine.guard.delegation import job_delegations, resource_delegations
 from engine.guard.need import Need
 from engine.model.backup_progress import BackupProgress
@@ -15,8 +16,9 @@ from engine.model.repository_sync import RepositorySyncState
 from engine.model.resource import NAMESPACE, Resource, key_of
 from engine.model.templates.template import PublishedTemplate
 from engine.model.trial import Trial
+from engine.state.levels import rules_at
 from engine.state.messages import Rejected
-from engine.state.referrers import LEVEL, gives_way, reject_in_use
+from engine.state.referrers import gives_way, reject_in_use
 from engine.state.slots import (
     begun_this_minute,
     weight_of,
@@ -121,7 +123,7 @@ class ResourceView(ScheduleView, InsightView):
     ) -> Rejected | None:
         """Return why a job or resource cannot be deleted, naming only visible referrers."""
         with self._lock:
-            return reject_in_use(self._state, target, LEVEL, deleted_with, is_visible)
+            return reject_in_use(self._state, target, rules_at(LEVEL), deleted_with, is_visible)
 
     def deleted_approvers(self, workflow: Job) -> tuple[str, ...]:
         """Return the keys of a workflow's approvers that were deleted since they were added."""

@@ -22,7 +22,8 @@ class RunValueView(JobView, ClusterView):
 
     def sealer(self, job_id: JobId) -> Sealer:
         """Return what encrypts and decrypts the values of a job's runs."""
-        return Sealer(self.cipher, job_id, self.cipher is not None and self.level() >= 5)
+        can_seal = self.cipher is not None and self.rules().has_run_contexts
+        return Sealer(self.cipher, job_id, can_seal)
 
     def sensitive_paths(self, job: Job, callers: tuple[JobId, ...] = ()) -> frozenset[Path]:
         """Return the sensitive parts of a job's variables, given the jobs that it now runs."""

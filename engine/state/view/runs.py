@@ -158,7 +158,7 @@ class RunView(BaseView):
 
     def deadlock(self) -> Deadlock | None:
         """Return a deadlock between workflow runs that the state machine can resolve, if any."""
-        if not self._state.flows or self._state.level < 4:
+        if not self._state.flows or not self._state.rules.resolves_deadlocks:
             return None
         with self._lock:
             return find_deadlock(self._state)

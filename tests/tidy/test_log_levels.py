@@ -1,0 +1,38 @@
+"""Each difference between log levels is named once, in `engine/state/levels.py`."""
+
+import re
+from pathlib import Path
+
+from engine.core.version import LEVEL
+from engine.state.levels import rules_at
+
+ROOT = Path(__file__).parents[2]
+TABLE = "engine/state/levels.py"
+SOURCES = {
+    path.relative_to(ROOT).as_posix(): path.read_text()
+    for package in ("engine", "app")
+    for path in (ROOT / package).rglob("*.py")
+}
+COMPARISON = re.compile(r"level(\(\))? [<>]=? (\d|\w*LEVEL)")
+ENCODINGS = {"engine/state/entry.py", "engine/state/snapshot.py"}
+"""These choose how to encode an entry or a snapshot, which is not a rule."""
+
+
+def names_used_after(prefix):
+    return {name for text in SOURCES.values() for name in re.findall(rf"{prefix}\.(\w+)", text)}
+
+
+def test_only_the_table_compares_levels():
+    comparing = {path for path, text in SOURCES.items() if COMPARISON.search(text)}
+    assert comparing == {TABLE, *ENCODINGS}
+
+
+def test_every_difference_is_used_and_applies_at_the_current_level():
+    rules = vars(rules_at(LEVEL))
+    assert all(rules.values())
+    assert set(rules) <= names_used_after(r"rules(?:\(\)|_at\(.*?\))?")
+
+
+def test_the_state_is_not_asked_about_the_levels_that_it_does_not_store():
+    before_level_4 = {name for name, applies in vars(rules_at(3)).items() if applies}
+    assert not before_level_4 & names_used_after(r"state\.rules")
