@@ -122,7 +122,12 @@ def crontab_options(
     ] = None,
     direct: Annotated[
         bool,
-        Query(description="For crontabs: turn single curl or wget commands into HTTP jobs."),
+        Query(
+            description=(
+                "For crontabs: turn single curl or wget commands into HTTP jobs. If it is left "
+                "out, they are turned only if the caller or the node may not run commands."
+            )
+        ),
     ] = False,
     url_template: Annotated[
         str, Query(description="For crontabs: a URL that jobs call instead of running commands.")
@@ -236,6 +241,8 @@ async def import_jobs(
                 _RUN_LOCATION_HINTS[importer.runs_by],
             )
         remarks.insert(0, f"before you import, {_RUN_LOCATION_HINTS[importer.runs_by]}")
+    if system == "crontab" and place.is_specified and "direct" not in request.query_params:
+        crontab = replace(crontab, direct=not _can_run_commands(services, place, namespace))
     if missing := _missing_connections(services, {place.connection: "--url ..."}, namespace):
         raise InvalidDocument(_connection_problems(missing))
     if place.connection and system == "crontab":
@@ -458,6 +465,18 @@ def _refuse_missing_secret(services: Services, item: ImportItem, namespace: str)
             reason = f"needs the secret {namespace}/{name}, whose value is not in the export"
             return item.with_refusal(Problem("", reason, "create the secret, and import again"))
     return item
+
+
+def _can_run_commands(services: Services, place: JobPlacement, namespace: str) -> bool:
+    """Return whether the caller may create command jobs, and they are meant to run in a place."""
+    if namespace not in services.access.namespaces_with("command:run"):
+        return False
+    if not place.is_here or services.config.dispatcher.commands.modes:
+        return True
+    # Jobs that were imported as commands stay commands, to run once the node allows them.
+    return any(
+        job.spec.protocol == "command" and not job.spec.labels for job in services.view.jobs()
+    )
 
 
 async def _validate_items(

@@ -29,10 +29,13 @@ def import_jobs(
             left out, so that the node's defaults apply.
         idempotency_key: identifies the request, so that a retry is not applied twice.
     """
+    params = {name: value for name, value in options.items() if value}
+    if system == "crontab" and "direct" in options:  # leaving it out would let the node choose
+        params["direct"] = options["direct"]
     response = client.send(
         "POST",
         f"/api/v1/imports/{system}",
-        {name: value for name, value in options.items() if value},
+        params,
         key=idempotency_key,
         headers={"Content-Type": "application/octet-stream"},
         content=data,

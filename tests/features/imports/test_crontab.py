@@ -182,6 +182,7 @@ def test_system_crontabs_that_earlier_releases_recognized_need_no_option() -> No
         ("crontabs/nobody", "id -un", "nobody", "id -un"),
         ("nightly.tab", "php /srv/x.php", None, "php /srv/x.php"),
         ("nightly.tab", "nginx -s reload", None, "nginx -s reload"),
+        ("nightly.tab", "backup /srv >/dev/null 2>&1", None, "backup /srv >/dev/null 2>&1"),
     ],
 )
 def test_the_path_determines_the_kind_and_owner(name, line, user, command) -> None:
@@ -191,7 +192,7 @@ def test_the_path_determines_the_kind_and_owner(name, line, user, command) -> No
 
 @pytest.mark.parametrize(
     "text",
-    ["0 1 * * * munin /usr/bin/munin-cron\n", "0 1 * * * root /srv/a\n0 2 * * * /srv/b\n"],
+    ["0 1 * * * munin cd /usr; run\n", "0 1 * * * root /srv/a\n0 2 * * * /srv/b\n"],
 )
 def test_an_ambiguous_file_is_refused_with_the_option_to_use(text: str) -> None:
     with pytest.raises(InvalidDocument, match="--system"):
@@ -202,6 +203,17 @@ def test_an_ambiguous_file_is_refused_with_the_option_to_use(text: str) -> None:
 
 def test_a_possible_user_in_a_users_crontab_is_noted() -> None:
     assert "use --system" in read("0 1 * * * deploy /srv/a\n0 2 * * * /srv/b\n")[0].notes[0]
+    assert "use --system" in read("0 1 * * * deploy /srv/a\n")[0].notes[0]
+
+
+def test_a_user_may_be_named_like_a_program_in_a_crontab_that_names_root() -> None:
+    rows = read("0 1 * * * root /srv/a\n0 2 * * * git /srv/gc\n")
+    assert [row.user for row in rows] == ["root", "git"]
+
+
+def test_a_secret_reference_that_stays_text_is_noted() -> None:
+    for text in ("0 1 * * * /srv/a ${secret:key}\n", "A=${secret:key}\n0 1 * * * /srv/a\n"):
+        assert "as text" in read(text, **AS_COMMANDS)[-1].notes[0]
 
 
 @pytest.mark.parametrize("setting", ["CRON_TZ=", 'CRON_TZ=""', "CRON_TZ=:Europe/Paris"])

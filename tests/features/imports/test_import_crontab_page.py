@@ -92,7 +92,7 @@ def test_a_secret_is_stored_with_the_jobs(node: PageNode) -> None:
 
 
 def test_an_ambiguous_file_needs_its_kind_and_then_shows_its_user(node: PageNode) -> None:
-    app = run_on(paste(node, "0 4 * * * munin /usr/bin/munin-cron\n"), "Worker")
+    app = run_on(paste(node, "0 4 * * * munin cd /usr; run\n"), "Worker")
     app.text_input(key="import_host").set_value("mon1").run()
     assert "may or may not have a user" in app.error[0].value
     app.segmented_control(key="import_kind").set_value("system").run()

@@ -31,6 +31,8 @@ _PROGRAMS: Final = frozenset(
         *("tar", "test", "timeout", "touch", "wget", "zsh"),
     }
 )
+_SECOND_COMMAND: Final = re.compile(r"[;|`]|[$<>]\(|(?<![&>])&(?![&>])")
+"""Matches the start of a command that runs even if the one before it fails."""
 _RELEASED_ACCOUNTS: Final = ("root", "www-data", "nobody", "daemon", "apache", "postgres", "nginx")
 _HEADING: Final = re.compile(
     r"#.*\bdow\s+user(?:-?name)?\b|#.*\buser-?name\s+command", re.IGNORECASE
@@ -85,7 +87,7 @@ def may_name_user(entry: Entry) -> bool:
 
 
 def kind_of_lines(lines: Sequence[str], *, has_owner: bool) -> Kind | None:
-    """Return the only kind of crontab that the lines can be, or None if they are ambiguous.
+    """Return the kind of crontab that the lines are, or None if a wrong guess would be unsafe.
 
     Args:
         lines: the lines of a file whose path does not determine its kind.
@@ -96,6 +98,11 @@ def kind_of_lines(lines: Sequence[str], *, has_owner: bool) -> Kind | None:
     if not first_words:
         return "user"
     all_may_name_users = len(first_words) == len(entries)
+    if "root" in first_words and all(USER.fullmatch(entry.command.split()[0]) for entry in entries):
+        return "system"
     if any(word in _RELEASED_ACCOUNTS for word in first_words) or any(map(_HEADING.match, lines)):
         return "system" if all_may_name_users else None
-    return "user" if has_owner or not all_may_name_users else None
+    # If the first word is a user after all, it is not found as a program, and the run fails. Only a
+    # second command on the line would run as the wrong user.
+    is_risky = any(_SECOND_COMMAND.search(entry.command) for entry in entries)
+    return None if all_may_name_users and is_risky and not has_owner else "user"

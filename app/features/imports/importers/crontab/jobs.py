@@ -288,6 +288,8 @@ class Converter:
             yield "ends in a backslash, but cron does not support line continuation"
         if sign := lookalike(entry.command):
             yield f"has {sign}, which the shell treats as an ordinary letter"
+        if any("${secret:" in text for text in (entry.command, *self._variables.values())):
+            yield "receives ${secret:...} as text, as under cron; edit the job to use a secret"
         if self.crontab.is_kind_inferred and not entry.user and may_name_user(entry):
             yield f"if {entry.command.split()[0]!r} is a user rather than a program, use --system"
 
