@@ -1,4 +1,4 @@
-"""A rolling upgrade from the source of release 0.1.2, with runs in every kind of wait."""
+"""A rolling upgrade from the source of earlier releases, with runs in every kind of wait."""
 
 from collections import Counter
 
@@ -189,16 +189,18 @@ WAITS = (
     failed_job_step,
     retry_delay_window_and_rate_quota,
 )
+RELEASE_LEVELS = {"0.1.2": 4, "0.1.3": 5}
 
 
-@pytest.fixture
-def released_cluster(tmp_path):
-    nodes, source = Cluster(tmp_path, 3), check_out("0.1.2", tmp_path / "release")
+@pytest.fixture(params=RELEASE_LEVELS)
+def released_cluster(request, tmp_path):
+    nodes, source = Cluster(tmp_path, 3), check_out(request.param, tmp_path / "release")
+    level = RELEASE_LEVELS[request.param]
     for node in nodes.nodes:
         node.source = source
     try:
         nodes.start()
-        wait_for(lambda: all(node.status()["cluster_level"] == 4 for node in nodes.nodes))
+        wait_for(lambda: all(node.status()["cluster_level"] == level for node in nodes.nodes))
         yield nodes
     finally:
         nodes.stop()

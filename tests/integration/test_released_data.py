@@ -76,6 +76,8 @@ def losses(old, new, path):
             yield from losses(old[key], new.get(key, "(absent)"), f"{path} > {key}")
     elif isinstance(old, list) and isinstance(new, list):
         for item in old:
+            if isinstance(item, dict) and item.get("built_in"):  # comes with the code, not the data
+                continue
             candidates = (list(losses(item, new_item, path)) for new_item in new)
             yield from min(candidates, key=len, default=[f"{path} lacks {item!r}"])
     elif old != new:

@@ -1,6 +1,7 @@
 # One document of every resource kind, and jobs of several shapes.
 # The recorder replaces TARGET with the URL of its own server and MODULE with a plugin's digest.
 - {kind: namespace, name: billing, title: Billing, quotas: {max_jobs: 50}, weight: 2}
+- {kind: retention, name: default, rules: [{namespace: billing, keep: 7300d}]}
 - {kind: role, name: author, permissions: ["job:*", "execution:read"], denied: ["job:delete"]}
 - {kind: user, name: operator, title: Operator, email: operator@example.org, roles: [admin]}
 - {kind: team, name: payments, namespaces: [billing], members: {operator: developer}}
@@ -14,6 +15,7 @@
 - {kind: chat, name: slack, service: slack, secret: recorded-signing-secret}
 - {kind: attestation, name: restore-drill, deed: restore, done_on: "2026-12-01", evidence: Restored.}
 - {kind: hold, name: dispute, reason: A billing dispute., namespaces: [billing]}
+- {kind: query, name: failures, sql: "SELECT count(*) FROM executions WHERE status = 'failed'"}
 - {kind: rate, name: standard, jobs: ["billing/*"], call: 0.01}
 - {kind: budget, name: monthly, amount: 500, namespaces: [billing]}
 - {kind: bin, name: inbox}
@@ -27,6 +29,7 @@
   name: shared
   clusters: {stage: production}
   documents: [{kind: semaphore, name: warehouse, permits: 2}]
+- {kind: report, name: quality, queries: [{query: failures}]}
 - {kind: repository, name: jobs, connection: default/api, url: /jobs.git, enabled: false}
 - {kind: depot, name: archive, connection: default/api, place: history/chronos, enabled: false}
 - {kind: scaler, name: workers, max_workers: 5, url: TARGET/scale, enabled: false}
