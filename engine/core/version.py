@@ -1,12 +1,12 @@
 """The Chronos release version and the highest Raft log format level that it supports."""
 
-VERSION = "0.1.2"
-"""The release version. A test checks that the copies in packaging files match it."""
+VERSION = "0.1.4.dev0"
+"""Ends in `.dev0` between releases. A test checks that the copies in packaging files match it."""
 
 BUILT_US = 1_796_083_200_000_000
 """The first day of the release month. A clock that shows an earlier time is wrong."""
 
-LEVEL = 5
+LEVEL = 6
 """The highest log format level that this build supports. See `engine/state/levels.py`."""
 
 RELEASED_LEVEL = 2

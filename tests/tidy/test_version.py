@@ -6,17 +6,18 @@ import sys
 from pathlib import Path
 
 import pytest
+from packaging.version import Version
 
 from engine.core.version import VERSION
 from tests.kit.cluster import ROOT
+from tests.kit.releases import FOLDER
 
 COPIES = [
     ("pyproject.toml", r'^version = "(.+)"'),
     ("uv.lock", r'^name = "chronos-cron"\nversion = "(.+)"'),
     ("app/sdk/pyproject.toml", r'^version = "(.+)"'),
-    ("data/deploy/helm/chronos/Chart.yaml", r'^(?:version|appVersion): "?([^"\n]+)'),
+    ("data/deploy/helm/chronos/Chart.yaml", r'^appVersion: "(.+)"'),
     ("docs/getting-started/install.md", r"/chronos:(\S+)"),
-    ("CHANGELOG.md", r"\A(?s:.*?)^## ([\d.]+)"),
 ]
 
 
@@ -25,7 +26,22 @@ def test_each_copy_of_the_version_is_current(path, pattern):
     assert set(re.findall(pattern, (ROOT / path).read_text(), re.MULTILINE)) == {VERSION}
 
 
-def test_the_version_satisfies_packages_written_from_the_example():
+def test_the_helm_chart_has_the_version_in_semantic_versioning():
+    chart = (ROOT / "data/deploy/helm/chronos/Chart.yaml").read_text()
+    assert f"\nversion: {VERSION.replace('.dev', '-dev.')}\n" in chart
+
+
+def test_only_a_release_has_the_version_of_a_release():
+    newest = re.findall(r"^## (\S+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)[0]
+    assert newest == ("Unreleased" if Version(VERSION).is_devrelease else VERSION)
+
+
+def test_the_version_is_later_than_every_recorded_release():
+    releases = [path.parent.name.partition("-")[0] for path in FOLDER.glob("*/commit")]
+    assert Version(VERSION) > max(map(Version, releases))
+
+
+def test_the_version_satisfies_packages_written_from_earlier_examples():
     assert VERSION.startswith("0.1."), "third-party packages require chronos-cron>=0.1,<0.2"
 
 

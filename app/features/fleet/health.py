@@ -27,6 +27,7 @@ class _Status(msgspec.Struct, kw_only=True):
     """The fields used from `GET /api/v1/cluster/status`. Older releases omit some of them."""
 
     version: str = ""
+    cluster_level: int = 0
     leader: str | None = None
     nodes: list[_Node] = []  # a struct copies its default
     jobs_total: int = 0
@@ -106,12 +107,14 @@ def parse_version(text: str | None) -> Version | None:
 def _oldest_version(status: _Status) -> str:
     """Return the oldest version among a cluster's nodes, which counts as its version.
 
-    Release 0.1.0 does not report the versions of individual nodes.
+    Release 0.1.0 does not report the versions of individual nodes. Release 0.1.3 reports the
+    version 0.1.2, and differs from that release in its log level.
     """
     texts = [status.version, *(node.version for node in status.nodes if node.version)]
     parsed = {text: version for text in texts if (version := parse_version(text))}
     unparsed = [text for text in texts if text not in parsed]
-    return unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
+    oldest = unparsed[0] if unparsed else min(parsed, key=parsed.__getitem__)
+    return "0.1.3" if (oldest, status.cluster_level) == ("0.1.2", 5) else oldest
 
 
 def _health_problems(status: _Status) -> list[str]:

@@ -443,12 +443,19 @@ async def test_a_member_has_the_version_of_its_oldest_node(
 ) -> None:
     fleet.join("eu", eu.url, wave=1, proof="0s")
     fleet.join("us", us.url, wave=2)
-    for versions, expected in ((["10.0", "9.0"], "eu\n"), (["10.0", "10.1"], "us\n")):
-        status = {"version": "10.0", "leader": "a", "nodes": [{"version": v} for v in versions]}
+    for versions, level, wanted, expected in (
+        (["10.0", "9.0"], 5, "v10", "eu\n"),
+        (["10.0", "10.0.dev0"], 5, "v10", "eu\n"),
+        (["10.0", "10.1"], 5, "v10", "us\n"),
+        (["0.1.4.dev0", "0.1.2"], 4, "0.1.3", "eu\n"),
+        (["0.1.4.dev0", "0.1.2"], 5, "0.1.3", ""),  # release 0.1.3, so both are upgraded
+    ):
+        nodes = [{"version": version} for version in versions]
+        status = {"version": versions[0], "leader": "a", "cluster_level": level, "nodes": nodes}
         response = JSONResponse({"data": status})
         eu.hook = lambda scope, r=response: r if scope["path"].endswith("/status") else None
         await fleet.poll()
-        assert fleet.run("fleet", "next", "--version", "v10").stdout == expected
+        assert fleet.run("fleet", "next", "--version", wanted).stdout == expected
     assert "not a version number" in fleet.run("fleet", "next", "--version", "latest").stderr
 
 
