@@ -335,6 +335,9 @@ class Jobs:
                 reason = f"the input {declared.name} has a default that looks like a declaration"
                 hint = "declare inputs in a list, such as [{name: day, type: date}]"
                 warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
+        if spec.catch_up_us and spec.labels and not spec.max_wait_us:
+            reason = "catch_up_window does not limit how long a run waits for a worker"
+            warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
         if spec.is_workflow or not (stored or spec.has_expressions):
             return spec, enabled
         if not self._level.rules.has_run_contexts:

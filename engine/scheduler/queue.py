@@ -135,7 +135,7 @@ class DueQueue:
         if run.hold is Reason.PREPARATION and (version := self._view.job_of(run)):
             self.unprepared.setdefault(version.namespace, {})[run.id] = None
         job = self._view.job(run.job_id) if run.wants else None
-        if run.hold or (job and wait_limit_us(job, run)):
+        if run.hold or (job and wait_limit_us(job, run, self._view.rules())):
             heapq.heappush(self._starts, (now - now % SECOND_US + SECOND_US, run.id))
 
     def _advance_queue(self, job: JobId) -> None:

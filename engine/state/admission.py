@@ -32,6 +32,7 @@ from engine.model.runs.outcome import OVERRUN_SUFFIX, reason_of
 from engine.model.runs.reason import Obstacle, Reason
 from engine.state.broadcast import required_labels
 from engine.state.dependencies import check_dependencies
+from engine.state.levels import Rules
 from engine.state.messages.executions import Skip
 from engine.state.pause_index import pauses_for
 from engine.state.run_queue import competing_runs, runs_ahead
@@ -208,11 +209,10 @@ def find_obstacle(
     restriction = restrictions.get(job.id)
     if restriction and restriction.reason is Reason.RESIDENCY:
         return restriction
-    if (limit_us := wait_limit_us(job, run)) and at - run.due_us > limit_us:
-        window = format_duration(limit_us)
-        return Obstacle(
-            Reason.TOO_LATE, f"missed: not started within the catch-up window of {window}"
-        )
+    if (limit_us := wait_limit_us(job, run, state.rules)) and at - run.due_us > limit_us:
+        limit = "the catch-up window" if limit_us == job.spec.catch_up_us else "the max_wait"
+        text = f"missed: not started within {limit} of {format_duration(limit_us)}"
+        return Obstacle(Reason.TOO_LATE, text)
     if job.needs_review:
         return Obstacle(Reason.REVIEW, f"the approval of version {job.version}")
     if not run.started_us and (hold := _pause(state, job, run, at) or restriction):
@@ -220,11 +220,14 @@ def find_obstacle(
     return Obstacle(Reason.PREPARATION, run.waited) if needs_preparation(job, run) else None
 
 
-def wait_limit_us(job: Job, run: Execution) -> int | None:
+def wait_limit_us(job: Job, run: Execution, rules: Rules) -> int | None:
     """Return how long after `due_us` a scheduled run may be held or wait for a worker."""
+    if run.trigger is not Trigger.SCHEDULE or run.started_us:
+        return None
+    if run.wait_reason is Reason.WORKER and rules.limits_worker_waits_separately:
+        return job.spec.max_wait_us
     is_limited = run.wait_reason in (Reason.WORKER, Reason.PAUSE, Reason.POLICY)
-    is_unstarted = run.trigger is Trigger.SCHEDULE and not run.started_us
-    return job.spec.catch_up_us if is_limited and is_unstarted else None
+    return job.spec.catch_up_us if is_limited else None
 
 
 def needs_preparation(job: Job, run: Execution) -> bool:

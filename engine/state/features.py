@@ -103,6 +103,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "an expression in an environment variable for a credential"))
     if spec.target is not None and any(map(_has_grace_period, spec.parts)):
         requirements.append((5, "the field grace_period of a command"))
+    if spec.target is not None and any(map(_has_max_wait, spec.parts)):
+        requirements.append((6, "the field max_wait of a command"))
     if spec.target is not None and any(map(_has_driver_options, spec.parts)):
         requirements.append((5, "a database URL with a parameter other than sslmode"))
     if spec.report and (spec.report.channel or "/" in spec.report.kind):
@@ -127,6 +129,10 @@ def _has_computed_credential(spec: JobSpec) -> bool:
     from engine.model.targets.shell_command import holds_secret  # few jobs get here
 
     return any(holds_secret(name, str(value)) for name, value in env.items())
+
+
+def _has_max_wait(spec: JobSpec) -> bool:
+    return spec.target is not None and "max_wait" in spec.target.options
 
 
 def _has_grace_period(spec: JobSpec) -> bool:

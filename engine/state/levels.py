@@ -114,6 +114,10 @@ class Rules:
         self.limits_each_namespace: Final = level >= 5
         self.reserves_worker_names: Final = level >= 5
 
+        # Not released yet.
+        self.lends_reserved_worker_names: Final = level >= 6
+        self.limits_worker_waits_separately: Final = level >= 6
+
 
 @cache
 def rules_at(level: int) -> Rules:

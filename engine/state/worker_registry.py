@@ -29,6 +29,8 @@ class Worker(Record, frozen=True, kw_only=True):
         is_lost: it was out of contact for too long, and lost the runs that other workers can run.
         namespaces: the namespaces whose jobs its API key may run.
         others: if set, the key may run jobs of all namespaces except `namespaces`.
+        is_borrowed: its name was reserved for another key's stopped worker when it registered.
+            That worker gets the name back if it returns before the reservation expires.
     """
 
     name: str
@@ -44,6 +46,7 @@ class Worker(Record, frozen=True, kw_only=True):
     is_lost: bool = False
     namespaces: tuple[str, ...] = ()
     others: bool = True
+    is_borrowed: bool = False
 
     @property
     def scope(self) -> NamespaceSet:

@@ -177,7 +177,8 @@ async def dismiss_worker(
 ) -> Reply[Dismissed]:
     """Deregister a worker. The runs that it still held are retried immediately.
 
-    Its name stays reserved for 24 hours. A further request without `session` releases the name.
+    Its name stays reserved for 24 hours. A request without `session` releases the name of a worker
+    that has stopped or no longer responds.
     """
     await node_of(request).get(worker_service).dismiss(name, session, actor_of(request))
     return answer({"name": name})

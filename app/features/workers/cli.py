@@ -1,14 +1,16 @@
-"""The `chronosctl cluster worker` commands, which list the cluster's workers."""
+"""The `chronosctl cluster worker` commands, which list workers and release their names."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import TYPE_CHECKING, Any, Final
+from typing import TYPE_CHECKING, Annotated, Any, Final
+from urllib.parse import quote
 
 import typer
 
 from app.cli.listing import Listing, list_command
-from app.cli.output import rows
+from app.cli.output import Output, OutputOption, rows, show
+from app.cli.session import connected
 from engine.core.english import counted
 
 if TYPE_CHECKING:
@@ -20,11 +22,6 @@ app = typer.Typer(
 )
 
 COLUMNS: Final = ("name", "state", "labels", "running", "last_heard", "version")
-
-
-@app.callback()
-def workers() -> None:
-    """Do nothing. Without this callback, Typer would not make `list` a subcommand."""
 
 
 @app.command("list")
@@ -45,6 +42,18 @@ def list_workers(listing: Listing) -> None:
         return [*rows(lines, COLUMNS), *_missing(page["missing"])]
 
     listing.show(page, "workers", table, as_object=True)
+
+
+@app.command()
+def release(
+    context: typer.Context,
+    name: Annotated[str, typer.Argument(help="Name of the worker.")],
+    output: OutputOption = Output.TABLE,
+) -> None:
+    """Release the name of a worker that has stopped or no longer responds, for any key to use."""
+    with connected(context) as client:
+        data = client.request("DELETE", f"/api/v1/workers/{quote(name, safe='')}")
+    show(data, output, [f"the name {name} was released"])
 
 
 def labels_text(worker: types.Worker) -> str:

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Final
 
 import structlog
+from msgspec import structs
 
 from app.features.workers.exchange import Claim, ClaimResponse, FinishedCommand, HeldAttempt, Report
 from app.node.event_stream import Follower
@@ -313,6 +314,8 @@ class WorkerService:
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.
 
+        Without a session, release the name of a worker that has stopped or no longer responds.
+
         Raises:
             Refused: the worker does not exist, or belongs to another process or another team.
         """
@@ -320,6 +323,13 @@ class WorkerService:
         command = DismissWorker(
             worker=name, session=session, namespaces=tuple(sorted(scope.names)), others=scope.others
         )
+        worker = None if session else self._view.worker(name)
+        if worker and worker.is_silent(self._clock.now_us()):
+            await self._proposer.propose(
+                structs.replace(command, session=worker.session), actor, ""
+            )
+            if worker.is_borrowed or not self._view.rules().reserves_worker_names:
+                return  # it leaves no reservation of its own
         await self._proposer.propose(command, actor, "")
 
     # ---- leases ------------------------------------------------------------------------------

@@ -9,6 +9,7 @@ from typing import Final
 from pydantic import ValidationError
 
 from app.writes.gate import Gate
+from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.errors import InvalidDocument, Problem
 from engine.guard.caller import access_of
@@ -71,4 +72,12 @@ class WorkerWrites:
             namespaces=tuple(sorted(scope.names)),
             others=scope.others,
         )
-        await self._proposer.propose(command, actor, request_id)
+        try:
+            await self._proposer.propose(command, actor, request_id)
+        except Refused as error:
+            if [problem.field for problem in error.problems] != ["name"]:
+                raise
+            # Workers print only the message, and the state machine's messages are a stored format.
+            remedy = f"once it has stopped, run `chronosctl cluster worker release {name}`"
+            message = f"{error.message}; choose another name, or {remedy}"
+            raise Refused(error.code, message, error.problems) from error

@@ -150,7 +150,8 @@ def order_of(request: Request) -> Order:
         name=spec.name,
         scheduled_us=execution.scheduled_us,
         timeout_us=spec.timeout_us,
-        options=spec.target.options,
+        # The cluster enforces `max_wait`, and workers of earlier releases would refuse it.
+        options={name: value for name, value in spec.target.options.items() if name != "max_wait"},
         secrets=dict(request.secrets),
         sensitive=request.sensitive,
         is_sampled=request.is_sampled,

@@ -8,6 +8,7 @@ from typing import Any, Final
 from msgspec import field
 
 from engine.core.clock import SECOND_US
+from engine.core.durations import parse_duration
 from engine.core.ids import Instant, JobId
 from engine.core.value import Value
 from engine.model.jobs.canary import ScheduleSpan
@@ -389,6 +390,12 @@ class JobSpec(Value, frozen=True, kw_only=True):
             return ()
         labels = self.target.options.get("labels") or {}
         return tuple(sorted(f"{name}={value}" for name, value in labels.items()))
+
+    @property
+    def max_wait_us(self) -> int | None:
+        """How long a scheduled run may wait for the job's worker, or None if there is no limit."""
+        text = self.target.options.get("max_wait") if self.target else None
+        return parse_duration(text) if text else None
 
     @property
     def url(self) -> str:

@@ -9,9 +9,12 @@ from typing import Annotated, Final, Literal, Self
 from pydantic import Field, field_validator, model_validator
 
 from engine.core import limits
+from engine.core.clock import SECOND_US
+from engine.core.durations import parse_duration
 from engine.model.jobs.programs import program_of
 from engine.model.targets import protocol
 from engine.model.targets.shell_command import Line, is_path
+from engine.model.validation.checked import Duration
 
 _LABEL: Final = re.compile(r"[A-Za-z0-9]([A-Za-z0-9._/-]{0,126}[A-Za-z0-9])?")
 HOST_SYSTEM_PATHS: Final = ("/proc", "/sys", "/dev", "/run", "/var/run")
@@ -35,6 +38,15 @@ class Command(Line):
             ),
         ),
     ] = Field(default_factory=dict)
+    max_wait: Annotated[
+        Duration,
+        Field(
+            description=(
+                "How long a scheduled run waits for a worker before it is missed, such as 2h. "
+                "Unlimited by default."
+            )
+        ),
+    ] = ""
     user: Annotated[
         str,
         Field(
@@ -110,6 +122,13 @@ class Command(Line):
                     f"{label[:60]!r} is not a valid label; use letters, digits and . _ / -"
                 )
         return labels
+
+    @field_validator("max_wait")
+    @classmethod
+    def _is_wait(cls, text: str) -> str:
+        if text and parse_duration(text) < SECOND_US:
+            raise ValueError("must be at least 1s; leave it out to wait without a limit")
+        return text
 
     @field_validator("read", "write")
     @classmethod

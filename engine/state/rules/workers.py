@@ -68,7 +68,8 @@ _MIN_REPORTED_WAIT_US: Final = SECOND_US
 def register(state: State, command: RegisterWorker, context: Context) -> Decision:
     """Register a worker process under a name.
 
-    A process can take over a name that its own API key registered; see `_reject_takeover`.
+    A process can take over a name that its own API key registered; see `_reject_takeover`. It can
+    borrow the name of another key's stopped worker, so no key can keep that worker from returning.
     """
     fresh = Worker(
         name=command.worker,
@@ -83,12 +84,15 @@ def register(state: State, command: RegisterWorker, context: Context) -> Decisio
     if context.rules.records_worker_namespaces:
         fresh = structs.replace(fresh, namespaces=command.namespaces, others=command.others)
     existing = state.workers.known.get(command.worker)
-    if existing is None:
-        stopped = _stopped_worker(state, command.worker, context.at)
-        if stopped and not _may_manage(stopped, fresh.scope, context):
+    stopped = _stopped_worker(state, command.worker, context.at)
+    if stopped and not _may_manage(stopped, fresh.scope, context):
+        if not context.rules.lends_reserved_worker_names:
             message = f"the name {fresh.name} is reserved for another key's stopped worker"
             hint = f"choose another name, or have that key send DELETE /api/v1/workers/{fresh.name}"
             return Rejected(code="CONFLICT", message=message, field="name", hint=hint)
+        fresh = structs.replace(fresh, is_borrowed=True)
+    takes_name_back = stopped is not None and not fresh.is_borrowed
+    if existing is None or takes_name_back:
         refusal = caps.reject_over_limit(state, caps.WORKERS, {fresh.namespace: 1})
     else:
         refusal = _reject_takeover(existing, fresh, context)
@@ -136,7 +140,8 @@ def _stopped_worker(state: State, name: str, at: Instant) -> Worker | None:
 @evolves(WorkerJoined)
 def joined_in(state: State, event: WorkerJoined) -> None:
     """Store a registered worker."""
-    state.workers.stopped.pop(event.worker.name, None)
+    if not event.worker.is_borrowed:
+        state.workers.stopped.pop(event.worker.name, None)
     state.workers.known[event.worker.name] = event.worker
 
 
@@ -293,7 +298,8 @@ def heard(state: State, event: WorkersHeard) -> None:
 @decides(DismissWorker)
 def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
     """Deregister a worker, whose attempts are retried immediately, or release its reserved name."""
-    stopped = None if command.session else _stopped_worker(state, command.worker, context.at)
+    reserved = _stopped_worker(state, command.worker, context.at)
+    stopped = None if command.session or command.worker in state.workers.known else reserved
     if not stopped and (refusal := _reject_unknown_session(state, command.worker, command.session)):
         return refusal
     worker = stopped or state.workers.known[command.worker]
@@ -304,7 +310,7 @@ def dismiss(state: State, command: DismissWorker, context: Context) -> Decision:
     yield from _lose(state, _runs_of(state, command.worker), error, context)
     is_reserved = context.rules.reserves_worker_names and not stopped
     if is_reserved:
-        worker = structs.replace(worker, heard_us=context.at)
+        worker = structs.replace(worker, heard_us=context.at, is_borrowed=reserved is not None)
     yield WorkerGone(worker=worker, is_over=True, is_reserved=is_reserved)
     return Accepted()
 
@@ -353,6 +359,8 @@ def gone(state: State, event: WorkerGone) -> None:
         state.workers.known[worker.name] = worker
         return
     state.workers.known.pop(worker.name, None)
+    if worker.is_borrowed:  # the name stays reserved for its earlier worker
+        return
     stopped.pop(worker.name, None)
     if event.is_reserved:
         stopped[worker.name] = worker

@@ -215,6 +215,41 @@ def test_a_stopped_workers_name_is_reserved_for_its_namespaces(release):
     assert machine.state.workers.stopped == {}
 
 
+@pytest.mark.parametrize("borrower", ["runs", "stopped", "restarted", "has another scope"])
+def test_another_key_can_use_a_stopped_workers_name_until_that_worker_returns(borrower):
+    machine = two_teams(6)
+
+    def stop(team):
+        machine.ok(DismissWorker(worker="web", session="s", namespaces=(team,), others=False))
+
+    machine.ok(worker("a", 1, "web"))
+    stop("a")
+    machine.actor = "bob"
+    machine.ok(worker("b", 1, "web"))
+    if borrower == "has another scope":
+        scope = {"namespaces": ("b", "c"), "others": False}
+        machine.ok(ClaimAttempts(worker="web", session="s", turn=1, most=1, **scope))
+    if borrower in ("stopped", "restarted"):
+        stop("b")
+    if borrower == "restarted":
+        machine.ok(worker("b", 1, "web"))
+    machine.actor = "alice"
+    machine.ok(worker("a", 1, "web"))
+    machine.actor = "bob"
+    assert "another key's worker" in machine.refused(worker("b", 1, "web")).message
+    assert machine.state.workers.known["web"].by == "alice"
+
+
+def test_a_borrowed_name_belongs_to_its_new_key_once_the_reservation_has_expired():
+    machine = two_teams(6)
+    for actor, team in (("alice", "a"), ("bob", "b")):
+        machine.actor = actor
+        machine.ok(worker(team, 1, "web"))
+        machine.now += 25 * 60 * MINUTE
+        machine.ok(DismissWorker(worker="web", session="s", namespaces=(team,), others=False))
+        assert machine.state.workers.stopped["web"].by == actor
+
+
 @pytest.mark.parametrize(
     ("module", "table", "intake"),
     [

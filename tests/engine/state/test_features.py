@@ -52,6 +52,12 @@ def test_job_requires_the_level_of_its_fields(written: dict[str, str], level: in
     assert bool(edited.required_level()[1]) is bool(level)
 
 
+def test_a_limit_on_the_wait_for_a_worker_requires_level_6() -> None:
+    command = {"run": "true", "labels": {"host": "db1"}, "max_wait": "1h"}
+    job = new_job("a", webhook=None, dispatch={"type": "command", "command": command})
+    assert CreateJobs(jobs=(job,)).required_level()[0] == 6
+
+
 def test_every_field_of_a_job_has_a_level() -> None:
     fields = set(JobSpec.__struct_fields__)
     from engine.state import features

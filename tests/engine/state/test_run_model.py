@@ -94,8 +94,21 @@ def test_a_pause_holds_only_the_manual_runs_that_were_requested_before_it(machin
     assert [run.wait_reason for run in runs] == [Reason.PAUSE, None]
 
 
-def test_a_run_does_not_wait_for_its_worker_beyond_the_catch_up_window(machine):
+def test_a_run_waits_for_its_worker_beyond_the_catch_up_window(machine):
     machine.add(catch_up_window="5s", **ON_WORKER)
+    machine.fire()
+    machine.now += 90 * SECOND
+    machine.join()
+    assert machine.claim()
+
+
+@pytest.mark.parametrize(("level", "options"), [(5, {}), (6, {"max_wait": "5s"})])
+def test_a_run_does_not_wait_for_its_worker_beyond_its_limit(machine, level, options):
+    machine.level = level
+    command = ON_WORKER["dispatch"]["command"] | options
+    window = None if options else "5s"
+    dispatch = {"type": "command", "command": command}
+    machine.add(catch_up_window=window, **ON_WORKER | {"dispatch": dispatch})
     run = machine.fire()
     machine.now += 90 * SECOND
     machine.join()

@@ -10,6 +10,7 @@ import httpx
 import pytest
 
 from app.node.health import silent_worker_alarms
+from engine.core.clock import SystemClock
 from engine.state.messages.cluster import Barrier
 from engine.state.messages.workers import EndLeases, NoteWorkers
 from engine.state.worker_registry import SILENCE_US
@@ -275,3 +276,30 @@ async def test_idle_workers_share_a_burst(door, client, other, claims) -> None:
     for turn, (name, count) in enumerate(claims, 1):
         handed = await claim(client, f"/api/v1/workers/{name}", turn=turn, most=8)
         assert len(handed["orders"]) == count
+
+
+async def test_a_name_that_is_refused_can_be_released_as_the_refusal_says(tmp_path: Path) -> None:
+    clock = SystemClock()
+    async with scratch_door(tmp_path, config_with_auth(str(tmp_path)), clock) as (_, client):
+        shop, zebra = [
+            await issue_key(client, name, ["worker"], name) for name in ("shop", "zebra")
+        ]
+        assert (await join(client, headers=shop)).is_success
+        assert (await client.delete(W1, headers=shop)).status_code == 409  # it is still running
+        clock.now_us = lambda: SystemClock().now_us() + 2 * SILENCE_US
+        refused = await join(client, headers=zebra)
+        assert "chronosctl cluster worker release w1" in refused.json()["error"]["message"]
+        assert (await client.delete(W1, headers=zebra)).status_code == 409
+        assert (await client.delete(W1, headers=shop)).is_success
+        assert (await join(client, headers=zebra)).is_success
+        assert (await join(client, headers=shop)).status_code == 409
+
+
+async def test_a_catch_up_window_warns_that_it_does_not_limit_the_wait(client) -> None:
+    for name, options, warns in (("a", {}, True), ("b", {"max_wait": "1h"}, False)):
+        command = {"run": "echo", "labels": {"host": "db1"}} | options
+        job = {"name": name, "schedule": "@daily", "catch_up_window": "1h"}
+        job["dispatch"] = {"type": "command", "command": command}
+        response = await client.post("/api/v1/jobs", json=job)
+        assert response.is_success, response.text
+        assert ("max_wait" in response.headers.get("X-Chronos-Warnings", "")) == warns

@@ -92,3 +92,11 @@ def test_no_run_is_lost_when_workers_are_killed(
     output = run("worker", "list").output
     assert "pool=test" in output
     assert "0 of 32" in output
+
+
+def test_the_name_of_a_stopped_worker_can_be_released(served: ServedNode, run: Run) -> None:
+    path = f"{served.url}/api/v1/workers/w9"
+    httpx.put(path, json={"session": "s", "labels": {"host": "a"}, "places": 1}).raise_for_status()
+    httpx.delete(path, params={"session": "s"}).raise_for_status()
+    assert "w9 was released" in run("cluster", "worker", "release", "w9").output
+    assert run("cluster", "worker", "release", "w9").exit_code != 0
