@@ -14,7 +14,7 @@ from starlette.requests import Request
 
 from app.api.body import body_of
 from app.api.middleware.paths import original_path
-from app.api.problems import Refusal, invalid, not_found
+from app.api.problems import Refusal, invalid
 from app.auth.scoped.capabilities import may_ping
 from app.writes.refused import refused
 from engine.core import limits
@@ -183,20 +183,6 @@ IfVersion = Annotated[int | None, Depends(if_match_version)]
 Comment = Annotated[
     str, Query(max_length=500, description="A comment to store with the new job version.")
 ]
-
-
-def find_job(services: Services, ref: str) -> Job:
-    """Return a job by ID or `namespace/name`.
-
-    Raises:
-        Refusal: NOT_FOUND if there is no such job.
-    """
-    job = services.view.job(ref)
-    if job is None:
-        raise not_found(
-            "job", ref, "use the job's id, or namespace/name such as default/nightly-backup"
-        )
-    return job
 
 
 def job_response(services: Services, job: Job) -> Document:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from copy import copy
 from functools import cache, wraps
 from typing import Annotated, Any, Final
@@ -13,6 +14,8 @@ from typer.main import get_command
 
 QUALIFIED_NAME: Final = "namespace/name"
 """An argument whose help contains this text also takes its namespace from `-n`."""
+JOB: Final = "JOB"
+"""The placeholder of an argument or option that names a job, in the namespace of `-n` if alone."""
 _ID: Final = re.compile(r"(?:job|exe|fin)_[0-9a-f]{20}(?:\..+)?")
 _GLOBAL: Final = "global_"
 """The prefix that keeps the name of a global option apart from a command's own parameters."""
@@ -38,11 +41,12 @@ def with_global_options(command: Any, root: Any) -> Any:
 
 
 def with_namespace_option(command: Any) -> Any:
-    """Return a command with `-n`, if it has arguments of the form `namespace/name` and no `-n`."""
+    """Return a command with `-n`, if it takes a job or another `namespace/name` and has no `-n`."""
     names = [
         parameter.name
         for parameter in command.params
-        if parameter.param_type_name == "argument" and QUALIFIED_NAME in (parameter.help or "")
+        if parameter.metavar == JOB
+        or (parameter.param_type_name == "argument" and QUALIFIED_NAME in (parameter.help or ""))
     ]
     if not names or isinstance(command, TyperGroup) or {"-n", "--namespace"} & _spellings(command):
         return command
@@ -53,14 +57,37 @@ def with_namespace_option(command: Any) -> Any:
         if namespace and not any(values[name] for name in names):
             raise typer.BadParameter("it applies to a name, and none is given", param_hint="-n")
         for name in names:
-            if isinstance(value := values[name], list | tuple):
-                values[name] = [qualified(ref, namespace) for ref in value]
-            elif value:
-                values[name] = qualified(value, namespace)
+            values[name] = _map_refs(lambda ref: qualified(ref, namespace), values[name])
         return callback(**values)
 
     command.params, command.callback = [*command.params, _namespace_option()], run
     return command
+
+
+def with_qualified_jobs(command: Any) -> Any:
+    """Return a command in which a job that is named alone is in the namespace of `-n`."""
+    names = [parameter.name for parameter in command.params if parameter.metavar == JOB]
+    option = next((parameter for parameter in command.params if "-n" in parameter.opts), None)
+    if not names or option is None:
+        return command
+    command, callback = copy(command), command.callback
+
+    @wraps(callback)
+    def run(**values: Any) -> Any:
+        def qualify(ref: str) -> str:
+            return ref if "/" in ref else qualified(ref, values[option.name])
+
+        return callback(**values | {name: _map_refs(qualify, values[name]) for name in names})
+
+    command.callback = run
+    return command
+
+
+def _map_refs(convert: Callable[[str], str], value: Any) -> Any:
+    """Convert the value of a parameter that takes one reference or several."""
+    if isinstance(value, list | tuple):
+        return [convert(ref) for ref in value]
+    return value and convert(value)
 
 
 def is_id(ref: str) -> bool:

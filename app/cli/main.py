@@ -19,9 +19,9 @@ import typer
 from typer.core import TyperCommand, TyperGroup
 from typer.main import get_command, get_group
 
-from app.cli.conventions import with_global_options, with_namespace_option
+from app.cli.conventions import with_global_options, with_namespace_option, with_qualified_jobs
 from app.cli.files import Encoding, remember_encoding
-from app.cli.parameters import convert_simple_values
+from app.cli.parameters import convert_simple_values, hide_types_of_flags
 from app.cli.session import (
     ApiKey,
     Confirmed,
@@ -98,7 +98,7 @@ class FeatureCommands(TyperGroup):
         if " " in cmd_name:
             return None
         if (command := self.commands.get(cmd_name) or self._find(cmd_name)) is not None:
-            return with_namespace_option(command)
+            return with_namespace_option(with_qualified_jobs(command))
         singular = re.sub(r"ies$", "y", cmd_name).removesuffix("s")
         group = self._find(singular)
         return group if isinstance(group, TyperGroup) else None
@@ -167,6 +167,7 @@ def _command_of(function: Callable[..., Any], **options: Any) -> Any:
 
 
 convert_simple_values()
+hide_types_of_flags()
 app = typer.Typer(
     cls=FeatureCommands,
     name="chronosctl",

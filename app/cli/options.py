@@ -7,6 +7,8 @@ from typing import Annotated
 
 import typer
 
+from app.cli.conventions import JOB
+
 JobArgument = Annotated[str, typer.Argument(help="The job, by ID or as namespace/name.")]
 RunArgument = Annotated[str, typer.Argument(help="ID of the run.")]
 JobsInNamespace = Annotated[
@@ -17,7 +19,9 @@ RunsInNamespace = Annotated[
 ]
 RunsOfJob = Annotated[
     str | None,
-    typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name."),
+    typer.Option(
+        "--job", metavar=JOB, help="Only runs of this job, given by ID or as namespace/name."
+    ),
 ]
 DocumentNamespace = Annotated[
     str | None, typer.Option("--namespace", "-n", help="Namespace of the documents that name none.")

@@ -1,4 +1,4 @@
-"""Converts simple command-line values without pydantic.
+"""Adapts how Typer shows parameters, and converts simple values without pydantic.
 
 Typer converts every value with pydantic, even defaults, and importing pydantic takes longer than
 most commands do. Only values that are clearly valid are converted here. All others are left to
@@ -21,6 +21,16 @@ def convert_simple_values() -> None:
     # This function is not part of Typer's public API. Without it, commands are only slower.
     if build_default := getattr(typer.core, "build_runtime_param", None):
         vars(typer.core)["build_runtime_param"] = partial(_Converter, build_default)
+
+
+def hide_types_of_flags() -> None:
+    """Make help show a flag without `<bool>`, which suggests that it takes a value."""
+    display_type = typer.core.TyperOption.display_type_rich
+
+    def display_value_type(option: Any, ctx: Any) -> str | None:
+        return None if option.is_flag else display_type(option, ctx)
+
+    typer.core.TyperOption.display_type_rich = display_value_type  # type: ignore[method-assign,assignment]  # Typer has no setting for it
 
 
 class _Converter:

@@ -19,6 +19,7 @@ from typer.main import get_command
 
 from app.cli.cluster import cluster
 from app.cli.console import console
+from app.cli.parameters import hide_types_of_flags
 from app.cli.version import VersionOption
 from app.config.generated import nested
 from app.config.load import FOREVER, Config, load_config
@@ -48,6 +49,7 @@ class ServerCommands(TyperGroup):
         return None
 
 
+hide_types_of_flags()
 app = typer.Typer(
     cls=ServerCommands,
     name="chronos",

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from app.writes.job_refs import lookup_job
 from engine.core.errors import ChronosError, Problem
 from engine.guard.caller import Caller, access_of
 from engine.guard.need import Need
@@ -81,12 +82,12 @@ def _with_missing_permission(need: Need, refusal: Refused) -> Refused:
 
 
 def known_job(view: View, ref: str, actor: str = "") -> Job:
-    """Return the job with an ID or `namespace/name`, if the caller may see it.
+    """Return the job that a reference names, if the caller may see it.
 
     Raises:
         Refused: the job does not exist, is not visible to the caller, or is a workflow step.
     """
-    job = view.job(ref)
+    job = lookup_job(view, ref)
     if job is None or job.namespace not in access_of(actor).namespaces_with("job:read"):
         raise Refused("NOT_FOUND", f"there is no job {ref}")
     if is_step(job.id):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from base64 import urlsafe_b64encode
 from hashlib import blake2b
 from typing import TypeAlias
@@ -158,6 +159,11 @@ def imported_execution_id(
     """
     parts = ("import", label, namespace, name, scheduled_us)
     return "exe_" + (_digest(*parts, discriminator) if discriminator else _digest(*parts))
+
+
+def is_job_id(text: str) -> bool:
+    """Return whether a text has the form of the ID of a job or of a workflow's inline step."""
+    return re.fullmatch(r"job_[0-9a-f]{20}(\..+)?", text) is not None
 
 
 def imported_job_id(label: str, namespace: str, name: str) -> JobId:

@@ -16,15 +16,9 @@ from analytics.advice.retry import recoveries_by_attempt
 from analytics.advice.slots import hours_of_day, score_slots
 from analytics.advice.suspects import MIN_HISTORY
 from analytics.models.runs import Runs
-from app.api.deps import (
-    IfVersion,
-    Key,
-    actor_of,
-    confirm_read,
-    find_job,
-    services_of,
-)
+from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.advice.analysis import scheduled_runs

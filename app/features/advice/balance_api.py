@@ -14,6 +14,7 @@ from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Coun
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import (
@@ -110,6 +111,8 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
         raise invalid("switched_off", f"{switched_off!r} is not a boolean", "true or false")
     if namespace is not None and not isinstance(namespace, str):
         raise invalid("namespace", f"{namespace!r} is not a string", "put it in quotes")
+    if named is not None:
+        named = {await find_job_id(services, ref, namespace): seen for ref, seen in named.items()}
     await catch_up(services)
     repeated = f"{COMMENT_PREFIX}{batch_name(key)}: "
     if before := await run_in_threadpool(versions_with_comment, services.history, repeated):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 import typer
 
 from analytics.charts.units import describe_gain
+from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobArgument, JobsInNamespace
 from app.cli.output import Output, OutputOption, rows, show, write
@@ -186,7 +187,7 @@ def balance(
     job: Annotated[
         list[str] | None,
         typer.Option(
-            "--job", help="With --apply, move only the job with this ID. Can be repeated."
+            "--job", metavar=JOB, help="With --apply, move only this job. Can be repeated."
         ),
     ] = None,
     undo: Annotated[

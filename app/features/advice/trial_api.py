@@ -8,8 +8,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import body_of, read_object
-from app.api.deps import IfVersion, Key, actor_of, confirm_read, find_job, services_of
+from app.api.deps import IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, optional_body
+from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.advice.outcomes import TRIAL_PREFIX, version_comment

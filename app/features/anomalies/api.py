@@ -27,18 +27,9 @@ from analytics.models.detector import (
 from analytics.models.detector import judge as judge_runs
 from analytics.models.runs import Runs
 from app.api import body
-from app.api.deps import (
-    Cursor,
-    Key,
-    Limit,
-    Offset,
-    actor_of,
-    confirm_read,
-    find_job,
-    node_of,
-    services_of,
-)
+from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, node_of, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job, find_job_id
 from app.api.paging import page_of
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -60,6 +51,7 @@ from app.features.anomalies.schemas import (
 from app.features.anomalies.schemas import Finding as FindingShape
 from app.features.anomalies.wiring import anomaly_monitor
 from app.features.anomalies.writes import FindingWrites
+from app.writes.job_refs import lookup_job, qualified_ref
 from engine.core.clock import rfc3339
 from engine.core.english import counted
 from engine.core.errors import ChronosError
@@ -124,7 +116,7 @@ async def list_findings(
     """List the retained anomalies, by default the newest first."""
     services = services_of(request)
     states = _parse_states(state)
-    only = await run_in_threadpool(_resolve_job_id, services, job_id) if job_id else None
+    only = await find_job_id(services, job_id, namespace) if job_id else None
     matching = [
         finding
         for finding in services.view.findings()
@@ -152,13 +144,6 @@ def _newest_first(finding: Finding) -> tuple[int | str, ...]:
 def _longest_first(finding: Finding) -> tuple[int | str, ...]:
     is_resolved = finding.state is FindingState.RESOLVED
     return int(is_resolved), finding.first_us - finding.last_us, *_newest_first(finding)
-
-
-def _resolve_job_id(services: Services, ref: str) -> str:
-    """Return the ID of a job that exists in the cluster or only in imported history."""
-    if services.view.job(ref) is None and (name := services.queries.imported_job(ref)):
-        return name.id
-    return find_job(services, ref).id
 
 
 def _parse_states(text: str | None) -> set[str] | None:
@@ -400,8 +385,8 @@ async def job_anomalies(
 
 
 def _anomalies(services: Services, ref: str, name: str | None, most: int) -> Anomalies:
-    queries, job = services.queries, services.view.job(ref)
-    imported = None if job else queries.imported_job(ref)
+    queries, job = services.queries, lookup_job(services.view, ref)
+    imported = None if job else queries.imported_job(qualified_ref(ref))
     if imported is None:
         job = find_job(services, ref)
     subject = job or imported

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, show, write
@@ -43,7 +44,11 @@ def list_findings(
     ] = DEFAULT_STATES,
     job: Annotated[
         str | None,
-        typer.Option("--job", help="Only anomalies of this job, given by ID or as namespace/name."),
+        typer.Option(
+            "--job",
+            metavar=JOB,
+            help="Only anomalies of this job, given by ID or as namespace/name.",
+        ),
     ] = None,
     feedback: Annotated[
         Literal["false_positive", "expected"] | None,

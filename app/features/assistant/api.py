@@ -5,8 +5,9 @@ from __future__ import annotations
 from starlette.requests import Request
 
 from app.api.body import accepts, read_object
-from app.api.deps import find_job, services_of
+from app.api.deps import services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.assistant.drafting import DraftRequest, draft_job_from_sentence, job_plan

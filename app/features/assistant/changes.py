@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from difflib import get_close_matches
 from typing import Final, NamedTuple
 
 from msgspec import structs
@@ -21,6 +20,7 @@ from app.features.assistant.sentences import (
     with_calendar_rules,
     with_checked_choices,
 )
+from app.writes.job_refs import similar_jobs
 from engine.core import limits
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
@@ -50,7 +50,6 @@ _START: Final = re.compile(
 _CHANGE_TO: Final = re.compile(r"\s*(?:please )?(?:change|set) .*\b(?:to|so that) ", re.IGNORECASE)
 _FROM_TO: Final = re.compile(r"[\s,]*from .* to ", re.IGNORECASE)
 """In "move orders from Monday to Friday", this is either the old and new day, or a range."""
-_SUGGESTIONS_MAX: Final = 3
 _CALENDAR_FIELDS: Final = ("calendar", "on_closed")
 _YEAR_US: Final = 366 * DAY_US
 
@@ -198,13 +197,7 @@ def _find_job(view: View, request: ChangeRequest) -> Job:
     """Return the job to change, or raise `UnclearPhrase` with similar jobs."""
     if job := view.job(f"{request.namespace}/{request.name}"):
         return job
-    jobs = view.jobs()
-    names = {job.name for job in jobs}
-    close = [request.name] if request.name in names else get_close_matches(request.name, names)
-    similar = sorted(
-        (close.index(job.name), f"{job.namespace}/{job.name}") for job in jobs if job.name in close
-    )
     question = f"there is no job {request.namespace}/{request.name}"
-    if similar:
-        question += f"; did you mean {' or '.join(ref for _, ref in similar[:_SUGGESTIONS_MAX])}?"
+    if similar := similar_jobs(view.jobs(), request.name):
+        question += f"; did you mean {' or '.join(similar)}?"
     raise UnclearPhrase(question)

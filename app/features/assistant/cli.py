@@ -11,7 +11,7 @@ from app.cli.documents import job_ref
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
-from app.cli.session import REFUSED, connected, refuse
+from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
@@ -70,7 +70,7 @@ def ask(
         if parsed["about"] == "past":
             _answer_question(client, text, timezone, limit, output)
         elif parsed["about"] == "failure":
-            _show_fixes(client.assistant.suggest_fix({"problem": text}), output)
+            _explain_failure(client, text, output)
         elif output is not Output.TABLE:
             show(parsed, output, ())
         else:
@@ -81,6 +81,18 @@ def ask(
                 write(f"# {note}")
             assert parsed["plan"] is not None  # a clear and complete sentence has a plan
             confirm_and_apply(client, parsed["plan"], yes=yes)
+
+
+def _explain_failure(client: ApiClient, question: str, output: Output) -> None:
+    """Print fixes for the job or the error that a question names, or exit if it names neither."""
+    diagnosis = client.assistant.suggest_fix({"problem": question})
+    if not diagnosis["job"]:
+        similar = " or ".join(diagnosis.get("similar_jobs", ()))
+        hint = f"did you mean {similar}?" if similar else "name one as namespace/name"
+        print_notice(f"the question identifies no job; {hint}")
+        if not diagnosis["suggestions"]:
+            raise typer.Exit(REFUSED)
+    _show_fixes(diagnosis, output)
 
 
 def _parse_sentence(client: ApiClient, sentence: types.Sentence) -> types.Parsed:
@@ -166,8 +178,8 @@ def _fix_lines(diagnosis: types.Repairs) -> Iterator[str]:
     if shift := diagnosis.get("level_shift"):
         yield f"its {shift}"
     if not diagnosis["suggestions"]:
-        has_error = diagnosis["failures"] or not diagnosis["job"]
-        yield "no fixes to suggest" + (": no troubleshooting rule matches" if has_error else "")
+        why = ": no troubleshooting rule matches" if diagnosis["failures"] else ""
+        yield f"no fixes to suggest{why}"
     for number, suggestion in enumerate(diagnosis["suggestions"], 1):
         yield f"{number}. {suggestion['title']}: {suggestion['description']}"
         if suggestion["change"]:

@@ -16,8 +16,9 @@ from analytics.advice.repairs import FailingJob, Repair, repairs
 from analytics.models.baseline import HOURS_MAX
 from analytics.models.runs import Runs
 from app.api.body import read_object
-from app.api.deps import find_job, services_of
+from app.api.deps import services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.assistant.schemas import (
@@ -30,6 +31,7 @@ from app.features.assistant.schemas import (
 from app.features.assistant.schemas import Problem as ProblemShape
 from app.features.assistant.schemas import Repair as RepairShape
 from app.node.services import Services
+from app.writes.job_refs import lookup_job, similar_jobs
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.history.queries.recoveries import FailureRecovery, failures_of
@@ -42,6 +44,8 @@ DAYS: Final = 30
 FAILURES_MAX: Final = 200
 ERRORS_MAX: Final = 5
 CONTEXT_MAX: Final = 10_000
+WORDS_MAX: Final = 10
+"""How many words of a description are compared with the names of jobs."""
 _CODE: Final = re.compile(r"\b[45]\d\d\b")
 _NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
 
@@ -99,21 +103,31 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
         raise InvalidDocument(problems)
     text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
     code = _CODE.search(text)
-    job = _job_in(services, text)
-    return answer(
-        await run_in_threadpool(
-            _repairs, services, job, ReportedFailure(text, int(code[0]) if code else 0)
-        )
-    )
+    reported = ReportedFailure(text, int(code[0]) if code else 0)
+    job = await run_in_threadpool(_job_in, services, text)
+    diagnosis = await run_in_threadpool(_repairs, services, job, reported)
+    if job is None:
+        diagnosis["similar_jobs"] = await run_in_threadpool(_similar_jobs_in, services, description)
+    return answer(diagnosis)
 
 
 def _job_in(services: Services, text: str) -> Job | None:
-    """Return the first job whose name appears in a text."""
-    for name in _NAME.findall(text):
-        job = services.view.job(name if "/" in name else f"default/{name}")
-        if job is not None:
+    """Return the first job that a text names. A name alone may be in any one namespace."""
+    words = [word.rstrip(".") for word in _NAME.findall(text)]
+    for word in words:
+        if job := lookup_job(services.view, word):
             return job
-    return None
+    by_name: dict[str, list[Job]] = {word: [] for word in words}
+    for job in services.view.jobs():
+        if job.name in by_name:
+            by_name[job.name].append(job)
+    return next((jobs[0] for jobs in by_name.values() if len(jobs) == 1), None)
+
+
+def _similar_jobs_in(services: Services, text: str) -> list[str]:
+    """Return the jobs that a text may mean, if it names none or several."""
+    jobs, words = services.view.jobs(), _NAME.findall(text)[:WORDS_MAX]
+    return list(dict.fromkeys(name for word in words for name in similar_jobs(jobs, word)))
 
 
 def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> Repairs:

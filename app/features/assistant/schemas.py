@@ -217,6 +217,8 @@ class Repairs(ResponseModel):
     level_shift: NotRequired[str]
     """The latest lasting change in the job's durations, if any."""
     suggestions: list[Repair]
+    similar_jobs: NotRequired[list[str]]
+    """If a description identifies no job, the jobs that it may mean."""
 
 
 class Schedule(BaseModel):

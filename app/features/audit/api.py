@@ -24,6 +24,7 @@ from app.api.deps import (
     services_of,
 )
 from app.api.envelope import documents, errors, json_body
+from app.api.job_lookup import find_job_id, lookup_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.auth.audit_events import AccessEvent
@@ -63,6 +64,8 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 PROOF: Final = "proof"
+_JOB_NAME: Final = re.compile(r"(?![a-z]+_[0-9a-f]{16})[\w.-]+(?:/[\w.-]+)?")
+"""A reference that can be a job's name, unlike an ID or a key such as `secret/shop/token`."""
 ERASURES_MAX: Final = 20
 """Maximum number of erasure commands that one request proposes for one name."""
 HISTORY_WAIT_S: Final = 60.0
@@ -70,7 +73,7 @@ _RECORD_ID: Final = re.compile(r"(\d{1,18})-(\d{1,9})")
 _NDJSON: Final = "application/x-ndjson"
 
 
-def audit_filter(
+async def audit_filter(
     request: Request,
     user_id: Annotated[
         str, Query(description="Only records of actions by this user or API key.")
@@ -106,11 +109,10 @@ def audit_filter(
     ] = "",
 ) -> AuditFilter:
     """Build the audit record filter from a request's query parameters."""
-    job = services_of(request).view.job(resource) if resource else None
     return AuditFilter(
         user=user_id,
         action=action,
-        resource=job.id if job else resource,
+        resource=await _audit_subject(services_of(request), resource, namespace),
         namespace=namespace,
         address=ip_address,
         success=success,
@@ -118,6 +120,21 @@ def audit_filter(
         until_us=instant(end_time, "end_time") if end_time else None,
         words=tuple(q.split()[:20]),
     )
+
+
+async def _audit_subject(services: Services, ref: str, namespace: str) -> str:
+    """Return how audit records name a job or another resource.
+
+    Raises:
+        Refusal: NOT_FOUND for a job's name that no job had and no record mentions.
+    """
+    if not _JOB_NAME.fullmatch(ref):
+        return ref
+    if job_id := await lookup_job_id(services, ref, namespace):
+        return job_id
+    anywhere = AuditFilter(resource=ref)
+    total, _ = await run_in_threadpool(latest_audit_records, services.history, anywhere, None, 0)
+    return ref if total else await find_job_id(services, ref, namespace)
 
 
 AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]

@@ -9,15 +9,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
-from app.api.deps import (
-    Key,
-    actor_of,
-    confirm_read,
-    find_job,
-    instant,
-    services_of,
-)
+from app.api.deps import Key, actor_of, confirm_read, instant, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.backfills.planning import BackfillPlan, plan_backfill

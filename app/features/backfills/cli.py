@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final, cast
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
@@ -63,7 +64,8 @@ def start(
 @app.command("list")
 @list_command(name="id", namespace_field="job_name")
 def list_backfills(
-    listing: Listing, job: Annotated[str, typer.Option(help="Only backfills of this job.")] = ""
+    listing: Listing,
+    job: Annotated[str, typer.Option(metavar=JOB, help="Only backfills of this job.")] = "",
 ) -> None:
     """List backfills, newest first."""
     listing.show(listing.client.backfills.list(job=job), "backfills", COLUMNS, as_object=True)
@@ -91,7 +93,7 @@ def missed(
     since: Annotated[
         str, typer.Option(help="Start of the period. Defaults to one week ago.", **TIME)
     ] = "",
-    job: Annotated[str, typer.Option(help="Only missed fire times of this job.")] = "",
+    job: Annotated[str, typer.Option(metavar=JOB, help="Only missed fire times of this job.")] = "",
 ) -> None:
     """List the fire times that the cluster missed and did not catch up on."""
     listing.show(listing.client.list_missed(since=since, job=job), "missed", MISSED, as_object=True)

@@ -8,8 +8,9 @@ from starlette.requests import Request
 
 from analytics.stats.canary import Interval, VersionStatistics, compare, trial_progress
 from app.api.body import accepts, body_of, read_object
-from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
+from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body, optional_body
+from app.api.job_lookup import find_job
 from app.api.merge import merged
 from app.api.problems import Refusal, Reply, answer, fetched
 from app.api.routing import ApiRouter, needs

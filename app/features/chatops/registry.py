@@ -5,10 +5,8 @@ Each command runs with the permissions of the user who typed it, which its servi
 
 from __future__ import annotations
 
-import difflib
 import inspect
 from collections.abc import Awaitable, Callable
-from itertools import islice
 from typing import Final, NamedTuple
 
 from starlette.concurrency import run_in_threadpool
@@ -18,6 +16,7 @@ from app.features.chatops.replies import ChatReply, Link, chat_reply
 from app.features.notifications.alerts import name_of
 from app.features.notifications.sending import console_page_url
 from app.node.services import Services
+from app.writes.job_refs import similar_jobs
 from engine.core.errors import Problem
 from engine.core.ids import RequestId
 from engine.core.registry import Registry, UnknownName
@@ -27,9 +26,6 @@ from engine.model.jobs.job import Job
 SHOWN_MAX: Final = 5
 ID_SHOWN: Final = 10
 """Length of the ID prefix that chat replies show and users can type."""
-_SUGGESTIONS_MAX: Final = 3
-_COMPARED_MAX: Final = 20_000
-"""Maximum number of job names compared for suggestions. More would take seconds."""
 
 
 class ChatContext(NamedTuple):
@@ -52,9 +48,8 @@ class ChatContext(NamedTuple):
             matches = await run_in_threadpool(self._named, ref)
         if len(matches) == 1:
             return matches[0]
-        near = matches or await run_in_threadpool(self._near, ref)
-        hint = " or ".join(f"{job.namespace}/{job.name}" for job in near[:_SUGGESTIONS_MAX])
-        hint = f"perhaps {hint}" if hint else ""
+        near = await run_in_threadpool(lambda: similar_jobs(self.services.view.jobs(), ref))
+        hint = f"perhaps {' or '.join(near)}" if near else ""
         if not matches:
             raise not_found("job", ref, hint)
         reason = f"several jobs are called {ref}"
@@ -67,13 +62,6 @@ class ChatContext(NamedTuple):
         return (
             [] if "/" in ref else [candidate for candidate in view.jobs() if candidate.name == ref]
         )
-
-    def _near(self, ref: str) -> list[Job]:
-        """Return the jobs whose names have the same first letter and a similar spelling."""
-        name = ref.rpartition("/")[2]
-        alike = (job for job in self.services.view.jobs() if job.name[:1] == name[:1])
-        jobs = {job.name: job for job in islice(alike, _COMPARED_MAX)}
-        return [jobs[match] for match in difflib.get_close_matches(name, jobs, n=_SUGGESTIONS_MAX)]
 
     def link(self, job: Job) -> Link:
         """Return a job's name as a link to its console page."""

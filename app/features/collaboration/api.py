@@ -11,6 +11,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, node_services, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.merge import retry_on_version_conflict
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
@@ -106,11 +107,12 @@ async def _resolve_subject(services: Services, name: str) -> CommentSubject:
             f"{name[:60]!r} does not refer to a job, run or anomaly",
             "job/ID, run/ID or finding/ID",
         )
-    if subject_type == "job" and (job := services.view.job(ref)) is not None:
+    if subject_type == "job":
+        job = find_job(services, ref)
         return CommentSubject(f"job/{job.id}", job.namespace, job.id)
     if subject_type == "finding" and (finding := services.view.finding(ref)) is not None:
-        job = services.view.job(finding.job_id)
-        return CommentSubject(name, job.namespace if job else finding.namespace, finding.job_id)
+        namespace = (services.view.job(finding.job_id) or finding).namespace
+        return CommentSubject(name, namespace, finding.job_id)
     if subject_type == "run":
         run = await find_execution(services, ref)
         return CommentSubject(name, run["namespace"], run["job_id"])

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from typing import Final, NamedTuple
 
-from app.api.problems import invalid, not_found
+from app.api.job_lookup import find_job
+from app.api.problems import invalid
 from app.api.resources import find_resource
 from app.auth.scoped.capabilities import may_ping
 from app.features.executions.queries import find_execution
@@ -71,9 +72,7 @@ async def room_access(services: Services, caller: Caller, name: str) -> RoomAcce
     if about in (JOB, RUN):
         if about == RUN:
             return RoomAccess(f"{RUN}/{(await find_execution(services, ref))['id']}", writes=False)
-        job = services.view.job(ref)
-        if job is None:
-            raise not_found(about, ref, "use the id of a job that you may see")
+        job = find_job(services, ref)
         # its draft may contain its ping key
         if job.spec.runs_elsewhere and not may_ping(access, job):
             raise forbidden(caller, Need("job:trigger", job.namespace))

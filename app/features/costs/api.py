@@ -9,8 +9,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 from starlette.responses import Response
 
-from app.api.deps import confirm_read, find_job, instant, node_services, services_of
+from app.api.deps import confirm_read, instant, node_services, services_of
 from app.api.envelope import documents, errors
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched, not_found
 from app.api.resources import find_resource
 from app.api.routing import ApiRouter, needs

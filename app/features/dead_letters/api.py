@@ -12,6 +12,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, instant, services_of
 from app.api.envelope import Envelope, documents, errors, json_body
+from app.api.job_lookup import find_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.dead_letters.schemas import (
@@ -167,6 +168,8 @@ async def _find_dead_letters(
     services: Services, chosen: DeadLetterSelection
 ) -> tuple[list[DeadLetterEntry], bool]:
     """Find the matching dead letters, including runs that ended a moment ago."""
+    if chosen.job:
+        chosen = chosen._replace(job=await find_job_id(services, chosen.job, chosen.namespace))
     await catch_up(services)
     return await run_in_threadpool(find_dead_letters, services.history, services.view, chosen)
 

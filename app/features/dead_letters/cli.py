@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
@@ -32,7 +33,10 @@ Target = Annotated[
 ]
 Namespace = Annotated[str, typer.Option("--namespace", "-n", help="Only runs in this namespace.")]
 JobOption = Annotated[
-    str, typer.Option("--job", help="Only runs of this job, given by ID or as namespace/name.")
+    str,
+    typer.Option(
+        "--job", metavar=JOB, help="Only runs of this job, given by ID or as namespace/name."
+    ),
 ]
 Since = Annotated[
     str,

@@ -61,14 +61,14 @@ def find_dead_letters(
     """Return the selected dead letters, newest first, and whether there are more.
 
     Runs that are being resent or are queued for it are excluded, as are runs of deleted jobs.
+    The selection names its job by ID.
     """
-    job = view.job(chosen.job) if chosen.job else None
     runs = dead_letters(
         history,
         chosen.since_us or 0,
         FOREVER_US if chosen.until_us is None else chosen.until_us,
         limits.REDRIVE_RUNS.maximum + 1,
-        job_id=job.id if job else chosen.job or None,
+        job_id=chosen.job or None,
         namespace=chosen.namespace or None,
         ids=chosen.executions,
     )

@@ -19,12 +19,12 @@ from app.api.deps import (
     Offset,
     actor_of,
     confirm_read,
-    find_job,
     instant,
     services_of,
     timeout_us,
 )
 from app.api.envelope import Envelope, documents, errors, optional_body
+from app.api.job_lookup import find_job, find_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.executions.progress import progress_of
@@ -144,10 +144,9 @@ async def list_executions(
 ) -> Reply[Executions]:
     """List runs, newest first. Open runs come before finished ones."""
     services = services_of(request)
-    job = services.view.job(job_id) if job_id else None
     page = await page_of_runs(
         services,
-        job_id=job.id if job else job_id,
+        job_id=await find_job_id(services, job_id, namespace) if job_id else job_id,
         statuses=parse_statuses(status),
         namespace=namespace,
         since_us=instant(since, "since") if since else None,

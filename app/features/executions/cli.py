@@ -19,7 +19,6 @@ from app.cli.changes import (
     change_of,
     difference_lines,
 )
-from app.cli.conventions import qualified
 from app.cli.listing import Listing, list_command
 from app.cli.options import RunArgument, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
@@ -77,7 +76,7 @@ def list_executions(
 ) -> None:
     """List runs, newest first."""
     pages = listing.client.executions.list(
-        job_id=job if job is None or "/" in job else qualified(job, namespace),
+        job_id=job,
         status=[status] if status else None,
         namespace=namespace,
         since=since,

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Final, cast
 
 from starlette.concurrency import run_in_threadpool
 
+from app.api.job_lookup import find_job_id
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import not_found
 from app.features.executions.schemas import Execution as ExecutionShape
@@ -181,10 +182,9 @@ async def find_job_execution(services: Services, ref: str, execution_id: str) ->
     Raises:
         Refusal: NOT_FOUND if the run does not exist or belongs to another job.
     """
-    job = services.view.job(ref)
+    job_id = await find_job_id(services, ref)
     execution = await find_execution(services, execution_id)
-    # The runs of a deleted job can still be found by its former ID.
-    if execution["job_id"] != (job.id if job else ref):
+    if execution["job_id"] != job_id:
         raise _execution_not_found(execution_id)
     return execution
 

@@ -7,8 +7,9 @@ from typing import Any, Final, cast
 from starlette.requests import Request
 
 from app.api.body import body_of, read_model, read_object
-from app.api.deps import Key, actor_of, find_job, services_of
+from app.api.deps import Key, actor_of, services_of
 from app.api.envelope import errors, json_body, optional_body
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter
 from app.features.executions.api import request_differences

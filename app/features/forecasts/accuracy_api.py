@@ -15,8 +15,9 @@ from starlette.requests import Request
 from analytics.models.forecast.load import HOURS_MAX, hourly_series
 from analytics.models.past_forecasts import RUNS_NEEDED, PastForecast, past_durations, past_load
 from analytics.models.runs import Runs
-from app.api.deps import confirm_read, find_job, services_of
+from app.api.deps import confirm_read, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.forecasts.api import UNITS

@@ -26,8 +26,9 @@ from analytics.models.predictions import (
 )
 from analytics.models.predictions import forecast_load as load_ahead
 from analytics.models.runs import Runs
-from app.api.deps import Cursor, Limit, Offset, confirm_read, find_job, services_of
+from app.api.deps import Cursor, Limit, Offset, confirm_read, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job
 from app.api.paging import page_of
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter

@@ -25,8 +25,9 @@ from analytics.models.batch_finish import (
 from analytics.models.batch_fires import runs_all_day
 from analytics.models.batch_skips import SkipRule
 from analytics.models.runs import Runs
-from app.api.deps import confirm_read, find_job, instant, services_of
+from app.api.deps import confirm_read, instant, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.forecasts.api import hourly_runs_by_job, latest_runs_by_job
@@ -220,7 +221,7 @@ def _select_jobs(
     services: Services, tags: Sequence[str], namespace: str | None, refs: Sequence[str]
 ) -> list[Job]:
     required_tags = dict(_parse_tag(text) for text in tags)
-    named_jobs = {find_job(services, ref).id for ref in refs}
+    named_jobs = {find_job(services, ref, namespace).id for ref in refs}
     return [
         job
         for job in services.view.jobs()

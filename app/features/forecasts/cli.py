@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import Listing, list_command
 from app.cli.options import JobsInNamespace
 from app.cli.output import Output, OutputOption, columns_of, fields, rows, show, write
@@ -117,7 +118,9 @@ def batch(
         ),
     ] = None,
     namespace: JobsInNamespace = None,
-    job: Annotated[list[str] | None, typer.Option(help="Only this job. Can be repeated.")] = None,
+    job: Annotated[
+        list[str] | None, typer.Option(metavar=JOB, help="Only this job. Can be repeated.")
+    ] = None,
     hours: Annotated[
         str | None,
         typer.Option(
@@ -236,7 +239,9 @@ def list_models(
     ] = None,
     job: Annotated[
         str | None,
-        typer.Option("--job", help="Only models of this job, given by ID or as namespace/name."),
+        typer.Option(
+            "--job", metavar=JOB, help="Only models of this job, given by ID or as namespace/name."
+        ),
     ] = None,
 ) -> None:
     """List the latest forecast model of each kind and job."""

@@ -9,17 +9,9 @@ from starlette.requests import Request
 
 from analytics.models.withdrawal import withdrawn_at
 from app.api import body
-from app.api.deps import (
-    Cursor,
-    Key,
-    Limit,
-    Offset,
-    actor_of,
-    confirm_read,
-    find_job,
-    services_of,
-)
+from app.api.deps import Cursor, Key, Limit, Offset, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.paging import page_of
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs

@@ -21,7 +21,6 @@ from app.api.deps import (
     Offset,
     actor_of,
     confirm_read,
-    find_job,
     instant,
     parse_tag_filters,
     services_of,
@@ -30,6 +29,7 @@ from app.api.deps import (
 from app.api.envelope import Envelope, documents, errors, json_body
 from app.api.fire_time_explanations import explain_fire_time
 from app.api.fire_times import past_fires, timing_document, why_document
+from app.api.job_lookup import find_job
 from app.api.paging import decode_cursor, encode_cursor
 from app.api.problems import Refusal, Reply, answer, fetched, invalid
 from app.api.routing import ApiRouter, needs

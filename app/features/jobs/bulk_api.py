@@ -32,6 +32,7 @@ from app.features.jobs.bulk_schemas import (
 from app.features.jobs.rescheduling import batch_name, batches_of, undo_moves
 from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
+from app.writes.job_refs import lookup_job
 from app.writes.refused import Refused
 from engine.core import limits
 from engine.core.clock import rfc3339
@@ -321,7 +322,7 @@ def _resolve_jobs(
     by_id: dict[JobId, tuple[str, Job]] = {}
     skipped: list[BulkSkipped] = []
     for ref in refs:
-        job = services.view.job(ref) if isinstance(ref, str) else None
+        job = lookup_job(services.view, ref) if isinstance(ref, str) else None
         if job is None:
             name = str(ref)[:200]
             skipped.append({"job_id": name, "job": name, "reason": "there is no such job"})

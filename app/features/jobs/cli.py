@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final, cast
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.documents import read_jobs, reference
 from app.cli.listing import Listing, list_command
 from app.cli.options import DocumentNamespace, JobArgument, JobsInNamespace, Wait
@@ -343,7 +344,10 @@ def explain(
         typer.Option(help="When a run starts within its start window: drawn (at random) or fixed."),
     ] = "drawn",
     job: Annotated[
-        str, typer.Option("--for", help="Show what the schedule would change for this job.")
+        str,
+        typer.Option(
+            "--for", metavar=JOB, help="Show what the schedule would change for this job."
+        ),
     ] = "",
     count: Annotated[int, typer.Option(help="Number of upcoming fire times to show.")] = 5,
     output: OutputOption = Output.TABLE,

@@ -8,16 +8,9 @@ from fastapi import Depends
 from starlette.requests import Request
 
 from app.api.body import accepts, read_object
-from app.api.deps import (
-    Comment,
-    IfVersion,
-    Key,
-    actor_of,
-    confirm_read,
-    find_job,
-    services_of,
-)
+from app.api.deps import Comment, IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body, patch_body
+from app.api.job_lookup import find_job
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Reply, answer
 from app.api.routing import ApiRouter

@@ -16,6 +16,7 @@ from app.api.deps import actor_of, services_of
 from app.api.fire_times import effect_document, timing_document
 from app.api.merge import differing_fields, merged
 from app.node.services import Services
+from app.writes.job_refs import lookup_job
 from app.writes.policies import REQUEST_WARNINGS, PolicyViolationError
 from app.writes.refused import Refused
 from engine.core.errors import InvalidDocument, Problem
@@ -34,7 +35,7 @@ async def plan_of(request: Request, document: Document, ref: str = "") -> Docume
     Validation errors, policy violations and missing permissions are reported as part of the plan.
     """
     services, actor = services_of(request), actor_of(request)
-    before = services.view.job(ref) if ref else None
+    before = lookup_job(services.view, ref) if ref else None
     against: Sequence[Problem] = ()
     broken: Sequence[Violation] = ()
     after, warnings = None, dict[object, Violation]()

@@ -8,9 +8,10 @@ from fastapi import Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import find_job, services_of
+from app.api.deps import services_of
 from app.api.envelope import errors
 from app.api.fire_times import timing_document
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched, invalid
 from app.api.routing import ApiRouter
 from app.features.jobs.documents import edit_effect

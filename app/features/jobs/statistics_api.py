@@ -12,8 +12,9 @@ from analytics.models.runs import Runs
 from analytics.stats.job import describe_drift, job_statistics, moments_of
 from analytics.stats.moments import Moments
 from analytics.stats.trend import Trend
-from app.api.deps import confirm_read, find_job, instant, services_of
+from app.api.deps import confirm_read, instant, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.jobs.statistics_schemas import Drift, JobStatistics, Summary, WeekHour

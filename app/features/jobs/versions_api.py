@@ -8,8 +8,9 @@ from fastapi import Depends, Path
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.deps import Key, actor_of, confirm_read, find_job, services_of
+from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job, find_job_id
 from app.api.problems import Reply, answer, fetched, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.executions import queries
@@ -30,9 +31,9 @@ Number = Annotated[int, Path(ge=1, le=2**31 - 1)]
 async def list_versions(request: Request, ref: str) -> Reply[JobVersions]:
     """List the versions of a job, newest first."""
     services = services_of(request)
-    job = services.view.job(ref)
+    job_id = await find_job_id(services, ref)
     await catch_up(request)
-    versions = await run_in_threadpool(services.queries.versions, job.id if job else ref)
+    versions = await run_in_threadpool(services.queries.versions, job_id)
     if not versions:
         find_job(services, ref)
     return fetched(request, {"versions": cast(list[JobVersion], versions), "total": len(versions)})
@@ -42,9 +43,9 @@ async def list_versions(request: Request, ref: str) -> Reply[JobVersions]:
 async def read_version(request: Request, ref: str, number: Number) -> Reply[JobVersion]:
     """Show one version of a job."""
     services = services_of(request)
-    job = services.view.job(ref)
+    job_id = await find_job_id(services, ref)
     await catch_up(request)
-    version = await run_in_threadpool(services.queries.version, job.id if job else ref, number)
+    version = await run_in_threadpool(services.queries.version, job_id, number)
     if version is None:
         find_job(services, ref)
         raise not_found(

@@ -12,6 +12,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, confirm_read, node_services, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job_id
 from app.api.problems import Refusal, Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.routing import ApiRouter, check, needs
@@ -67,15 +68,16 @@ async def list_incidents(
     limit: Limit = 100,
 ) -> Reply[Incidents]:
     """List incidents, newest first."""
-    view = services_of(request).view
+    services = services_of(request)
+    view = services.view
     states = set(state.split(",")) if state else None
-    job = view.job(job_id) if job_id else None
+    only = await find_job_id(services, job_id, namespace) if job_id else None
     matching = [
         incident
         for incident in reversed(view.incidents())
         if incident.kind is not AlertKind.SUCCEEDED
         and (states is None or incident.state in states)
-        and (not job_id or (job is not None and job.id in incident.jobs))
+        and (only is None or only in incident.jobs)
         and (not namespace or _concerns(view, incident, namespace))
     ]
     page = [_incident_response(view, incident) for incident in matching[:limit]]

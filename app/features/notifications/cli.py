@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Final, Literal
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.resources import commands_of
@@ -118,7 +119,11 @@ def list_incidents(
     ] = None,
     job: Annotated[
         str | None,
-        typer.Option("--job", help="Only incidents of this job, given by ID or as namespace/name."),
+        typer.Option(
+            "--job",
+            metavar=JOB,
+            help="Only incidents of this job, given by ID or as namespace/name.",
+        ),
     ] = None,
     namespace: InNamespace = None,
 ) -> None:

@@ -7,8 +7,9 @@ from typing import Annotated
 from fastapi import Depends, Query
 from starlette.requests import Request
 
-from app.api.deps import confirm_read, find_job, node_services, services_of
+from app.api.deps import confirm_read, node_services, services_of
 from app.api.envelope import ResponseModel, errors
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.notifications.routing import Router

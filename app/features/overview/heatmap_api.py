@@ -12,6 +12,7 @@ from starlette.requests import Request
 
 from app.api.deps import confirm_read, instant, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.overview.schemas import Calendar
@@ -52,13 +53,12 @@ async def read_year(
         problems = [Problem("zone", problem.reason, problem.hint) for problem in error.problems]
         raise InvalidDocument(problems) from None
     now: datetime = to_datetime(services.clock.now_us()).astimezone(ZoneInfo(zone))
-    job = services.view.job(job_id) if job_id else None
     selection = CalendarScope(
         year=year or now.year,
         since=instant(since, "since") if since else None,
         until=instant(until, "until") if until else None,
         zone=zone,
-        job_id=job.id if job else job_id,
+        job_id=await find_job_id(services, job_id, namespace) if job_id else job_id,
         namespace=namespace,
     )
     counts = await run_in_threadpool(services.queries.calendar, selection)

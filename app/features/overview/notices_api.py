@@ -12,6 +12,7 @@ from starlette.requests import Request
 
 from app.api.deps import Limit, confirm_read, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.advice.ranking import rank
@@ -39,7 +40,7 @@ async def list_notices(
     request: Request,
     namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,
     job_id: Annotated[
-        list[str] | None, Query(description="Only these jobs. Repeat the parameter for each ID.")
+        list[str] | None, Query(description="Only these jobs. Repeat the parameter for each.")
     ] = None,
     limit: Limit = 100,
 ) -> Reply[Notices]:
@@ -49,7 +50,8 @@ async def list_notices(
     to 250,000 runs in the history, this request starts one in the background once an hour.
     """
     services = services_of(request)
-    notices = await run_in_threadpool(_notices, services, namespace, set(job_id or ()), limit)
+    only = {await find_job_id(services, ref, namespace) for ref in job_id or ()}
+    notices = await run_in_threadpool(_notices, services, namespace, only, limit)
     return fetched(request, notices)
 
 

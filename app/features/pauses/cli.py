@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
+from app.cli.conventions import qualified
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
 from app.cli.session import connected
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 COLUMNS: Final = ("id", "state", "scope", "job_name", "from", "until", "by", "note", "namespace")
-_SCOPE_PREFIXES: Final = ("job:", "tag:", "namespace:", "all")
+_SCOPE_PREFIXES: Final = ("tag:", "namespace:")
 
 
 def pause(
@@ -37,13 +38,16 @@ def pause(
     ] = "",
     note: Annotated[str, typer.Option(help="Reason for the pause, visible to other users.")] = "",
     namespace: Annotated[
-        str, typer.Option("--namespace", "-n", help="Pause a tag only in this namespace.")
+        str,
+        typer.Option("--namespace", "-n", help="Namespace of the job, or the only one for a tag."),
     ] = "",
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Pause jobs. Their fire times during the pause are recorded as skipped."""
+    if scope != "all" and not scope.startswith(_SCOPE_PREFIXES):
+        scope, namespace = f"job:{qualified(scope.removeprefix('job:'), namespace)}", ""
     document: types.PauseRequest = {
-        "scope": scope if scope.startswith(_SCOPE_PREFIXES) else f"job:{scope}",
+        "scope": scope,
         "from": start or None,
         "until": until or None,
         "for": length or None,

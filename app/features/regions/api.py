@@ -10,6 +10,7 @@ from starlette.requests import Request
 
 from app.api.deps import confirm_read, node_of, services_of
 from app.api.envelope import errors
+from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, fetched
 from app.api.routing import ApiRouter
 from app.features.regions.schemas import PlacedJobs, RegionStates
@@ -40,7 +41,7 @@ async def region_states(request: Request) -> Reply[RegionStates]:
 @router.get("/-/jobs")
 async def placed_jobs(
     request: Request,
-    job: Annotated[str, Query(description="Only this job, given as namespace/name.")] = "",
+    job: Annotated[str, Query(description="Only this job, by ID or namespace/name.")] = "",
     q: Annotated[str, Query(description="Only jobs whose namespace/name contains this text.")] = "",
     region: Annotated[
         str,
@@ -58,9 +59,10 @@ async def placed_jobs(
     offset: Annotated[int, Query(ge=0)] = 0,
 ) -> Reply[PlacedJobs]:
     """List the region in which each job runs, and the reason for that placement."""
-    view, atlas = services_of(request).view, node_of(request).get(coordinator).locator
+    services, atlas = services_of(request), node_of(request).get(coordinator).locator
+    only = await find_job_id(services, job, namespace) if job else ""
     placements = await run_in_threadpool(
-        atlas.search, view, job, words=q, region=region, owner=owner, namespace=namespace
+        atlas.search, services.view, only, words=q, region=region, owner=owner, namespace=namespace
     )
     jobs = [placement.document() for placement in placements[offset : offset + limit]]
     return fetched(request, {"jobs": jobs, "total": len(placements)})

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.kind_options import fields_from_options, with_fields_of
 from app.cli.listing import InNamespace, Listing, list_command, pages_by_offset
 from app.cli.output import Output, OutputOption, rows, show, write
@@ -61,7 +62,9 @@ def status(context: typer.Context, output: OutputOption = Output.TABLE) -> None:
 @list_command(limit=100, name="job")
 def jobs(
     listing: Listing,
-    job: Annotated[str, typer.Argument(help="Only this job, given as namespace/name.")] = "",
+    job: Annotated[
+        str, typer.Argument(metavar=JOB, help="Only this job, by ID or as namespace/name.")
+    ] = "",
     words: Annotated[
         str,
         typer.Option("--search", "-q", help="Only jobs whose namespace/name contains this text."),

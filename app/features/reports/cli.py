@@ -9,6 +9,7 @@ from typing import Annotated, Any, Final
 
 import typer
 
+from app.cli.conventions import JOB
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.options import OutputFile, RunsInNamespace, RunsOfJob
 from app.cli.output import write
@@ -103,7 +104,9 @@ def written(
     listing: Listing,
     job: Annotated[
         str | None,
-        typer.Option("--job", help="Only reports of this job, given by ID or as namespace/name."),
+        typer.Option(
+            "--job", metavar=JOB, help="Only reports of this job, given by ID or as namespace/name."
+        ),
     ] = None,
     namespace: InNamespace = None,
 ) -> None:

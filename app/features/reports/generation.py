@@ -19,7 +19,7 @@ from analytics.reports.document import Figure, Report, Section, Table
 from analytics.reports.parameters import ReportParameters
 from analytics.reports.query import QueryResult, in_zone, result_figures, result_table, take_summary
 from analytics.reports.registry import kinds
-from app.api.deps import find_job
+from app.api.job_lookup import unknown_job
 from app.api.problems import not_found
 from app.features.reports.definitions import Definition, list_definitions
 from app.features.reports.filters import filtered_sql, row_filters
@@ -27,6 +27,7 @@ from app.features.reports.reporter import SECONDS_MAX, timeout_error
 from app.features.sql.computed import query_context
 from app.features.sql.saved_queries import Query
 from app.node.services import Services
+from app.writes.job_refs import lookup_job, qualified_ref
 from engine.core import limits
 from engine.core.clock import rfc3339, to_datetime
 from engine.core.english import counted
@@ -76,7 +77,7 @@ class ReportGenerator:
         self._seconds_max = seconds_max
         self._deadline = time.monotonic() + seconds_max
         self._unreadable = unreadable
-        self._job_id, self._has_steps = "", False
+        self._job_filter, self._has_steps = "", False
         self.has_rows = False
         self.queries: list[dict[str, Any]] = []
 
@@ -130,7 +131,7 @@ class ReportGenerator:
 
     @property
     def _filters(self) -> ReportParameters:
-        return structs.replace(self._parameters, job=self._job_id or self._parameters.job)
+        return structs.replace(self._parameters, job=self._job_filter or self._parameters.job)
 
     def _describe_query(self, part: ReportPart, query: Query) -> dict[str, Any]:
         """Return a part's query in the form in which the SQL editor gives the same rows."""
@@ -200,11 +201,16 @@ class ReportGenerator:
         """Look up the job to filter by, so that its former names count too, or refuse it."""
         if not (ref := self._parameters.job):
             return
-        with self._services.history.cursor() as db:
-            job = self._services.view.job(ref)
-            row = (job.id,) if job else db.execute(_JOB_IN_HISTORY, [ref]).fetchone()
-        self._job_id = job.id if job else ""
-        self._has_steps = is_step(row[0] if row else find_job(self._services, ref).id)
+        services, namespace = self._services, self._parameters.namespace
+        if job := lookup_job(services.view, ref, namespace):
+            self._job_filter, self._has_steps = job.id, is_step(job.id)
+            return
+        self._job_filter = qualified_ref(ref, namespace)
+        with services.history.cursor() as db:
+            row = db.execute(_JOB_IN_HISTORY, [self._job_filter]).fetchone()
+        if row is None:
+            raise unknown_job(services, ref, namespace)
+        self._has_steps = is_step(row[0])
 
     def _wait_for_export(self) -> int:
         """Wait until the export covers the report, and return the last log entry to include."""

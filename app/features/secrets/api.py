@@ -7,8 +7,9 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from app.api.body import read_object
-from app.api.deps import Key, actor_of, confirm_read, find_job, node_of, services_of
+from app.api.deps import Key, actor_of, confirm_read, node_of, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, invalid
 from app.api.routing import ApiRouter, needs
 from app.features.secrets.rotation_writes import rotate_key

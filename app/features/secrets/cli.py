@@ -89,7 +89,8 @@ def move(
     jobs: Annotated[
         list[str] | None,
         typer.Argument(
-            metavar="[JOB]...", help="The jobs whose secrets to move. Defaults to all jobs."
+            metavar="[JOB]...",
+            help="The jobs whose secrets to move, by ID or as namespace/name. Defaults to all.",
         ),
     ] = None,
     dry_run: Annotated[

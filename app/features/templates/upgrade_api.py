@@ -10,15 +10,9 @@ from starlette.requests import Request
 from app.api.body import (
     read_object,
 )
-from app.api.deps import (
-    Key,
-    actor_of,
-    confirm_read,
-    find_job,
-    job_response,
-    services_of,
-)
+from app.api.deps import Key, actor_of, confirm_read, job_response, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import find_job
 from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.templates.api_common import catalogue_of, reject_unknown_fields

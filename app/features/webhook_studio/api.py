@@ -20,13 +20,13 @@ from app.api.deps import (
     Limit,
     actor_of,
     confirm_read,
-    find_job,
     node_of,
     node_services,
     services_of,
     timeout_us,
 )
 from app.api.envelope import documents, errors, json_body, optional_body
+from app.api.job_lookup import find_job
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.quota import count_test_request
 from app.api.resource_schemas import shapes_of

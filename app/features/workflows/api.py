@@ -19,12 +19,12 @@ from app.api.deps import (
     Offset,
     actor_of,
     confirm_read,
-    find_job,
     job_response,
     node_services,
     services_of,
 )
 from app.api.envelope import Envelope, documents, errors, json_body, optional_body, patch_body
+from app.api.job_lookup import find_job
 from app.api.merge import merged, retry_on_version_conflict
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs

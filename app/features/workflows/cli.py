@@ -73,7 +73,8 @@ def plan(
     ref: Annotated[
         str,
         typer.Argument(
-            metavar="[WORKFLOW]", help="The workflow to plan. Alternatively, give a file with -f."
+            metavar="[WORKFLOW]",
+            help="The workflow, by name, namespace/name or ID. Alternatively, give a file with -f.",
         ),
     ] = "",
     file: Annotated[

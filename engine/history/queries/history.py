@@ -379,6 +379,14 @@ class Queries:
         with self._history.cursor() as db:
             return next(imported_names(db, [ref], ref), None)
 
+    def former_job_id(self, full_name: str) -> JobId | None:
+        """Return the ID of the job that last had a `namespace/name`, if the history knows one."""
+        namespace, _, name = full_name.partition("/")
+        with self._history.cursor() as db:
+            values = {"namespace": namespace, "name": name}
+            row = db.execute(sql("former_job_id"), values).fetchone()
+        return row[0] if row else None
+
     def job_stats(self, job_id: JobId, window_us: int, now_us: Instant) -> Document:
         """Return a job's statistics for the last `window_us` microseconds.
 
