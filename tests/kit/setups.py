@@ -1,0 +1,351 @@
+"""Stored jobs and scripts that worked on a release, and the harness that runs them on each one.
+
+To add a setup, define a subclass of `Setup` in any module of `tests/integration/released_setups`.
+"""
+
+from __future__ import annotations
+
+import importlib
+import json
+import os
+import pkgutil
+import re
+import shutil
+import subprocess
+import sys
+import threading
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager, suppress
+from dataclasses import dataclass, field
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from typing import Any
+
+import yaml
+
+from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, wait_for
+from tests.kit.releases import check_out
+
+RELEASES = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2", "0.1.3")
+TODAY = "today"
+ADMIN_KEY = "the-key-of-the-released-setups"
+BROKEN_PATIENCE_S = 15.0
+"""How long a setup waits on a release on which it is known to be broken."""
+
+_VARYING = {
+    "time": r"\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z",
+    "trace": r"00-[0-9a-f]{32}-[0-9a-f]{16}-\d\d",
+    "version": r"(?<=[Cc]hronos/)[\w.]+",
+}
+_ID_HEADERS = ("idempotency-key", "x-chronos-job")
+
+
+@dataclass
+class Received:
+    """A request that reached a setup's target. Header names are in lower case."""
+
+    method: str
+    path: str
+    headers: dict[str, str]
+    body: str
+
+
+class Setup:
+    """Documents that a user stored, and what the user or a script does with them.
+
+    `store` runs once on an empty node. `use` runs on that node, and again after today's code has
+    opened the data as `store` left it. It asserts that the result is correct. The requests in
+    `received` and the value that it returns must also be the same everywhere.
+
+    All setups run at the same time on one node, so the names that they store must be unique.
+
+    Attributes:
+        url: the setup's own HTTP target. `other_url` is the same server under another host name.
+        received: the requests that the target has received since `use` began.
+        folder: an empty folder, which stays the same after the upgrade.
+        stack: closed when the setup is no longer needed.
+    """
+
+    since = RELEASES[0]
+    """The first release that has the features which the setup uses."""
+    broken_on: tuple[str, ...] = ()
+    """Releases on which the setup fails. What they were able to store must work today."""
+    documents = ""
+    """YAML documents for `store`. TARGET stands for `url`, and FOLDER for `folder`."""
+
+    def __init__(self, node, folder, servers):
+        self.node, self.folder, self._servers = node, folder, servers
+        self.patience_s = PATIENCE_S
+        self.received = []
+        self.stack = ExitStack()
+        port = self.stack.enter_context(_target(self))
+        self.url, self.other_url = f"http://127.0.0.1:{port}", f"http://localhost:{port}"
+        folder.mkdir(parents=True)
+
+    def store(self):
+        self.create(self.documents)
+
+    def use(self):
+        raise NotImplementedError
+
+    def respond(self, request):
+        """Return the target's status, headers and body. A body that is not bytes is streamed."""
+        return 200, {}, b"{}"
+
+    def fill(self, text):
+        return text.replace("TARGET", self.url).replace("FOLDER", str(self.folder))
+
+    def create(self, documents, key=ADMIN_KEY):
+        """Create each YAML document through its REST route. The default kind is `job`."""
+        for document in yaml.safe_load_all(self.fill(documents)):
+            if document:
+                plural = re.sub(r"(?<![aeiou])y$", "ie", document.pop("kind", "job")) + "s"
+                self.call("POST", plural, document, key)
+
+    def request(self, method, path, body=None, key=ADMIN_KEY, **options):
+        """Return the response of a route below `/api/v1`."""
+        headers = {"Authorization": f"Bearer {key}"} | options.pop("headers", {})
+        url = f"{self.node.url}/api/v1/{path}"
+        return HTTP.request(method, url, json=body, headers=headers, timeout=PATIENCE_S, **options)
+
+    def call(self, method, path, body=None, key=ADMIN_KEY, **options):
+        """Return the `data` of a response, which must be successful."""
+        response = self.request(method, path, body, key, **options)
+        assert response.is_success, f"{method} {path}: {response.text}"
+        return response.json()["data"] if response.content else None
+
+    def chronosctl(self, *arguments):
+        """Run the `chronosctl` of the node's release, and return its output. It must exit with 0."""
+        done = subprocess.run(
+            [sys.executable, "-m", "app.cli.main", *map(str, arguments)],
+            cwd=self.node.source,
+            env=os.environ | {"CHRONOS_URL": self.node.url, "CHRONOS_API_KEY": ADMIN_KEY},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        return done.stdout
+
+    def wait_for(self, condition):
+        return wait_for(condition, self.patience_s)
+
+    def start(self, job, **body):
+        """Start a run of a job in `default`, or of `NAMESPACE/JOB`, and return the run's ID."""
+        name = job if "/" in job else f"default/{job}"
+        return self.call("POST", f"jobs/{name}/trigger", body or None)["id"]
+
+    def find_run(self, run_id):
+        """Return a run, or None while the first release has not added it to its history."""
+        return self.request("GET", f"executions/{run_id}").json()["data"]
+
+    def wait_for_run(self, run_id, status="success"):
+        """Wait until a run has ended with `status`, and return the run."""
+
+        def ended():
+            run = self.find_run(run_id)
+            return run if run and run["completed_at"] else None
+
+        run = self.wait_for(ended)
+        assert run["status"] == status, run
+        return run
+
+    def run(self, job, status="success", **body):
+        return self.wait_for_run(self.start(job, **body), status)
+
+    def shared(self, server):
+        """Return the value of the context manager `server(folder)`, which is entered only once."""
+        return self._servers.get(server)
+
+
+@contextmanager
+def _target(setup):
+    class Handler(BaseHTTPRequestHandler):
+        protocol_version = "HTTP/1.1"
+
+        def do_POST(self):
+            sent = self.rfile.read(int(self.headers.get("Content-Length") or 0)).decode()
+            headers = {name.lower(): value for name, value in self.headers.items()}
+            request = Received(self.command, self.path, headers, sent)
+            setup.received.append(request)
+            status, headers, body = setup.respond(request)
+            self.send_response(status)
+            if isinstance(body, bytes):
+                headers, body = {"Content-Length": str(len(body))} | headers, [body]
+            for name, value in (headers | {"Connection": "close"}).items():
+                self.send_header(name, value)
+            with suppress(OSError):  # the node need not read the whole response
+                self.end_headers()
+                for part in body:
+                    self.wfile.write(part)
+
+        do_GET = do_PUT = do_POST  # noqa: N815  # the names that http.server looks for
+
+        def log_message(self, *_):
+            pass
+
+    with ThreadingHTTPServer(("127.0.0.1", 0), Handler) as server:
+        threading.Thread(target=server.serve_forever, args=(0.5,), daemon=True).start()
+        try:
+            yield server.server_address[1]
+        finally:
+            server.shutdown()
+
+
+class _SharedServers:
+    def __init__(self, folder, stack):
+        self._folder, self._stack = folder, stack
+        self._lock = threading.Lock()
+        self._started = {}
+
+    def get(self, server):
+        with self._lock:
+            if server not in self._started:
+                folder = self._folder / server.__name__
+                folder.mkdir(exist_ok=True)
+                self._started[server] = self._stack.enter_context(server(folder))
+            return self._started[server]
+
+
+@dataclass
+class Outcome:
+    """What a setup's target received and what `use` returned, or why the setup failed."""
+
+    received: list[Received] = field(default_factory=list)
+    value: Any = None
+    error: str = ""
+
+
+def find_setups(package):
+    """Return the setups that the modules of a package define."""
+    modules = [
+        importlib.import_module(f"{package.__name__}.{module.name}")
+        for module in pkgutil.iter_modules(package.__path__)
+    ]
+    return [
+        value
+        for module in modules
+        for value in vars(module).values()
+        if isinstance(value, type) and issubclass(value, Setup)
+        if value.__module__ == module.__name__
+    ]
+
+
+def releases_of(setup):
+    return RELEASES[RELEASES.index(setup.since) :]
+
+
+def run_everywhere(setups, folder):
+    """Run the setups on each release, after an upgrade from each release, and on today's code.
+
+    Returns:
+        The outcomes by setup, the code that stored it, and the code that ran it. A setup that a
+        release refused to store has no outcome after the upgrade.
+    """
+    sources = {release: check_out(release, folder / release) for release in RELEASES}
+    with ExitStack() as stack, ThreadPoolExecutor(len(RELEASES) + 1) as pool:
+        servers = _SharedServers(folder, stack)
+        runs = []
+        for release, source in (sources | {TODAY: ROOT}).items():
+            chosen = [setup for setup in setups if release in (*releases_of(setup), TODAY)]
+            if chosen:
+                node = _new_node(release, source, folder / f"on-{release}")
+                runs.append(pool.submit(_run_on, release, node, chosen, servers))
+        return {key: outcome for run in runs for key, outcome in run.result().items()}
+
+
+def _new_node(release, source, folder):
+    settings = {
+        "auth": {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]},
+        "analytics": {"enabled": False},
+    }
+    if release != RELEASES[0]:
+        settings["dispatcher"] = {"commands": {"modes": ["host"]}}
+    folder.mkdir()
+    (folder / "chronos.yaml").write_text(json.dumps(settings))
+    (node,) = Cluster(folder, 1).nodes
+    node.source, node.flags = source, ("--config", str(folder / "chronos.yaml"))
+    return node
+
+
+def _run_on(release, node, classes, servers):
+    folder, outcomes = node.data_dir.parent, {}
+    with ExitStack() as stack:
+        setups = [setup(node, folder / setup.__name__, servers) for setup in classes]
+        for setup in setups:
+            stack.enter_context(setup.stack)
+
+        def use_all(code):
+            for setup in stored:
+                setup.patience_s = BROKEN_PATIENCE_S if code in setup.broken_on else PATIENCE_S
+            for setup, outcome in _each(stored, _use).items():
+                outcomes[type(setup), release, code] = outcome
+
+        with _running(node):
+            for setup, outcome in _each(setups, lambda setup: setup.store()).items():
+                if isinstance(outcome, Outcome):
+                    outcomes[type(setup), release, release] = outcome
+            stored = [setup for setup in setups if (type(setup), release, release) not in outcomes]
+            if release == TODAY:
+                use_all(TODAY)
+                return outcomes
+        shutil.copytree(node.data_dir, folder / "stored")
+        with _running(node):
+            use_all(release)
+        node.data_dir, node.source = folder / "stored", ROOT
+        with _running(node):
+            use_all(TODAY)
+    return outcomes
+
+
+@contextmanager
+def _running(node):
+    def is_leader():
+        assert node.process.poll() is None, node.log()
+        if not node.healthy():
+            return False
+        headers = {"Authorization": f"Bearer {ADMIN_KEY}"}
+        status = HTTP.get(f"{node.url}/api/v1/cluster/status", headers=headers, timeout=PATIENCE_S)
+        data = status.json()["data"]
+        return data["is_leader"] and data["cluster_level"] == data["level"]
+
+    try:
+        node.start()
+        wait_for(is_leader)
+        yield
+    finally:
+        node.stop()
+
+
+def _each(setups, action):
+    """Call `action` for all setups at once. An exception becomes a failed outcome."""
+
+    def attempt(setup):
+        try:
+            return action(setup)
+        except Exception:
+            return Outcome(error=traceback.format_exc())
+
+    with ThreadPoolExecutor(len(setups) or 1) as pool:
+        return dict(zip(setups, pool.map(attempt, setups), strict=True))
+
+
+def _use(setup):
+    setup.received.clear()
+    value = setup.use()
+    return Outcome(_comparable(setup), value)
+
+
+def _comparable(setup):
+    """Return the received requests with a placeholder for everything that varies between runs.
+
+    IDs are numbered, so that the comparison shows which requests share one.
+    """
+    text = json.dumps([vars(request) for request in setup.received])
+    ids = [request.headers.get(name) for request in setup.received for name in _ID_HEADERS]
+    for number, value in enumerate(dict.fromkeys(filter(None, ids))):
+        text = re.sub(re.escape(value) + r"(?![\w:.-])", f"<id {number}>", text)
+    text = text.replace(setup.url.rpartition(":")[2] + '"', '<port>"')
+    for name, pattern in _VARYING.items():
+        text = re.sub(pattern, f"<{name}>", text)
+    return [Received(**request) for request in json.loads(text)]
