@@ -1703,7 +1703,8 @@ class AsyncImports(AsyncAsking):
             user: The user to run commands as, if the source does not specify one.
             kind: For crontabs: `system` if each line has a user before its command, or else
                 `user`. By default, a file's path determines it.
-            direct: For crontabs: turn single curl or wget commands into HTTP jobs.
+            direct: For crontabs: turn single curl or wget commands into HTTP jobs. If it is left
+                out, they are turned only if the caller or the node may not run commands.
             url_template: For crontabs: a URL that jobs call instead of running commands.
             method: For crontabs: the HTTP method of those calls.
             timeout: For crontabs: the timeout of each job.
@@ -2835,7 +2836,7 @@ class AsyncRegions(AsyncKind["types.RegionRequest", "types.RegionRequestPatch", 
         """List the region in which each job runs, and the reason for that placement.
 
         Args:
-            job: Only this job, given as namespace/name.
+            job: Only this job, by ID or namespace/name.
             q: Only jobs whose namespace/name contains this text.
             region: Only jobs that run in this region. Use `-` for jobs that run in no region.
             owner: Only jobs owned by this region, wherever they currently run.
@@ -4070,7 +4071,7 @@ class AsyncCalls(AsyncAsking):
 
         Args:
             namespace: Only jobs in this namespace.
-            job_id: Only these jobs. Repeat the parameter for each ID.
+            job_id: Only these jobs. Repeat the parameter for each.
             limit: Maximum number of rows to return.
         """
         result: types.Notices = await self._asks(

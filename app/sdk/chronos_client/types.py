@@ -2006,6 +2006,10 @@ class Command(TypedDict):
     """The labels of the worker that runs the command, such as host: db1. If empty, the
     cluster's leader runs it.
     """
+    max_wait: NotRequired[str]
+    """How long a scheduled run waits for a worker before it is missed, such as 2h. Unlimited by
+    default.
+    """
     user: NotRequired[str]
     """The user to run the command as. Defaults to the user that runs the node or worker."""
     mode: NotRequired[Literal["host", "sandbox"]]
@@ -2038,6 +2042,7 @@ class CommandPatch(TypedDict):
     output: NotRequired[int | None]
     grace_period: NotRequired[str | None]
     labels: NotRequired[dict[str, str | None] | None]
+    max_wait: NotRequired[str | None]
     user: NotRequired[str | None]
     mode: NotRequired[Literal["host", "sandbox"] | None]
     network: NotRequired[bool | None]
@@ -3585,6 +3590,8 @@ class FailingJob(TypedDict):
     """The number of consecutive failed runs."""
     last_at: str
     """When the latest failed run ended."""
+    failing_since: NotRequired[str]
+    """When the first failed run after the last success ended, if it is in this node's history."""
     execution_id: str
     """The latest failed run. Empty if it is not in this node's history."""
     reason: str
@@ -3602,6 +3609,8 @@ class FailureCause(TypedDict):
     """The jobs as namespace/name, latest first."""
     since: str
     """When the earliest of their latest failed runs ended."""
+    failing_since: NotRequired[str]
+    """When the first of these jobs began to fail: its first failure since its last success."""
     runs: list[str]
     """The ID of each job's latest failed run."""
 
@@ -7436,6 +7445,8 @@ class Repairs(TypedDict):
     level_shift: NotRequired[str]
     """The latest lasting change in the job's durations, if any."""
     suggestions: list[Repair]
+    similar_jobs: NotRequired[list[str]]
+    """If a description identifies no job, the jobs that it may mean."""
 
 
 class ReplayChange(TypedDict):
@@ -7908,6 +7919,10 @@ class Resend(TypedDict):
     """Redeliver all events since this time (RFC 3339). By default, only undeliverable events
     are sent again.
     """
+    new_keys: NotRequired[bool]
+    """With `since`, give the events new idempotency keys, so that a subscriber that discards
+    duplicates processes them again.
+    """
 
 
 class ResolveAuditAlarm(TypedDict):
@@ -8276,7 +8291,7 @@ class Rule(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces, or * for any. If you may not write rules in all
+    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
     namespaces, the default is the rule's own namespace.
     """
     after: NotRequired[int]
@@ -8359,7 +8374,7 @@ class RuleRequest(TypedDict):
     tags: NotRequired[list[str]]
     """Selects jobs that have one of these tags, such as team:data."""
     namespaces: NotRequired[list[str]]
-    """Limits the rule to these namespaces, or * for any. If you may not write rules in all
+    """Limits the rule to these namespaces, or * for any. If you may not read the runs of all
     namespaces, the default is the rule's own namespace.
     """
     after: NotRequired[int]
@@ -10645,6 +10660,10 @@ class Webhook(TypedDict):
     """Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."""
     accepted: NotRequired[Acceptance | None]
     """If set, a 202 response means that the target has not finished yet."""
+    whole_response: NotRequired[bool | None]
+    """Whether the response must end within the timeout. With false, only its start is read.
+    With null, it must end unless the method is GET and more than 1 MiB has arrived.
+    """
 
 
 class WebhookAuth(TypedDict):
@@ -10694,6 +10713,7 @@ class WebhookPatch(TypedDict):
     follow_redirects: NotRequired[bool | None]
     signing_keys: NotRequired[list[str] | None]
     accepted: NotRequired[AcceptancePatch | None]
+    whole_response: NotRequired[bool | None]
 
 
 class WeekHour(TypedDict):
