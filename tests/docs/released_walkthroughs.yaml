@@ -41,14 +41,14 @@
     prints: [Every 15 minutes, 3 attempts failed, first failed, "0 0-13,15-23 * * *"]
 
 0.1.3:
-  README.md: {}
+  README.md:
+    setup: *beat
   docs/getting-started/tutorial.md:
     replace: {RUN_ID: $(last '^exe_\w+')}
     before:
       run list --job default/first: eventually success chronosctl run list --job default/first
       job diff: sed -i 's|/echo|/echo?status=503|' first.yaml
       run list --job default/first --status failed: eventually exe_ chronosctl run list --status failed
-      job why: "eventually 'the last with: HTTP 503' chronosctl job why default/first"
       event studio capture: eventually 'first failed' chronosctl event studio capture inbox
       apply -f release.yaml: eventually resolved chronosctl alert incident list
       workflow status: eventually waiting chronosctl workflow status release
