@@ -18,7 +18,7 @@ from app.console.session import Console
 from app.console.table import Action, Item, Result, name_items, report_result
 from app.console.widgets.button_keys import is_click_current
 from app.console.widgets.format import clock, plain
-from app.console.widgets.pauses import length_and_note
+from app.console.widgets.pauses import length_and_note, pause_label
 from app.console.widgets.run_inputs import changed_inputs
 from engine.core.english import counted
 from pages.jobs.bulk_change import change_fields, preview, replace_fields
@@ -173,8 +173,9 @@ def _confirm(console: Console, action: BulkAction, items: list[Item]) -> Result 
     request = cast("types.BulkRequest", _request(action.do, items) | options)
     if action.needs == "job:update":
         return _confirm_edit(console, action, request)
+    label = pause_label(options["pause"]) if action.do == "pause" else action.label
     is_clicked = st.button(
-        f"{action.label} · {counted(len(items), 'job')}", type="primary", key="table_confirm"
+        f"{label} · {counted(len(items), 'job')}", type="primary", key="table_confirm"
     )
     return _send(console, request, action.past, items) if is_clicked else None
 

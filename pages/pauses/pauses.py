@@ -34,6 +34,7 @@ from app.console.widgets.pauses import (
     describe_pause_scope,
     length_and_note,
     pause_jobs,
+    pause_label,
 )
 
 if TYPE_CHECKING:
@@ -119,7 +120,11 @@ def _form(console: Console) -> None:
             document["namespace"] = console.namespace
             st.caption(f"Only jobs in the namespace `{console.namespace}` are paused.")
         if st.button(
-            "Pause", type="primary", icon=":material/pause:", disabled=start is None or not value
+            pause_label(document),
+            type="primary",
+            icon=":material/pause:",
+            disabled=start is None or not value,
+            key="pause_create",
         ):
             pause_jobs(console, {"scope": value, **document})
 

@@ -123,9 +123,9 @@ def _switch(console: Console, target: str) -> None:
             "recovers. **Block** makes runs wait instead of calling it. **Allow** lets them call "
             "it even if it fails. After the chosen duration, Chronos decides again."
         )
-        length = st.pills("Duration", LENGTHS, default="1h", key="target_for")
+        length = st.pills("Duration", LENGTHS, default="1h", required=True, key="target_for")
         reason = st.text_input("Reason", max_chars=200, key="target_reason")
-        document: types.SwitchRequest = {"target": target, "for": length or "1h", "reason": reason}
+        document: types.SwitchRequest = {"target": target, "for": length, "reason": reason}
         row = st.container(horizontal=True)
         if row.button("Block", icon=":material/block:", key=subject_key("target_open", target)):
             _carry_out(console, "open", document)

@@ -72,8 +72,10 @@ def test_a_paused_job_shows_why_it_did_not_run(
     page.get_by_label("Note").fill("the disk is full")
     page.get_by_label("Note").press("Tab")
     idle(page)
-    page.get_by_role("button", name="Pause now").click()
-    expect(page.get_by_text(re.compile("Paused by anonymous"))).to_be_visible()
+    page.get_by_text("1h", exact=True).click()  # it is already chosen, and stays so
+    idle(page)
+    page.get_by_role("button", name="Pause for 1 hour").click()
+    expect(page.get_by_text(re.compile(r"Paused by anonymous, until \d"))).to_be_visible()
     wait_for(
         lambda: (
             node.request("GET", f"/api/v1/jobs/{each_second}/why")["verdict"]

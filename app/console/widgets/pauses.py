@@ -14,7 +14,13 @@ from app.console.widgets.format import clock, plain
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
-PAUSE_DURATIONS: Final = ("30m", "1h", "4h", "1d", "7d")
+PAUSE_DURATIONS: Final = {
+    "30m": "30 minutes",
+    "1h": "1 hour",
+    "4h": "4 hours",
+    "1d": "1 day",
+    "7d": "7 days",
+}
 OPEN_END: Final = "until resumed"
 
 
@@ -76,17 +82,30 @@ def pause_jobs(console: Console, document: Mapping[str, Any]) -> None:
 
 def length_and_note(name: str) -> dict[str, str]:
     """Show the duration and note fields of a pause, and return them as document fields."""
-    length = st.pills("Duration", [*PAUSE_DURATIONS, OPEN_END], default="1h", key=f"{name}_for")
+    length = st.pills(
+        "Duration", [*PAUSE_DURATIONS, OPEN_END], default="1h", required=True, key=f"{name}_for"
+    )
     note = st.text_input(
         "Note", placeholder="The reason, visible to all users", key=f"{name}_note", max_chars=200
     )
     document = {"note": note} if note else {}
-    return document | ({"for": length} if length in PAUSE_DURATIONS else {})
+    return document if length == OPEN_END else document | {"for": length}
+
+
+def pause_label(document: Mapping[str, str]) -> str:
+    """Return the label of the button that creates a pause, which says when the pause ends.
+
+    >>> pause_label({"for": "1h"}), pause_label({})
+    ('Pause for 1 hour', 'Pause until resumed')
+    """
+    length = document.get("for")
+    return f"Pause for {PAUSE_DURATIONS[length]}" if length else f"Pause {OPEN_END}"
 
 
 def pause_button(console: Console, job: Mapping[str, Any]) -> None:
     """Show the button that pauses a job for a chosen duration."""
     with st.popover("Pause", icon=":material/pause:", key="job_pause"):
         document = length_and_note("job_pause")
-        if st.button("Pause now", type="primary", key=subject_key("job_pause_now", job["id"])):
+        key = subject_key("job_pause_now", job["id"])
+        if st.button(pause_label(document), type="primary", key=key):
             pause_jobs(console, {"scope": f"job:{job['id']}", **document})

@@ -72,7 +72,7 @@ def test_pause_tag_is_chosen_from_a_list(node: PageNode) -> None:
     app = node.pages.open("pauses.pauses")
     app.selectbox(key="pause_kind").set_value("tag").run()
     app.selectbox(key="pause_tag").set_value("team:data").run()
-    press(app, "Pause")
+    press(app, "Pause for 1 hour")
     assert "tag:team=data" in [pause["scope"] for pause in node.client.pauses.list()["pauses"]]
     assert "tag team:data" in table_of(app, "pauses")["Scope"]
 

@@ -210,7 +210,7 @@ def test_a_pause_does_not_end_another(module_pages: Pages) -> None:
     pauses = module_pages.client.pauses
     at = module_pages.open("pauses.pauses").selectbox(key="pause_kind").set_value("all").run()
     theirs = pauses.create({"scope": "all", "note": "theirs"})
-    assert not press(at, "Pause").exception
+    assert not press(at, "Pause for 1 hour").exception
     assert theirs in pauses.list()["pauses"]
 
 

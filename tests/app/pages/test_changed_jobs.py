@@ -56,7 +56,7 @@ def test_a_job_that_was_created_again_is_not_paused(module_pages: Pages) -> None
     at = module_pages.open("jobs.job", id="default/again")
     jobs.delete(first)
     second = create(module_pages, "again")
-    press(at, "Pause now")
+    press(at, "Pause for 1 hour")
     assert not jobs.read(second).get("paused")
 
 
