@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
+from collections.abc import Mapping
 from statistics import median
 from typing import TYPE_CHECKING, Any, Final
 
@@ -23,12 +25,15 @@ from app.console.table import (
     when,
 )
 from app.console.widgets.format import clock, health_label
+from app.console.widgets.target import MAIN_TYPES
+from pages.jobs.definition import protocol_of
 from pages.jobs.notices import notice_badges, read_notices
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 RECENT_RUNS: Final = 20
+PURPOSE_MAX: Final = 200
 SWITCH_ON: Final = "Switch on"
 SWITCH_OFF: Final = "Switch off"
 """The labels of the actions that a job's switch starts."""
@@ -93,9 +98,22 @@ def enabled_switch(job: types.ListedJob) -> Cell:
 
 
 def _name(job: types.ListedJob) -> Cell:
-    tags = (f"{key}:{value}" for key, value in job["tags"].items())
     name = text(job["name"], Link("job", {"id": job["id"]}))
-    return lines(name, " · ".join([job["namespace"], *tags]))
+    return lines(name, f"{job['namespace']} · {_purpose(job)}")
+
+
+def _purpose(job: Mapping[str, Any]) -> str:
+    """Return what a job does: its description, or else its URL, command or type of target."""
+    kind = protocol_of(job)
+    if job.get("description"):
+        purpose = job["description"]
+    elif webhook := job.get("webhook"):
+        purpose = f"{webhook['method']} {re.sub(r'^https?://', '', webhook['url'])}"
+    elif kind == "command" and (command := job["dispatch"][kind].get("run")):
+        purpose = command if isinstance(command, str) else " ".join(command)
+    else:
+        purpose = MAIN_TYPES.get(kind, kind)
+    return " ".join(purpose[:PURPOSE_MAX].split())
 
 
 def _recent_runs(job: types.ListedJob) -> Cell:

@@ -89,7 +89,8 @@ def test_find_and_replace_changes_only_what_its_preview_showed(node: PageNode) -
 def test_paused_jobs_are_marked_and_resumed_together(node: PageNode) -> None:
     jobs = [node.create_job(name, namespace="resume", enabled=True) for name in "abc"]
     press(
-        jobs_table(node, ns="resume").act("Pause", jobs[0]["id"], jobs[1]["id"]), "Pause · 2 jobs"
+        jobs_table(node, ns="resume").act("Pause", jobs[0]["id"], jobs[1]["id"]),
+        "Pause for 1 hour · 2 jobs",
     )
     drawn = jobs_table(node, ns="resume")
     assert [cell[-1][:12] for cell in drawn.texts("Health")] == [*["Paused until"] * 2, "healthy"]
@@ -138,7 +139,19 @@ def test_jobs_are_filtered_by_tag_and_sorted(node: PageNode) -> None:
     node.create_job("third", tags={"team": "data"})
     app = node.pages.open("jobs.jobs", jobs_tag="team:data, tier:1", sort="-name")
     assert listed(app) == ["second", "first"]
-    assert table_of(app, "jobs").texts("Job")[0][1] == "default · team:data · tier:1"
+
+
+def test_the_line_below_a_name_says_what_the_job_does(node: PageNode) -> None:
+    fields = {"namespace": "purposes", "tags": {"chronos-demo": "true"}}
+    command = {"type": "command", "command": {"run": "cd /srv\n./backup.sh"}}
+    node.create_job("a", description="Sends the invoices.", **fields)
+    node.create_job("b", webhook={"url": "https://example.com/sync", "method": "POST"}, **fields)
+    node.create_job("c", dispatch=command, **fields)
+    assert [cell[1] for cell in jobs_table(node, ns="purposes").texts("Job")] == [
+        "purposes · Sends the invoices.",
+        "purposes · POST example.com/sync",
+        "purposes · cd /srv ./backup.sh",
+    ]
 
 
 def test_failing_filter_lists_enabled_jobs_that_have_not_recovered(node: PageNode) -> None:
