@@ -27,6 +27,8 @@ The history is written up to three times a second.
 HEARTBEAT_S: Final = 10.0
 RETRY_MS: Final = 2_000
 _TIMEOUT: Final = httpx.Timeout(10.0, read=3 * HEARTBEAT_S)  # the node sends data every 10 s
+STOP_CHECK_S: Final = 0.1
+_listeners: Final[set[asyncio.Task[None]]] = set()
 
 
 async def changes(request: Request) -> StreamingResponse:
@@ -54,6 +56,8 @@ async def change_frames(query: str, token: str = "") -> AsyncIterator[bytes]:
     yield b"retry: %d\n\n" % RETRY_MS
     news = asyncio.Event()
     listening = asyncio.create_task(_listen(query, token, news))
+    listening.add_done_callback(lambda _: news.set())
+    _listeners.add(listening)
     try:
         while not listening.done():
             try:
@@ -66,8 +70,18 @@ async def change_frames(query: str, token: str = "") -> AsyncIterator[bytes]:
             news.clear()
             yield b"data: changed\n\n"
     finally:
+        _listeners.discard(listening)
         listening.cancel()
         await asyncio.wait([listening])  # wait until its connection is closed
+
+
+async def end_streams(stopping: asyncio.Event) -> None:
+    """Once `stopping` is set, end every stream, including later ones, until cancelled."""
+    await stopping.wait()
+    while True:
+        for listener in _listeners:
+            listener.cancel()
+        await asyncio.sleep(STOP_CHECK_S)
 
 
 async def _listen(query: str, token: str, news: asyncio.Event) -> None:
@@ -86,5 +100,3 @@ async def _listen(query: str, token: str, news: asyncio.Event) -> None:
                         news.set()
     except httpx.HTTPError:
         pass  # the page detects the outage on its next request to the node
-    finally:
-        news.set()

@@ -62,9 +62,14 @@ class EmbeddedNode:
         self._thread.start()
         self._settled.wait(STARTUP_TIMEOUT_S)
 
-    def stop(self) -> None:
-        """Stop the node if this console started it."""
+    def request_stop(self) -> None:
+        """Begin to stop the node if this console started it, and never restart it."""
         self._stopping.set()
+        self._settled.set()
+
+    def stop(self) -> None:
+        """Stop the node if this console started it, and wait until it has exited."""
+        self.request_stop()
         self._thread.join(STOP_TIMEOUT_S + POLL_INTERVAL_S)
 
     def _supervise(self) -> None:
