@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import closing
 from typing import Any, Final
-from urllib.parse import quote, unquote, urlencode, urlsplit
+from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 import anyio
 from starlette.requests import Request
@@ -39,7 +39,7 @@ async def begin(request: Request) -> Response:
     except (ApiError, Unreachable):
         provider = None
     if not provider:
-        return _redirect_home("away")
+        return _redirect(_referring_page(request), "away")
     login = question(provider["login_url"], _own_address(request, provider["console_url"]) + END)
     response = RedirectResponse(login.url, 303, _HEADERS)
     _set_login_cookie(
@@ -51,17 +51,18 @@ async def begin(request: Request) -> Response:
 async def end(request: Request) -> Response:
     """Complete a single sign-on login, and redirect the browser back to the console."""
     code = request.query_params.get("code")
-    verifier, _, page = request.cookies.get(_LOGIN_COOKIE, "").partition(".")
+    verifier, _, quoted_page = request.cookies.get(_LOGIN_COOKIE, "").partition(".")
+    page = unquote(quoted_page)
     if not code or not verifier:
         error = request.query_params.get("error", "")
-        return _redirect_home(error if error in LOGIN_FAILURES else "stale")
+        return _redirect(page, error if error in LOGIN_FAILURES else "stale")
     try:
         session = await anyio.to_thread.run_sync(_session, code, verifier)
     except ApiError:
-        return _redirect_home("stale")
+        return _redirect(page, "stale")
     except Unreachable:
-        return _redirect_home("away")
-    response = RedirectResponse(unquote(page), 303, _HEADERS) if page else _redirect_home()
+        return _redirect(page, "away")
+    response = _redirect(page)
     set_session_cookie(request, response, session["token"])
     _set_login_cookie(request, response, "")
     return response
@@ -98,11 +99,9 @@ def _referring_page(request: Request) -> str:
     referer = urlsplit(request.headers.get("referer", ""))
     if referer.netloc != request.headers.get("host") or referer.path.startswith("//"):
         return ""
-    return (
-        referer.path
-        if not referer.query or FAILURE in referer.query
-        else f"{referer.path}?{referer.query}"
-    )
+    parameters = parse_qsl(referer.query, keep_blank_values=True)
+    query = urlencode([(name, value) for name, value in parameters if name != FAILURE])
+    return f"{referer.path}?{query}" if query else referer.path
 
 
 def _set_login_cookie(request: Request, response: Response, text: str) -> None:
@@ -121,7 +120,9 @@ def _set_login_cookie(request: Request, response: Response, text: str) -> None:
     )
 
 
-def _redirect_home(failure: str = "") -> Response:
-    """Redirect to the console's home page by a relative URL, which works behind any proxy."""
-    query = f"?{urlencode({FAILURE: failure})}" if failure else ""
-    return RedirectResponse(f"../{query}", 303, _HEADERS)
+def _redirect(page: str, failure: str = "") -> Response:
+    """Redirect to a page, or else home by a relative URL, which works behind any proxy."""
+    url = page or "../"
+    if failure:
+        url += ("&" if "?" in url else "?") + urlencode({FAILURE: failure})
+    return RedirectResponse(url, 303, _HEADERS)

@@ -90,7 +90,10 @@ async def test_the_console_gets_a_session_in_a_cookie(
     monkeypatch.setenv("CHRONOS_URL", node)
     console = httpx.ASGITransport(app=Starlette(routes=list(ROUTES)))
     async with httpx.AsyncClient(transport=console, base_url="http://localhost:8501") as browser:
-        referer = {"Referer": "http://localhost:8501/jobs?status=failed"}
+        referer = {"Referer": "http://localhost:8501/jobs?jobs_q=processor&sso=stale"}
+        await browser.get(BEGIN, headers=referer)
+        refused = await browser.get(f"{END}?error=taken")
+        assert refused.headers["location"] == "/jobs?jobs_q=processor&sso=taken"
         begun = await browser.get(BEGIN, headers=referer)
         assert begun.status_code == 303
         async with httpx.AsyncClient(trust_env=False) as provider_client:
@@ -100,7 +103,7 @@ async def test_the_console_gets_a_session_in_a_cookie(
             ]
         assert back.startswith(f"http://localhost:8501{END}?code=")
         home = await browser.get(back)
-        assert home.headers["location"] == "/jobs?status=failed"
+        assert home.headers["location"] == "/jobs?jobs_q=processor"
         with closing(ApiClient(node, browser.cookies[session_cookie_name(node)].strip('"'))) as ann:
             assert ann.jobs.list().first()["total"] == 0
         for address in (back, f"{END}?error=nonsense", END):
