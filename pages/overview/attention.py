@@ -98,7 +98,7 @@ def _failures(
             title,
             _failure_link(cause),
             jobs,
-            cause["since"],
+            cause.get("failing_since", cause["since"]),
             incident=next(filter(None, map(incidents.get, jobs)), None),
         )
     if others := data.get("failing_total", 0) - sum(len(cause["jobs"]) for cause in causes):
@@ -113,7 +113,8 @@ def _failures(
             kind = "failed" if row["status"] == "failing" else row["status"]
             title = ": ".join(filter(None, (row["reason"], row.get("error_line"))))
             link = _run_link(row.get("execution_id", ""), row["job_id"])
-            yield Problem(name, kind, title, link, [name], row["last_at"], status_color(kind))
+            since = row.get("failing_since", row["last_at"])
+            yield Problem(name, kind, title, link, [name], since, status_color(kind))
 
 
 def _failure_link(cause: types.FailureCause) -> Link:

@@ -75,6 +75,8 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
     # The margin covers clock skew, and the rounding of the window's start to a bucket.
     since_us = max(0, since_us - DAY_US)
     runs = _latest_failures(services.history, jobs, missed, since_us) if jobs else {}
+    for job_id, first_us in _first_failures(services, set(runs), missed, since_us).items():
+        runs[job_id]["failing_since"] = rfc3339(first_us)
     unknown = {"execution_id": "", "error_line": ""}
     rows = [row | runs.get(row["job_id"], unknown) for row in rows]
     return {
@@ -100,10 +102,37 @@ def group_by_cause(rows: list[Row]) -> list[Row]:
             "latest": group[0],
             "jobs": [f"{row['namespace']}/{row['job_name']}" for row in group],
             "since": min((row["last_at"] for row in group), key=datetime.fromisoformat),
+            "failing_since": min(
+                (row.get("failing_since", row["last_at"]) for row in group),
+                key=datetime.fromisoformat,
+            ),
             "runs": [row["execution_id"] for row in group if row["execution_id"]],
         }
         for group in sorted(groups.values(), key=len, reverse=True)
     ]
+
+
+def _first_failures(
+    services: Services, jobs: set[JobId], missed: set[JobId], since_us: Instant
+) -> dict[JobId, Instant]:
+    """Return when each job first failed after its last success, or for `missed`, missed a run.
+
+    Runs before `since_us` are read only for the jobs whose failures may have begun earlier.
+    """
+    first: dict[JobId, Instant] = {}
+    for start_us in sorted({since_us, max(0, since_us - 31 * DAY_US), 0}, reverse=True):
+        if not jobs:
+            break
+        values = {"jobs": list(jobs), "missed": list(missed), "since": start_us}
+        with services.history.cursor() as db:
+            rows = db.execute(sql("failing_since"), values).fetchall()
+        jobs = set()
+        for job_id, has_succeeded, first_us, count in rows:
+            first[job_id] = first_us
+            last = services.view.last_run(job_id)
+            if not has_succeeded and last and count < last.streak:
+                jobs.add(job_id)
+    return first
 
 
 def _latest_failures(

@@ -23,6 +23,8 @@ class FailingJob(ResponseModel):
     """The number of consecutive failed runs."""
     last_at: str
     """When the latest failed run ended."""
+    failing_since: NotRequired[str]
+    """When the first failed run after the last success ended, if it is in this node's history."""
     execution_id: str
     """The latest failed run. Empty if it is not in this node's history."""
     reason: str
@@ -40,6 +42,8 @@ class FailureCause(ResponseModel):
     """The jobs as namespace/name, latest first."""
     since: str
     """When the earliest of their latest failed runs ended."""
+    failing_since: NotRequired[str]
+    """When the first of these jobs began to fail: its first failure since its last success."""
     runs: list[str]
     """The ID of each job's latest failed run."""
 

@@ -88,6 +88,22 @@ def test_failing_job_needs_attention_until_it_succeeds(
     assert inbox(node).ids == []
 
 
+def test_a_job_is_failing_since_its_first_failure_after_a_success(
+    node: PageNode, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    job, now_us = node.create_job("backup", enabled=True), node.door.clock.now_us
+    node.finished_run(job)
+    node.finished_run(job, AttemptOutcome.SUCCESS)
+    ends = []
+    for days in (1, 60, 65):
+        later_us = now_us() + days * DAY_US
+        monkeypatch.setattr(type(node.door.clock), "now_us", lambda _, us=later_us: us)
+        ends.append(node.client.executions.read(node.finished_run(job))["completed_at"])
+        (cause,) = node.client.overview()["causes"]
+        assert (cause["failing_since"], cause["since"]) == (ends[0], ends[-1])
+    assert ends[0][:10] in str(inbox(node).parts("Since"))
+
+
 def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) -> None:
     errors = {name: f"{name}: timed out after {len(name)} ms" for name in ("ann", "bert", "carla")}
     runs = [
