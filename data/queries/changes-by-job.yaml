@@ -4,7 +4,7 @@ sql: |
   WITH periods AS (
     SELECT job_id, completed_at >= $since AS is_current, arg_max(job, completed_at) AS job, count(*) AS ran,
       count(*) FILTER (is_failure) AS failures, median(duration_ms) AS median_ms
-    FROM runs WHERE is_run AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
+    FROM named_runs WHERE is_run AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
     GROUP BY ALL
   ),
   changes AS (

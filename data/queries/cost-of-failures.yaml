@@ -2,8 +2,8 @@ title: "Cost of failures"
 description: "The time spent in failed runs, and its cost."
 sql: |
   SELECT job_name, count(*) AS failures, round(sum(duration_ms) / 3.6e6, 3) AS hours,
-    round(sum(duration_ms) / 3.6e6 * $price_per_hour, 2) AS cost
-  FROM runs WHERE is_failure
+    round(sum(duration_ms) / 3.6e6 * $price_per_hour, 2) AS cost, namespace, job, job_id
+  FROM named_runs WHERE is_failure
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY hours DESC
 parameters:
@@ -17,5 +17,5 @@ parameters:
     description: "Number of days to look back"
 chart:
   kind: bar
-  x: job_name
+  x: job
   y: cost

@@ -3,8 +3,8 @@ description: "The share of its error budget that each job spent in a period."
 sql: |
   WITH totals AS (
     SELECT job, sum(evaluated)::BIGINT AS total, count(*) FILTER (is_success) AS successes
-    FROM runs WHERE evaluated > 0 AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
-    GROUP BY job
+    FROM named_runs WHERE evaluated > 0 AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
+    GROUP BY job_id, job
   )
   SELECT job, total AS runs, total - successes AS failed, successes / nullif(total, 0) AS success_share,
     total * (1 - $slo) AS budget, failed / nullif(budget, 0) AS spent

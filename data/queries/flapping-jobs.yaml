@@ -2,11 +2,11 @@ title: "Flapping jobs"
 description: "Jobs that go from success to failure and back most often."
 sql: |
   WITH turns AS (
-    SELECT job_name, scheduled_time, is_success,
+    SELECT job_id, namespace, job_name, job, scheduled_time, is_success,
       lag(is_success) OVER (PARTITION BY job_id ORDER BY scheduled_time) AS before
-    FROM runs WHERE (is_success OR is_failure)
+    FROM named_runs WHERE (is_success OR is_failure)
       AND d >= current_date - $days AND completed_at >= current_date - $days)
-  SELECT job_name, count(*) AS runs, count(*) FILTER (is_success <> before) AS turns
+  SELECT job_name, count(*) AS runs, count(*) FILTER (is_success <> before) AS turns, namespace, job, job_id
   FROM turns GROUP BY ALL HAVING turns > 0 ORDER BY turns DESC LIMIT 20
 parameters:
   - name: days
@@ -15,5 +15,5 @@ parameters:
     description: "Number of days to look back"
 chart:
   kind: bar
-  x: job_name
+  x: job
   y: turns

@@ -1,8 +1,8 @@
 title: "Missed runs"
 description: "Skipped fire times, by job and reason."
 sql: |
-  SELECT job_name, reason, sum(fires) AS fires, max(scheduled_time) AS latest
-  FROM runs WHERE NOT is_run
+  SELECT job_name, reason, sum(fires) AS fires, max(scheduled_time) AS latest, namespace, job, job_id
+  FROM named_runs WHERE NOT is_run
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY fires DESC
 parameters:
@@ -12,6 +12,6 @@ parameters:
     description: "Number of days to look back"
 chart:
   kind: bar
-  x: job_name
+  x: job
   y: fires
   color: reason

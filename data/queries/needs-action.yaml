@@ -3,7 +3,7 @@ description: "The jobs that were still failing or missing runs at the end of a p
 sql: |
   WITH losses AS (
     SELECT job_id, job, completed_at, is_failure, missed, coalesce(nullif(error, ''), reason) AS why
-    FROM runs WHERE (is_failure OR missed > 0) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
+    FROM named_runs WHERE (is_failure OR missed > 0) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
   ),
   successes AS (
     SELECT job_id, max(completed_at) AS latest FROM runs
@@ -25,9 +25,11 @@ sql: |
     ) AS problem
     FROM streaks
     UNION ALL BY NAME
-    SELECT 2 AS rank, job_id, job, score AS size, first_at AS since, evidence AS detail,
+    SELECT 2 AS rank, job_id, coalesce(present_name, job) AS job, score AS size, first_at AS since, evidence AS detail,
       if(type = 'slowdown', 'Slower than it used to be', 'Unusual runs') AS problem
-    FROM anomalies
+    FROM anomalies LEFT JOIN (
+      SELECT job_id, arg_max(namespace || '/' || job_name, raft_index) AS present_name FROM job_versions GROUP BY job_id
+    ) USING (job_id)
     WHERE state = 'open' AND first_at < $until AND (last_at >= $since OR type = 'slowdown')
       AND job_id NOT IN (SELECT job_id FROM streaks)
     QUALIFY row_number() OVER (PARTITION BY job_id ORDER BY type = 'slowdown' DESC, score DESC, id) = 1

@@ -107,9 +107,9 @@ def _plan(services: Services, question: str, now: datetime) -> QueryPlan:
             message = f"{unclear} (the history could not be searched for it: {error})"
             raise type(unclear)(message, unclear.choices) from error
     rows = names.rows or []
-    jobs += [(namespace, name) for kind, namespace, name in rows if kind == "job"]
+    past_jobs = [(namespace, name) for kind, namespace, name in rows if kind == "job"]
     nodes, texts = ([row[2] for row in rows if row[0] == kind] for kind in ("node", "error"))
-    return plan_question(question, now, Catalog(jobs, nodes, texts))
+    return plan_question(question, now, Catalog(jobs, nodes, texts, past_jobs))
 
 
 def _query_response(

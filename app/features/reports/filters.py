@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from analytics.reports.parameters import ReportParameters
 from engine.history.retention.expiry import JOB_REFERENCES, OWNER_ID
 from engine.history.storage.schema import EXECUTIONS, JOBS, Table
-from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS, STEP_RUNS
+from engine.history.storage.views import COMPUTED, EXPORTED, NAMED_RUNS, PUBLISHED, RUNS, STEP_RUNS
 from engine.model.parameter import quote_literal, tag_condition
 
 
@@ -25,7 +25,8 @@ def filtered_sql(sql: str, parameters: ReportParameters, *, has_steps: bool) -> 
     Each table that the query names is replaced by a common table expression of the same name.
     """
     words = set(re.findall(r"\w+", sql.lower()))
-    sources = {RUNS.name: "(FROM runs UNION ALL FROM step_runs)"} if has_steps else {}
+    views = (RUNS.name, NAMED_RUNS.name) if has_steps else ()
+    sources = {name: f"(FROM {name} UNION ALL FROM step_runs)" for name in views}
     tables = [
         f"{name} AS (FROM {sources.get(name, name)} WHERE {' AND '.join(tests)})"
         for name, table in PUBLISHED.items()
@@ -42,7 +43,7 @@ def _tests(table: Table, parameters: ReportParameters) -> list[str]:
         tests.append(f"raft_index <= {int(parameters.upto)}")
     if parameters.namespace and "namespace" in table.names:
         tests.append(f"namespace = {quote_literal(parameters.namespace)}")
-    if table is JOBS or table.name in (EXECUTIONS.name, RUNS.name, STEP_RUNS.name):
+    if table is JOBS or table.name in (EXECUTIONS.name, RUNS.name, NAMED_RUNS.name, STEP_RUNS.name):
         references = "[id, namespace || '/' || name]" if table is JOBS else JOB_REFERENCES
         tests += _job_tests(parameters, references)
     elif "job_id" in table.names and (of_job := _job_tests(parameters, JOB_REFERENCES)):

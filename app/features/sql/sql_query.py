@@ -155,7 +155,8 @@ async def run_sql_query(request: Request, question: SqlQuery) -> Reply[SqlRows]:
 
 def notice_of(services: Services, result: SqlQueryResult) -> str:
     """Return a warning if a query read runs, of which the older ones have left the nodes."""
-    reads_runs = not {"executions", "runs", "step_runs", "costs"}.isdisjoint(result.tables)
+    tables_of_runs = {"executions", "runs", "named_runs", "step_runs", "costs"}
+    reads_runs = not tables_of_runs.isdisjoint(result.tables)
     return window_notice(services.history) if reads_runs else ""
 
 

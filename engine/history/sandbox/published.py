@@ -27,7 +27,7 @@ from engine.history.sandbox.query_files import ROOT, QueryFiles
 from engine.history.sandbox.validation import ValidatedQuery
 from engine.history.storage.memory_limits import memory_limit
 from engine.history.storage.schema import ATTEMPTS, EXECUTIONS, JOBS, Table
-from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, RUNS_AND_STEPS, VIEWS
+from engine.history.storage.views import COMPUTED, EXPORTED, PUBLISHED, VIEWS, VIEWS_WITH_STEPS
 from engine.model.parameter import quote_literal
 
 STREAM_BATCH_ROWS: Final = 8192
@@ -99,9 +99,7 @@ class PublishedTables:
                     cursor.execute(
                         f"CREATE VIEW {name} AS {_filter(public(name), condition, public)}"
                     )
-            views = VIEWS | (
-                {RUNS_AND_STEPS.table.name: RUNS_AND_STEPS} if request.has_steps else {}
-            )
+            views = VIEWS_WITH_STEPS if request.has_steps else VIEWS
             for name in views.keys() & names:
                 cursor.execute(f"CREATE VIEW {name} AS {views[name].definition}")
             for name in COMPUTED.keys() & names:
@@ -160,7 +158,8 @@ def tables_read(names: Collection[str], request: QueryRequest) -> set[str]:
 
 
 def _exported(names: Collection[str]) -> set[str]:
-    return {VIEWS[name].source.name if name in VIEWS else name for name in names} & EXPORTED.keys()
+    sources = {source.name for name in VIEWS.keys() & names for source in VIEWS[name].sources}
+    return (sources | set(names)) & EXPORTED.keys()
 
 
 def _json_rows(table: Table) -> str:

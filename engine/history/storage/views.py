@@ -10,6 +10,7 @@ from engine.history.storage.schema import (
     DAY,
     EXECUTIONS,
     FINDINGS,
+    JOB_VERSIONS,
     JOBS,
     STEPS,
     STORED,
@@ -22,10 +23,10 @@ from engine.model.jobs.job import Document
 
 
 class View(NamedTuple):
-    """A published view, the table that it reads, and its query."""
+    """A published view, the tables that it reads, and its query."""
 
     table: Table
-    source: Table
+    sources: tuple[Table, ...]
     definition: str
 
 
@@ -40,7 +41,7 @@ def _columns_of(table: Table, *names: str) -> tuple[Column, ...]:
     )
 
 
-def _view(table: Table, source: Table, rows: str) -> View:
+def _view(table: Table, rows: str, *sources: Table) -> View:
     # A cast to TIMESTAMPTZ would depend on the session's time zone, and is five times slower.
     columns = ", ".join(
         f'make_timestamptz(epoch_us("{column.name}")) AS "{column.name}"'
@@ -48,7 +49,7 @@ def _view(table: Table, source: Table, rows: str) -> View:
         else f'"{column.name}"'
         for column in table.columns
     )
-    return View(table, source, f"SELECT {columns} FROM {rows}")  # noqa: S608  # trusted SQL
+    return View(table, sources, f"SELECT {columns} FROM {rows}")  # noqa: S608  # trusted SQL
 
 
 _JOB: Final = (
@@ -97,6 +98,11 @@ RUNS: Final = Table(
 STEP_RUNS: Final = Table(
     "step_runs", "The runs of the inline steps of workflows, with the columns of runs", RUNS.columns
 )
+NAMED_RUNS: Final = Table(
+    "named_runs",
+    "The rows and columns of runs, in which a renamed job has its present name throughout",
+    RUNS.columns,
+)
 ANOMALIES: Final = Table(
     "anomalies",
     "One row per anomaly, in its current state",
@@ -110,16 +116,27 @@ ANOMALIES: Final = Table(
         *_columns_of(FINDINGS, "high", "unit", "execution_id", "evidence", "changed_by", "note"),
     ),
 )
+
+
+def _run_views(rows: str) -> tuple[View, View]:
+    """Return the views `runs` and `named_runs` over some of the runs."""
+    named = sql("named_runs").replace("{rows}", rows)
+    return _view(RUNS, rows, EXECUTIONS), _view(NAMED_RUNS, f"({named})", EXECUTIONS, JOB_VERSIONS)
+
+
 VIEWS: Final = {
     view.table.name: view
     for view in (
-        _view(RUNS, EXECUTIONS, expand("{runs}")),
-        _view(STEP_RUNS, EXECUTIONS, expand("{all_runs} WHERE contains(job_id, '.')")),
-        _view(ANOMALIES, FINDINGS, f"({sql('anomalies')})"),
-        View(STEPS, ATTEMPTS, sql(STEPS.name)),
+        *_run_views(expand("{runs}")),
+        _view(STEP_RUNS, expand("{all_runs} WHERE contains(job_id, '.')"), EXECUTIONS),
+        _view(ANOMALIES, f"({sql('anomalies')})", FINDINGS),
+        View(STEPS, (ATTEMPTS,), sql(STEPS.name)),
     )
 }
-RUNS_AND_STEPS: Final = _view(RUNS, EXECUTIONS, expand("{all_runs}"))
+VIEWS_WITH_STEPS: Final = VIEWS | {
+    view.table.name: view for view in _run_views(expand("{all_runs}"))
+}
+"""The views for a report on an inline step, in which steps count as runs."""
 
 COSTS: Final = Table(
     "costs",

@@ -270,8 +270,8 @@ def test_an_added_phrase_changes_the_query_or_is_refused(addition: str, size) ->
         ("count faild runs", 'Number of failed runs. "faild" was read as "failed".'),
         (
             "average runs per week",
-            "Average number of runs, per week, including weeks without runs "
-            "(an incomplete one counts in full). Times are in UTC.",
+            "Average number of runs (except those that were skipped), per week, including weeks "
+            "without runs (an incomplete one counts in full). Times are in UTC.",
         ),
         ("top 2 jobs by failures", "Number of failed runs, per job: only the 2 highest."),
         (

@@ -26,14 +26,20 @@ class Catalog:
         jobs: the namespace and name of each job.
         nodes: the nodes that have run jobs.
         errors: error messages of past runs.
+        past_jobs: the namespaces and names that are known only from the history.
     """
 
     def __init__(
-        self, jobs: Iterable[tuple[str, str]], nodes: Iterable[str] = (), errors: Iterable[str] = ()
+        self,
+        jobs: Collection[tuple[str, str]],
+        nodes: Iterable[str] = (),
+        errors: Iterable[str] = (),
+        past_jobs: Iterable[tuple[str, str]] = (),
     ):
+        self.past_jobs = set(past_jobs).difference(jobs)
         self._jobs: dict[str, set[tuple[str, str]]] = {}
         self.namespaces: dict[str, str] = {}
-        for namespace, name in jobs:
+        for namespace, name in (*jobs, *self.past_jobs):
             self._jobs.setdefault(name.lower(), set()).add((namespace, name))
             self.namespaces[namespace.lower()] = namespace
         self.nodes = {node.lower(): node for node in nodes}

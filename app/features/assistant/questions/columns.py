@@ -66,7 +66,7 @@ def _plain(*names: str) -> tuple[Column, ...]:
 
 _NAMESPACE: Final = Column("namespace", "namespace", "namespace")
 RUNS_TABLE: Final = Table(
-    "runs",
+    "named_runs",
     "run",
     "completed_at",
     (

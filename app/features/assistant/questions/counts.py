@@ -53,6 +53,7 @@ def take_counts(draft: Draft, is_descending: bool) -> list[Column]:
         raise misfit(counts[1])
     allows_zero = any(map(_allows_zero, parts.find(Kind.THRESHOLD)))
     is_per_job = is_a(draft.subject.each, Kind.NOUN, "job") and draft.table is RUNS_TABLE
+    exclude_skipped(draft)
     _count_zeros(draft, allows_zero or not is_descending)
     outcomes, listed = plan.outcomes, draft.listed(Kind.OUTCOME)
     if len(counts) > 1 and outcomes and not listed and not draft.is_grouped_by("period"):
@@ -81,6 +82,16 @@ def take_counts(draft: Draft, is_descending: bool) -> list[Column]:
     return columns
 
 
+def exclude_skipped(draft: Draft) -> None:
+    """Count runs as the statistics do, without skipped ones, unless outcomes are asked about."""
+    plan = draft.plan
+    is_about_outcomes = bool(plan.outcomes or plan.having or plan.window) or any(
+        map(draft.is_grouped_by, ("status", "why"))
+    )
+    if draft.table is RUNS_TABLE and not is_about_outcomes and STARTED not in plan.scope:
+        plan.scope.append(STARTED)
+
+
 def _count_zeros(draft: Draft, can_select_zero: bool) -> None:
     """Include the groups without runs if they can be in the result, or change an average."""
     parts, plan, total = draft.parts, draft.plan, draft.subject.total
@@ -106,4 +117,4 @@ def _count_all_and_matching(draft: Draft, second_count: Part) -> list[Column]:
     ):
         raise misfit(second_count)
     outcomes, plan.outcomes = plan.outcomes, []
-    return [count_column(draft), count_column(draft, outcomes, "matching")]
+    return [count_column(draft, [STARTED]), count_column(draft, outcomes, "matching")]

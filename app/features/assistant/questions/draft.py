@@ -111,7 +111,7 @@ def _source(parts: Parts, table: Table) -> str:
     """Return the table to read. The inline steps of workflows only count if one may be named."""
     may_name_step = any(is_a(part, Kind.SCOPE, "job") and "." in part.text for part in parts)
     is_with_steps = table is RUNS_TABLE and may_name_step
-    return "(FROM runs UNION ALL FROM step_runs)" if is_with_steps else table.name
+    return f"(FROM {table.name} UNION ALL FROM step_runs)" if is_with_steps else table.name
 
 
 def _time_column(parts: Parts, table: Table) -> str:

@@ -82,7 +82,7 @@ def _timeline_sql(draft: Draft) -> str:
     """
     time, (since, until) = draft.time, _range(draft)
     scope = f" WHERE {all_of(draft.plan.scope)}" if draft.plan.scope else ""
-    start = timestamp(since) if since else f"(SELECT min({time}) FROM runs{scope})"  # noqa: S608  # literals are quoted
+    start = timestamp(since) if since else f"(SELECT min({time}) FROM named_runs{scope})"  # noqa: S608  # literals are quoted
     end = f"(SELECT max({time}) FROM runs)"  # noqa: S608  # a constant
     if since or until:
         end = timestamp(until or draft.now)

@@ -12,7 +12,7 @@ from app.features.assistant.questions.columns import (
     is_measured,
 )
 from app.features.assistant.questions.conditions import Alternatives
-from app.features.assistant.questions.counts import count_column
+from app.features.assistant.questions.counts import count_column, exclude_skipped
 from app.features.assistant.questions.draft import Draft
 from app.features.assistant.questions.empty_groups import include_empty_groups
 from app.features.assistant.questions.parts import (
@@ -86,6 +86,7 @@ def take_aggregates(
     if is_least_total and not draft.plan.outcomes:
         include_empty_groups(draft, draft.plan.groups)  # their total is zero
     if is_timing and counts:
+        exclude_skipped(draft)
         columns.append(count_column(draft))
     elif is_timing and not (draft.plan.having or is_least_total):
         draft.plan.outcomes.append(is_measured(measures[0]))

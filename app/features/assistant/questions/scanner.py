@@ -214,6 +214,8 @@ class Scanner:
         if len(self._catalog.jobs(name.lower())) > 1:
             prefix = f"namespace = {literal(namespace)} AND "
         sql, jobs_sql = (f"{prefix}{column} = {literal(name)}" for column in _NAME_COLUMNS)
+        if (namespace, name) in self._catalog.past_jobs:  # the job may have another name now
+            sql = f"(({sql}) OR job_id IN (SELECT job_id FROM runs WHERE {sql}))"  # noqa: S608  # literals are quoted
         for_jobs = Condition("job", jobs_sql, f"named {namespace}/{name}")
         condition = Condition("job", sql, f"of {namespace}/{name}", for_jobs=for_jobs)
         return [Part(Kind.SCOPE, "job", condition)]
