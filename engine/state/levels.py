@@ -117,6 +117,7 @@ class Rules:
         # Not released yet.
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
+        self.retries_unconfirmed_work: Final = level >= 6
 
 
 @cache

@@ -87,13 +87,13 @@ def test_a_replacement_waits_for_the_grace_period(site, tmp_path):
     assert order.read_text().split() == ["began", "ended", "began"]
 
 
-def test_a_cronjob_keeps_its_deadline_and_backoff_limit(site):
+def test_a_cronjob_keeps_its_deadline_and_is_retried(site):
     pod = {"restartPolicy": "Never", "containers": [{"name": "it", **shell("exit 3")}]}
     job = {"activeDeadlineSeconds": 7200, "backoffLimit": 0, "template": {"spec": pod}}
     spec = {"schedule": "@daily", "suspend": True, "jobTemplate": {"spec": job}}
     site.kubernetes.ask("POST", CRONJOBS, {"metadata": {"name": "long"}, "spec": spec})
     own = {"timeout": "10m", "retry_policy": {"max_attempts": 2}}
-    for name, fields, expected in (("inherits", {}, [7200]), ("overrides", own, [610, 610])):
+    for name, fields, expected in (("inherits", {}, [7200] * 3), ("overrides", own, [610, 610])):
         run = site.start(name, {"cronjob": "long"}, **fields)
         assert site.ended(run)["status"] == "failed"
         assert [job["spec"]["activeDeadlineSeconds"] for job in site.objects(JOBS, run)] == expected

@@ -28,6 +28,7 @@ from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
+from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 
 CONFIRMATION_S: Final = 90.0
@@ -55,7 +56,7 @@ class Reconciler:
         show: receives notices for the run's live output.
 
     Attributes:
-        result: the attempt's result. If that is unknown, `run` goes on trying to stop the work.
+        result: the attempt's result. If that is in doubt, `run` goes on trying to stop the work.
     """
 
     def __init__(
@@ -95,7 +96,7 @@ class Reconciler:
         try:
             self._report(await self._reconcile())
         except Vanished as error:
-            self._report(self._vanished(str(error)))
+            self._report(self._in_doubt(str(error)))
         except (Refusal, NotSent) as error:
             if self._may_exist:  # the cluster has it tracked again, with current credentials
                 self._report(self._lost(f"the server refuses to show or stop it: {error}"))
@@ -195,12 +196,16 @@ class Reconciler:
             self._timeout.reschedule(0 if self.is_cancelled else self._began_s + self._timeout_s)
 
     def _limit_wait(self, expected_s: float) -> None:
-        """Report the result as unknown if the next step takes much longer than expected."""
+        """End the attempt in doubt if the next step takes much longer than expected."""
 
         def give_up() -> None:
             cause = "it was cancelled" if self.is_cancelled else "it timed out"
             error = f"{cause}, but the server did not confirm its end"
-            self._report(self._lost(": ".join(filter(None, (error, self._error))), is_final=True))
+            error = ": ".join(filter(None, (error, self._error)))
+            if self.is_cancelled or self.request.job.spec.guarantee is Guarantee.AT_MOST_ONCE:
+                self._report(self._lost(error, is_final=True))
+            else:
+                self._report(self._in_doubt(error))
 
         if self._give_up is not None:
             self._give_up.cancel()
@@ -260,7 +265,7 @@ class Reconciler:
             error = "the leader changed, and the server has no record of this attempt"
             age_us = self._clock.now_us() - self.request.execution.attempt_started_us
             if age_us > self._timeout_s * SECOND_US:
-                return self._vanished(f"{error}, which may have been stopped at its timeout")
+                return self._in_doubt(f"{error}, which may have been stopped at its timeout")
             return self._progress.finish(EMPTY_REPLY, error, AttemptOutcome.LOST)
         cause = self._error or (self.work.waits_for if self.work else "")
         result = self._interrupted(f"did not start within {self._timeout_s:.1f} s", cause)
@@ -273,8 +278,8 @@ class Reconciler:
         error = "; ".join(filter(None, (error, cause)))
         return self._progress.finish(reply, error, AttemptOutcome.TIMEOUT)
 
-    def _vanished(self, error: str) -> AttemptResult:
-        """Return the result of work that is gone. It is retried if it can be, and else unknown."""
+    def _in_doubt(self, error: str) -> AttemptResult:
+        """Return the result of work whose end was not seen: a retry if possible, else unknown."""
         result, work = self._lost(error, is_final=True), self.work
         attempts_max = self.request.job.spec.retry_policy.max_attempts
         if work and work.allows_retry and self.request.execution.failures + 1 < attempts_max:

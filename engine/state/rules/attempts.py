@@ -90,11 +90,27 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
             yield from _lose_sight(state, execution, result, context)
         elif result.outcome is _LOST and context.rules.accepts_reported_losses:
             yield from lose_attempt(state, execution, context, result.error, reported=result)
-        elif result.error and is_stop_unconfirmed(state, execution, result):
+        elif result.error and _ends_unconfirmed(state, execution, result, context):
             yield from end_as_unknown(state, execution, result, context)
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
+
+
+def _ends_unconfirmed(
+    state: State, execution: Execution, result: AttemptResult, context: Context
+) -> bool:
+    """Return whether a statement or SSH command may still be running, and no retry follows."""
+    if not is_stop_unconfirmed(state, execution, result):
+        return False
+    job = state.job_of(execution)
+    return (
+        not context.rules.retries_unconfirmed_work
+        or bool(execution.stop_reason)
+        or job.spec.guarantee is Guarantee.AT_MOST_ONCE
+        or execution.failures + 1 >= job.spec.retry_policy.max_attempts
+        or _is_final_attempt(job, execution, context)
+    )
 
 
 def _lose_sight(

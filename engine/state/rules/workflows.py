@@ -8,7 +8,7 @@ from msgspec import structs
 
 from engine.core import limits
 from engine.core.ids import step_execution_id
-from engine.model.jobs.job import WhenFull
+from engine.model.jobs.job import Guarantee, WhenFull
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.execution import (
     AttemptOutcome,
@@ -220,11 +220,21 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
         error=error,
         reached=False,
     )
-    if flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS:
+    may_still_run = flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS
+    if may_still_run and _ends_in_doubt(state, execution):
         result = structs.replace(result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}")
         yield from end_as_unknown(state, execution, result, context)
     else:
         yield from finish_attempt(state, execution, result, context)
+
+
+def _ends_in_doubt(state: State, run: Execution) -> bool:
+    """Return whether a failed workflow run gets no retry while one of its steps may still run."""
+    return (
+        not state.rules.retries_unconfirmed_work
+        or state.job_of(run).spec.guarantee is Guarantee.AT_MOST_ONCE
+        or _is_last_attempt(state, run)
+    )
 
 
 def _first_error(flow: Flow, failed: list[str]) -> str:

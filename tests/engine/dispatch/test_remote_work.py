@@ -56,11 +56,11 @@ class TimedWork(RemoteWork):
         return self.now >= self.ends_at
 
 
-def reconcile(lasts, outage=(), error=None, **fields):
+def reconcile(lasts, outage=(), error=None, guarantee="at_least_once", **fields):
     """Return an attempt's result and its number of starts. Its timeout is 300 seconds."""
 
     async def main():
-        job = known("job_a", spec("a"))
+        job = known("job_a", spec("a", guarantee=guarantee))
         run = {"job_id": job.id, "job_version": 1, "trigger": Trigger.SCHEDULE, "scheduled_us": 0}
         execution = Execution(id="exe_1", status=Status.RUNNING, **run, **fields)
         work = TimedWork(
@@ -69,7 +69,7 @@ def reconcile(lasts, outage=(), error=None, **fields):
         reconciler = Reconciler(work.request, SystemClock(), lambda: asyncio.sleep(0, work), print)
         task = asyncio.create_task(reconciler.run())
         result = await reconciler.result
-        assert work.now >= work.ends_at or result.outcome == "lost", "it was reported too early"
+        assert work.now >= work.ends_at or result.is_in_doubt, "it was reported too early"
         await task
         assert work.ends_at <= work.now < 2_000, "it was left behind"
         return result, work.starts
@@ -85,7 +85,7 @@ def reconcile(lasts, outage=(), error=None, **fields):
         (10, range(5, 360), "success", 1),
         (9_000, (), "timeout", 1),
         (9_000, range(290, 360), "timeout", 1),
-        (9_000, range(5, 1_000), "lost", 1),
+        (9_000, range(5, 1_000), "failed", 1),
         (10, range(5), "success", 1),
         (10, range(100), "failed", 0),
     ],
@@ -93,6 +93,15 @@ def reconcile(lasts, outage=(), error=None, **fields):
 def test_the_result_is_what_the_server_confirms(lasts, outage, outcome, starts):
     result, started = reconcile(lasts, outage)
     assert (result.outcome, started, result.reached) == (outcome, starts, bool(starts))
+
+
+@pytest.mark.parametrize(
+    ("fields", "retry_after_us"),
+    [({}, 0), ({"guarantee": "at_most_once"}, None), ({"failures": 2}, None)],
+)
+def test_an_unconfirmed_timeout_is_retried_if_the_job_allows_that(fields, retry_after_us):
+    result, _ = reconcile(9_000, range(5, 1_000), **fields)
+    assert (result.is_in_doubt, result.retry_after_us) == (True, retry_after_us)
 
 
 @pytest.mark.parametrize(

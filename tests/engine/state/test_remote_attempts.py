@@ -13,6 +13,8 @@ from engine.state.messages.executions import (
 from engine.state.messages.workers import EndLeases
 from tests.engine.state.machine import HOUR
 
+AT_MOST_ONCE = {"guarantee": "at_most_once"}
+
 
 def start(machine, url="docker+tcp://engine", **fields):
     dispatch = {"type": "container", "container": {"image": "etl", "url": url}}
@@ -67,9 +69,9 @@ def test_work_that_the_server_does_not_have_follows_the_guarantee(machine, guara
     assert (run in machine.runs) == (guarantee == "at_least_once")
 
 
-def start_statement(machine):
+def start_statement(machine, **fields):
     sql = {"url": "postgresql://db/shop", "statement": "VACUUM"}
-    machine.add(webhook=None, dispatch={"type": "sql", "sql": sql})
+    machine.add(webhook=None, dispatch={"type": "sql", "sql": sql}, **fields)
     return machine.fire()
 
 
@@ -81,11 +83,22 @@ def test_a_new_leader_does_not_take_over_a_cancelled_statement(machine, level, s
     assert machine.end(run).status == status
 
 
-@pytest.mark.parametrize("level", [4, 5])
-def test_a_statement_that_may_have_outlived_its_timeout_is_not_retried(machine, level):
+@pytest.mark.parametrize(
+    ("level", "fields", "is_retried"),
+    [
+        (4, {}, True),
+        (5, {}, False),
+        (6, {}, True),
+        (6, AT_MOST_ONCE, False),
+        (6, {"retry_policy": {"max_attempts": 1}}, False),
+    ],
+)
+def test_a_statement_that_may_have_outlived_its_timeout_is_retried_or_unknown(
+    machine, level, fields, is_retried
+):
     machine.level = level
-    machine.report(run := start_statement(machine), "timeout", error=UNCONFIRMED_SUFFIX)
-    assert run in machine.runs if level == 4 else machine.end(run).status == "unknown"
+    machine.report(run := start_statement(machine, **fields), "timeout", error=UNCONFIRMED_SUFFIX)
+    assert machine.runs[run].attempt == 2 if is_retried else machine.end(run).status == "unknown"
 
 
 def test_work_is_not_repeated_on_the_new_server_of_its_connection(machine):
@@ -119,9 +132,16 @@ def test_an_interrupted_workflow_waits_for_its_steps_and_starts_no_others(machin
     assert not machine.runs
 
 
-def test_a_workflow_is_not_retried_while_a_step_may_still_run(machine):
-    node = {"type": "container", "config": {"image": "etl", "url": "docker://e"}}
-    run = machine.launch({"a": node}, retry_policy={"max_attempts": 2})
+@pytest.mark.parametrize(
+    ("level", "step", "attempts", "is_retried"),
+    [(5, {}, 2, False), (6, {}, 2, True), (6, {}, 1, False), (6, AT_MOST_ONCE, 2, False)],
+)
+def test_a_workflow_whose_step_may_still_run_is_retried_or_unknown(
+    machine, level, step, attempts, is_retried
+):
+    machine.level = level
+    node = {"type": "container", "config": {"image": "etl", "url": "docker://e"}} | step
+    run = machine.launch({"a": node}, retry_policy={"max_attempts": attempts})
     machine.report(*machine.state.flows[run].executions, "lost", retry_after_us=None)
     machine.advance()
-    assert machine.end(run).status == "unknown"
+    assert machine.runs[run].attempt == 2 if is_retried else machine.end(run).status == "unknown"

@@ -16,7 +16,7 @@ RUN: Final = "chronos/execution-id"
 """The label that identifies all Kubernetes Jobs of a run."""
 INHERITED: Final = "chronos/inherited"
 """The annotation that lists the fields of a CronJob that take the place of Chronos's defaults."""
-_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
+_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout"}
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
 RESULT_TTL_S, OUTPUT_TTL_S = 10, 60
@@ -82,7 +82,7 @@ def environment_of(job: Json, overrides: dict[str, str]) -> dict[str, str]:
 
 
 def inherited_fields(job: Json) -> list[str]:
-    """Return the fields of a Job that decide its run's timeout or retries."""
+    """Return the fields of a Job that take the place of Chronos's defaults."""
     return str(job["metadata"].get("annotations", {}).get(INHERITED, "")).split(",")
 
 
