@@ -111,6 +111,8 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "a report that is sent to a channel, or made of saved queries"))
     if spec.has_expressions:
         requirements.append((5, "expressions that every run evaluates"))
+    if any(part.webhook.whole_response is not None for part in spec.parts):
+        requirements.append((6, "webhook.whole_response of a job"))
     if spec.concurrency is Concurrency.QUEUE:
         requirements.append((4, "concurrency: queue"))
     if is_reboot(spec.schedule):

@@ -1,6 +1,8 @@
 """Tests of the requests that both HTTP clients send after closed connections and redirects."""
 
 import socket
+import threading
+from contextlib import contextmanager, suppress
 
 import psutil
 import pytest
@@ -106,20 +108,78 @@ def test_secret_headers_and_the_host_do_not_follow_a_redirect(bench, status):
 
 
 @pytest.mark.parametrize(
-    ("status", "path", "body", "part"),
-    [
-        (307, "/", '{"license": "${secret:lic}"}', "body"),
-        (308, "/", '{"password": "written-out"}', "body"),
-        (302, "/?l=" + LICENSE.replace("/", "%2F"), "${secret:lic}", "URL"),
-    ],
+    ("status", "body"),
+    [(307, '{"license": "${secret:lic}"}'), (308, '{"password": "written-out"}')],
 )
-def test_a_redirect_that_would_reveal_a_secret_fails(bench, status, path, body, part):
-    result, received = redirected(bench, status, path, body=body)
-    assert f"the {part} contains a secret" in result.error
+def test_a_redirect_that_would_reveal_a_secret_fails(bench, status, body):
+    result, received = redirected(bench, status, body=body)
+    assert "the body contains a secret" in result.error
     assert "0f-the-shop" not in result.error + result.trace
     assert (received, result.retry_after_us) == ([], None)
+
+
+def test_a_location_is_followed_although_the_target_put_a_secret_in_it(bench):
+    path = "/?l=" + LICENSE.replace("/", "%2F")
+    result, (request,) = redirected(bench, 302, path, body="${secret:lic}")
+    assert (result.error, request.split()[1].decode()) == ("", path)
+    assert "0f-the-shop" not in result.trace
+
+
+def test_a_secret_follows_a_redirect_to_one_of_its_hosts(way):
+    bench = Bench(open_secret=lambda _: Secret(LICENSE, hosts=("127.0.0.1",)))
+    try:
+        secret = "${secret:lic}"
+        result, (request,) = redirected(bench, 307, body=secret, headers={"X-License": secret})
+    finally:
+        bench.worker.stop(SECOND)
+    assert (result.error, request_headers_of(request)["X-License"]) == ("", LICENSE)
 
 
 def test_an_object_key_follows_a_redirect(bench):
     result, received = redirected(bench, 307, "/daily-report", body='{"key": "daily-report"}')
     assert (result.error, len(received)) == ("", 1)
+
+
+@pytest.mark.parametrize(
+    ("method", "size", "whole_response", "outcome"),
+    [
+        ("GET", 2 << 20, None, "success"),
+        ("GET", 2 << 20, True, "timeout"),
+        ("POST", 2 << 20, None, "timeout"),
+        ("GET", 10, None, "timeout"),
+        ("GET", 10, False, "success"),
+    ],
+)
+def test_the_status_of_a_stream_decides_at_the_timeout(
+    bench, method, size, whole_response, outcome
+):
+    webhook = {"method": method, "body": "", "whole_response": whole_response}
+    for timeout in ("300ms", "20s"):  # a busy machine may not receive enough in the shorter time
+        with stream(size) as url:
+            job = {"webhook": webhook | {"url": url}, "timeout": timeout}
+            result = run(bench, url, f"exe_{timeout}", **job)[f"exe_{timeout}"]
+        if result.outcome == outcome:
+            break
+    assert result.outcome == outcome
+
+
+def test_a_job_can_read_only_the_start_of_a_response(bench):
+    with stream(10_000) as url:
+        result = bench.one(webhook={"url": url, "whole_response": False}, timeout="1h")
+    assert (result.error, result.response) == ("", "x" * 4096)
+
+
+@contextmanager
+def stream(size):
+    """Serve one response that stops after `size` bytes, and never ends."""
+
+    def serve():
+        with suppress(OSError), server.accept()[0] as connection:
+            connection.recv(65536)
+            connection.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + b"x" * size)
+            while connection.recv(65536):
+                pass
+
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        threading.Thread(target=serve, daemon=True).start()
+        yield f"http://127.0.0.1:{server.getsockname()[1]}"

@@ -81,6 +81,10 @@ class Webhook(ResponseModel):
     """Secrets used to sign each request (Standard Webhooks), each as ${secret:NAME}."""
     accepted: NotRequired[Acceptance | None]
     """If set, a 202 response means that the target has not finished yet."""
+    whole_response: NotRequired[bool | None]
+    """Whether the response must end within the timeout. With false, only its start is read. With
+    null, it must end unless the method is GET and more than 1 MiB has arrived.
+    """
 
 
 class ReportToWrite(ResponseModel):

@@ -300,4 +300,4 @@ def unredacted_webhook(webhook: Webhook) -> Document:
         "retry_codes": list(webhook.retry_codes),
         "follow_redirects": webhook.follow_redirects,
         "signing_keys": list(webhook.signing_keys),
-    }
+    } | ({} if webhook.whole_response is None else {"whole_response": webhook.whole_response})

@@ -140,6 +140,8 @@ class CurlHttp:
                 handle = self._running.get(curl)
                 if handle is None:
                     self.preconnector.release(curl)
+                elif handle.transfer.has_enough:
+                    ended.append(self._finish(handle, None))
                 elif handle.needs_restart(number):
                     self._restart(handle)
                 else:

@@ -121,7 +121,9 @@ class CurlHandle:
     def _on_log(self, kind: int, text: bytes) -> None:
         self.transfer.sends.on_log(kind, text)
 
-    def _on_body(self, data: bytes) -> None:
+    def _on_body(self, data: bytes) -> int:
+        """Receive part of the response body. Returning a short count makes libcurl hang up."""
         transfer = self.transfer
         transfer.total += len(data)
         transfer.body += data[: transfer.read_max - len(transfer.body)]
+        return 0 if transfer.has_enough else len(data)

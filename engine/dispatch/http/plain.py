@@ -278,7 +278,7 @@ class PlainHttp:
         except MalformedResponse as error:
             self.fail_exchange(exchange, (_FAILED, str(error)))
             return
-        if over:
+        if over or (exchange.prepared.webhook.whole_response is False and exchange.answer.cut):
             self.finish_exchange(exchange, None, self.reactor.woke_us)
 
     def note_sent(self, exchange: Exchange) -> None:

@@ -22,7 +22,7 @@ from engine.dispatch.http.response_headers import (
 )
 from engine.dispatch.response_capture import http_response, with_response
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.job import NO_RETRY_POLICY
+from engine.model.jobs.job import NO_RETRY_POLICY, Webhook
 from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 
@@ -30,6 +30,8 @@ _encode = msgspec.json.Encoder().encode
 
 AttemptFailure = tuple[AttemptOutcome, str]
 
+STREAM_BYTES_MIN: Final = 1 << 20
+"""A longer response to a GET is a stream or a download, which need not end within the timeout."""
 LOCATION_LENGTH_MAX: Final = 300
 
 PERMANENT_STATUS_CODES: Final = frozenset(
@@ -106,6 +108,9 @@ def attempt_result(
     code = received.status
     finished_us = started_us + times.total_us
     retry_after_us: int | None = 0
+    total_bytes = received.total
+    if fault and fault[0] is AttemptOutcome.TIMEOUT and _is_stream(prepared.webhook, received):
+        fault, total_bytes = None, total_bytes + 1  # no reader must take the body for the whole
     if fault is not None:
         outcome, error = fault
         retry_after_us = None if is_final else 0
@@ -154,9 +159,16 @@ def attempt_result(
         is_ambiguous=is_ambiguous,
     )
     if execution.captures_output:
-        whole = http_response(received.body, received.notes, received.total)
+        whole = http_response(received.body, received.notes, total_bytes)
         return with_response(request, result, whole)
     return result
+
+
+def _is_stream(webhook: Webhook, received: ReceivedResponse) -> bool:
+    """Return whether the status of a response that has not ended decides the attempt."""
+    if webhook.whole_response is None:
+        return webhook.method == "GET" and received.total > STREAM_BYTES_MIN
+    return not webhook.whole_response and received.status >= 200
 
 
 def _status_error(received: ReceivedResponse, prepared: Prepared, settings: HttpSettings) -> str:

@@ -12,6 +12,7 @@ from msgspec import structs
 from engine.dispatch.dispatcher import Ended, Request, Unsendable
 from engine.dispatch.http.outbound import HttpSettings
 from engine.dispatch.secrets.redactor import redact_data, secrets_of
+from engine.model.credentials.hosts import host_restriction_error
 from engine.model.credentials.redaction import is_sensitive, map_body_secrets, map_url_secrets
 from engine.model.jobs.job import Webhook
 from engine.model.runs.execution import AttemptResult
@@ -53,7 +54,7 @@ def next_request(redirected: Redirected) -> Request:
     """Return the request that follows an attempt's redirect.
 
     Raises:
-        Unsendable: the location is not an HTTP URL, or another origin would receive a secret.
+        Unsendable: the location is not an HTTP URL, or the body would reveal a secret.
     """
     request = redirected.request
     spec = request.job.spec
@@ -62,20 +63,21 @@ def next_request(redirected: Redirected) -> Request:
     except ValueError as error:
         raise Unsendable(str(error)) from error
     job = structs.replace(request.job, spec=structs.replace(spec, webhook=webhook))
-    server, secrets = request.server, _secret_values(request)
+    server = request.server
     if not is_trusted(spec.webhook.url, webhook.url):
         server = None
-        # A field may only be named like a secret, so the target may put it in its location.
-        in_body = (*secrets, *_sensitive_fields(spec.webhook))
-        for part, text, values in (("URL", webhook.url, secrets), ("body", webhook.body, in_body)):
-            if redact_data(text, values) != text:
-                raise Unsendable(
-                    f"the {part} contains a secret, which is not sent to another host; "
-                    "if you trust that host, use it in the job's URL",
-                    is_final=True,
-                )
+        # The URL is not checked: the target wrote it, and could pass its contents on in any case.
+        secrets = (*_secret_values(request), *_sensitive_fields(spec.webhook))
+        withheld = _withheld(request, secrets, webhook.url)
+        if redact_data(webhook.body, withheld) != webhook.body:
+            raise Unsendable(
+                "the body contains a secret, which is not sent to another host; "
+                "if you trust that host, use it in the job's URL or add it to the secret's hosts",
+                is_final=True,
+            )
     # A later redirect is also checked for the values that this one has removed.
-    return structs.replace(request, job=job, server=server, lines="", sensitive=secrets)
+    sensitive = _secret_values(request)
+    return structs.replace(request, job=job, server=server, lines="", sensitive=sensitive)
 
 
 def next_webhook(request: Request, status: int, location: str) -> Webhook:
@@ -83,7 +85,7 @@ def next_webhook(request: Request, status: int, location: str) -> Webhook:
 
     A 303 is followed with GET, and so are 301 and 302 after a POST. Other redirects repeat the
     request. Credentials, headers that contain a secret, and `Host` are only sent to the same host,
-    with the same scheme and port or on an upgrade to HTTPS.
+    with the same scheme and port or on an upgrade to HTTPS. A secret's `hosts` can permit others.
 
     Raises:
         ValueError: the redirect location is not an HTTP URL.
@@ -100,7 +102,7 @@ def next_webhook(request: Request, status: int, location: str) -> Webhook:
         redirected = structs.replace(redirected, method="GET", body="")
     if is_trusted(webhook.url, url):
         return redirected
-    secrets = _secret_values(request)
+    secrets = _withheld(request, _secret_values(request), url)
     headers = {
         name: value
         for name, value in webhook.headers.items()
@@ -109,6 +111,18 @@ def next_webhook(request: Request, status: int, location: str) -> Webhook:
         and redact_data(value, secrets) == value
     }
     return structs.replace(redirected, auth=None, headers=headers, signing_keys=())
+
+
+def _withheld(request: Request, values: tuple[str, ...], url: str) -> tuple[str, ...]:
+    """Return the values without the secrets whose `hosts` permit a redirect's location."""
+    if (urlsplit(request.job.spec.webhook.url).scheme, urlsplit(url).scheme) == ("https", "http"):
+        return values
+    permitted = {
+        request.secrets.get(bound.secret)
+        for bound in request.bounds
+        if not host_restriction_error([bound], url)
+    }
+    return tuple(value for value in values if value not in permitted)
 
 
 def _secret_values(request: Request) -> tuple[str, ...]:

@@ -90,6 +90,11 @@ class Transfer(msgspec.Struct, eq=False, gc=False):
     error: CurlError | None = None
     refusal: str = ""
 
+    @property
+    def has_enough(self) -> bool:
+        """Whether the job reads only the start of a response, and that has arrived."""
+        return self.prepared.webhook.whole_response is False and self.total > len(self.body)
+
     def headers(self) -> tuple[str, ResponseMetadata]:
         """Return the final response's headers as redacted JSON, and what Chronos reads in them."""
         is_cached = len(self.head) <= _HEAD_CACHED_MAX

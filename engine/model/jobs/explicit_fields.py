@@ -69,6 +69,7 @@ FIELDS: Final = (
     _field("webhook.follow_redirects"),
     _field("webhook.signing_keys"),
     _field("webhook.accepted"),
+    _field("webhook.whole_response"),
     _field("retry_policy.max_attempts"),
     _field("retry_policy.initial_interval", "retry_policy.initial_interval_us"),
     _field("retry_policy.max_interval", "retry_policy.max_interval_us"),
@@ -201,7 +202,7 @@ def as_written(spec: JobSpec, enabled: bool) -> Document:
         if not rest:
             document[first] = full_document[first]
         else:
-            document.setdefault(first, {})[rest[0]] = full_document[first][rest[0]]
+            document.setdefault(first, {})[rest[0]] = full_document[first].get(rest[0])
     if spec.calls_a_url:
         url = lower_origin(full_document["webhook"]["url"])
         document["webhook"] = {"url": url, **document.get("webhook", {})}

@@ -146,6 +146,8 @@ class Webhook(Value, frozen=True, kw_only=True):
         retry_codes: the status codes to retry; by default, all that may be temporary.
         follow_redirects: None uses the node's setting.
         signing_keys: the names of secrets, each of which signs the request.
+        whole_response: whether the response must be read to its end. With None it is, but a long
+            response to a GET may be unfinished at the timeout.
         accepted: if set, a 202 response means that the target has not finished yet.
     """
 
@@ -162,6 +164,7 @@ class Webhook(Value, frozen=True, kw_only=True):
     follow_redirects: bool | None = None
     signing_keys: tuple[str, ...] = ()
     accepted: Acceptance | None = None
+    whole_response: bool | None = None
 
 
 class ReportOrder(Value, frozen=True, kw_only=True):

@@ -218,6 +218,7 @@ def _webhook(reader: Reader, stored: Job | None, namespace: str) -> Webhook:
         follow_redirects=_optional_flag(reader, "follow_redirects"),
         signing_keys=read_signing_keys(reader, headers),
         accepted=_accepted(reader),
+        whole_response=_optional_flag(reader, "whole_response"),
     )
     reader.close()
     return webhook
@@ -432,7 +433,7 @@ def webhook_document(webhook: Webhook, namespace: str = "") -> Document:
         "follow_redirects": webhook.follow_redirects,
         "signing_keys": list(webhook.signing_keys),
         "accepted": _accepted_document(webhook.accepted),
-    }
+    } | ({} if webhook.whole_response is None else {"whole_response": webhook.whole_response})
 
 
 def _accepted_document(accepted: Acceptance | None) -> Document | None:
