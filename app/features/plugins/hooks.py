@@ -429,26 +429,21 @@ def _check_response(
     is_longer = whole is not None and (whole["body"] != prefix["body"] or "output" in whole)
     call = HookCall(plugin, ANSWER, run | {ANSWER: whole}, has_fallback=is_longer)
     truncated = whole is None or len(_encode_call(call).given) > limits.PLUGIN_MESSAGE.maximum
-    size_error = ""
+    failure = ""
     if not truncated:
         reply, failure = yield call
-        if is_longer and failure not in ("", NOT_READY):
-            truncated, size_error = True, f"it could not process the whole response: {failure}"
-    elif payloads.is_over_limit(result):
-        size_error = f"the response exceeds the limit of {limits.RESPONSE.amount}"
+        truncated = is_longer and failure not in ("", NOT_READY)
     if truncated:
         log.warning(
             "response truncated for a plugin",
             plugin=plugin.name,
             run=result.execution_id,
-            error=size_error,
+            error=failure,
         )
         reply, failure = yield HookCall(plugin, ANSWER, run | {ANSWER: prefix})
     if reply.answer:
         result = payloads.with_answer(job, result, reply.answer, plugin.name, truncated=truncated)
-        failure = ""
-    failure = failure or ("" if result.error else size_error)
-    if failure and plugin.spec.on_error == FAIL:
+    elif failure and plugin.spec.on_error == FAIL:
         failed = payloads.ResponseVerdict(error=f"it failed: {failure}")
         return payloads.with_answer(job, result, failed, plugin.name)
     return result

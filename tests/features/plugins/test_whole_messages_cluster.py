@@ -138,7 +138,8 @@ def test_a_condition_follows_plugins_and_their_limit(node, service):
     small, large = ({"url": f"{service}/200/no/{size}/gzip"} for size in (5000, 5_000_000))
     ended = run(node, "http", small, "filtered", success_condition="response.json == [1]")
     assert (ended["status"], ended["response"]) == ("success", "[1]")
-    assert "exceeds the limit of 4 MiB" in run(node, "http", large, "filtered")["error"]
+    ended = run(node, "http", large, "filtered", success_condition="response.json == [1]")
+    assert "exceeds the limit of 4 MiB" in ended["error"]
 
 
 def searching_plugin(hook, text, result):
@@ -169,12 +170,12 @@ def test_a_plugin_with_little_memory_gets_a_prefix_and_is_not_paused(node, servi
         assert (ended["error"][:3], ended["response"]) == ("bad", "masked")
 
 
-def test_on_error_applies_to_a_prefix_only_if_the_response_is_over_the_limit(node, service):
+def test_a_prefix_is_no_failure_of_the_plugin(node, service):
     module = searching_plugin("answer", 'ed":true', {"answer": {"body": "truncated"}})
     add_plugin(node, "cut", module, jobs=["cut-*"], on_error="fail", timeout="1s")
-    for size, status in (((4 << 20) - 50, "success"), (5_000_000, "failed")):
+    for size in ((4 << 20) - 50, 5_000_000):
         ended = run(node, "http", {"url": f"{service}/200/ok/{size}/gzip"}, "cut")
-        assert (ended["status"], ended["response"]) == (status, "truncated")
+        assert (ended["status"], ended["response"]) == ("success", "truncated")
 
 
 def copying_plugin(before, after):
