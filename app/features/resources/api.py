@@ -12,7 +12,7 @@ from fastapi import Depends, Query
 from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
-from app.api.body import read_object
+from app.api.body import accepts, read_object
 from app.api.deps import Comment, IfVersion, Key, actor_of, confirm_read, services_of
 from app.api.envelope import documents, json_body, patch_body
 from app.api.merge import merged, retry_on_version_conflict
@@ -21,6 +21,7 @@ from app.api.resource_schemas import shapes_of
 from app.api.resources import find_resource, resource_responses
 from app.api.router import LazyRouter
 from app.api.routing import ApiRouter, needs
+from engine.core import limits
 from engine.model.jobs.job import Document
 from engine.model.kinds import KINDS, Kind
 
@@ -58,6 +59,7 @@ def routes_of(kind: Kind) -> ApiRouter:
         return fetched(request, {kind.plural: listed, "total": len(listed)})
 
     @needs(kind.route_permission("create"))
+    @accepts(limits.BULK_BODY)
     async def create(request: Request, key: Key, comment: Comment = "") -> Reply[Document]:
         saved = await _save(request, kind, await read_object(request), Edit(key, 0, comment))
         location = "/".join(
@@ -72,6 +74,7 @@ def routes_of(kind: Kind) -> ApiRouter:
         return fetched(request, document, version=resource.version)
 
     @needs(kind.route_permission("update"))
+    @accepts(limits.BULK_BODY)
     async def replace(
         request: Request, ref: str, key: Key, if_version: IfVersion, comment: Comment = ""
     ) -> Reply[Document]:
@@ -79,6 +82,7 @@ def routes_of(kind: Kind) -> ApiRouter:
         return await _replace(request, kind, ref, document, Edit(key, if_version, comment))
 
     @needs(kind.route_permission("update"))
+    @accepts(limits.BULK_BODY)
     async def patch(
         request: Request, ref: str, key: Key, if_version: IfVersion, comment: Comment = ""
     ) -> Reply[Document]:

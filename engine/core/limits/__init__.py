@@ -31,7 +31,9 @@ _cluster = partial(Limit, scope=Scope.CLUSTER)
 ANONYMOUS_BODY: Final = _body(16 * KIB, subject="a request that needs no API key, such as a login")
 REQUEST_BODY: Final = _body(4 * MIB, subject="a request body")
 WEBHOOK_BODY: Final = _body(MIB, subject="an incoming webhook, callback or AWS request")
-BULK_BODY: Final = _body(64 * MIB, subject="a request with jobs, workflows, events or imports")
+BULK_BODY: Final = _body(
+    64 * MIB, subject="a request with jobs, resources, inputs, events or imports"
+)
 YAML_BODY: Final = _body(256 * KIB, subject="a request in YAML", hint="send it as JSON")
 JSON_VALUES: Final = _body(2_000_000, unit="values", subject="a request in JSON")
 """A parsed value takes up to 100 bytes, which can be 30 times the size of its text."""
@@ -111,7 +113,7 @@ DEPENDENCIES: Final = _document(100, "dependencies", "one job")
 DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
 INPUTS: Final = _document(200, "inputs", "one job")
 INPUT_VALUES: Final = _document(
-    4 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
+    16 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
 )
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
@@ -175,7 +177,7 @@ EXPRESSIONS_TIME: Final = _run(
     hint="process less data",
 )
 EXPRESSION_RESULT: Final = _run(
-    4 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
+    16 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
 )
 EXPRESSION_RESULTS: Final = _run(
     64 * MIB, BYTES, "all values of a step or run", hint="select only the fields that you need"
