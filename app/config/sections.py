@@ -170,6 +170,7 @@ class LimitSettings(Section):
 
     per_address: RateText = "60000/m"
     per_caller: RateText = "60000/m"
+    events_per_caller: RateText = "off"
 
 
 class HttpServerSettings(ListenerSettings):

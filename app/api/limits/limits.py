@@ -1,6 +1,6 @@
 """The two rate limits on every request: per client address, then per caller.
 
-The address limit applies before authentication.
+The address limit applies before authentication. Sending events has only a limit of its own.
 """
 
 from __future__ import annotations
@@ -34,11 +34,12 @@ class Limits:
         settings = config.server.http.limits
         self.address = limit("address", parse_rate(settings.per_address))
         self.caller = limit("caller", parse_rate(settings.per_caller))
+        self.events = limit("sender", parse_rate(settings.events_per_caller))
 
     @property
     def are_on(self) -> bool:
         """Whether at least one rate limit is enabled."""
-        return self.address is not None or self.caller is not None
+        return any((self.address, self.caller, self.events))
 
     async def take(self, limit: Limit, key: str) -> tuple[Bucket, bool]:
         """Take a rate limit token for a request; return the bucket and whether it had one."""
@@ -53,7 +54,7 @@ class Limits:
 
     def lend(self, name: str, key: str, requested: float) -> tuple[float, float]:
         """Give tokens of the named rate limit to another node; see `Limit.lend`."""
-        for limit in (self.address, self.caller):
+        for limit in (self.address, self.caller, self.events):
             if limit is not None and limit.name == name:
                 return limit.lend(key, requested)
         return 0.0, 0.0

@@ -21,7 +21,8 @@ from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import Problem
 from engine.guard.caller import ANONYMOUS
 
-UNLIMITED: Final = frozenset({"/health", "/live", "/ready", "/api/v1/events"})
+EVENTS_PATH: Final = "/api/v1/events"
+UNLIMITED: Final = frozenset({"/health", "/live", "/ready", EVENTS_PATH})
 """Paths whose reads have no rate limit: probes must always work, and a stream is one request."""
 PEER_PATH_PREFIX: Final = "/internal/"
 APPLIED_LIMITS: Final = "chronos.limits"
@@ -59,7 +60,7 @@ class AddressRateLimitMiddleware:
                 ]
             return send(message)
 
-        limit = self._limits.address
+        limit = None if _sends_events(scope) else self._limits.address
         if limit is not None:
             bucket, is_let_in = await self._limits.take(limit, address_bucket_key(scope))
             standings.append((limit, bucket))
@@ -94,7 +95,7 @@ class CallerRateLimitMiddleware:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Pass the request on, or respond with 429."""
         standings: AppliedLimits | None = scope.get(APPLIED_LIMITS)
-        limit = self._limits.caller
+        limit = self._limits.events if _sends_events(scope) else self._limits.caller
         if standings is not None and limit is not None:
             actor = str(scope["chronos.actor"])
             if actor != ANONYMOUS:
@@ -104,6 +105,10 @@ class CallerRateLimitMiddleware:
                     await rate_limited_response(limit, bucket)(scope, receive, send)
                     return
         await self.app(scope, receive, send)
+
+
+def _sends_events(scope: Scope) -> bool:
+    return scope.get("path") == EVENTS_PATH and scope.get("method") == "POST"
 
 
 def rate_limited_response(limit: Limit, bucket: Bucket) -> Response:

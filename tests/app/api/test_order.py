@@ -27,7 +27,7 @@ POLICY = {"id": "encrypted", "rules": [{"condition": ENCRYPTED, "message": "Use 
 @pytest.fixture
 async def pair(tmp_path: Path) -> AsyncIterator[tuple[Door, httpx.AsyncClient]]:
     auth = {"type": "api_key", "keys": [{"name": "root", "key": ADMIN}]}
-    http = {"limits": {"per_address": "5000/h", "per_caller": "5000/h"}}
+    http = {"limits": {"per_address": "5000/h", "per_caller": "5000/h", "events_per_caller": "2/h"}}
     flags = {"cluster": {"data_dir": str(tmp_path)}, "auth": auth, "server": {"http": http}}
     async with open_door(tmp_path, load_config(None, flags)) as opened:
         yield opened
@@ -126,8 +126,15 @@ async def test_response_reports_the_remaining_rate_limit(
     assert refused.headers["RateLimit"].endswith('"caller";r=0;t=1')
     for path in ("/health", "/live"):
         assert "RateLimit" not in (await client.get(path)).headers
-    # Only reading the stream of events is exempt.
-    assert (await client.post("/api/v1/events", json={}, headers=bearer(ADMIN))).status_code == 429
+
+
+async def test_events_have_a_rate_limit_of_their_own(pair: tuple[Door, httpx.AsyncClient]) -> None:
+    door, client = pair
+    limits = door.app.state.limits
+    limits.address.bucket("127.0.0.1").here = limits.caller.bucket("root").here = 0
+    responses = [await client.post("/api/v1/events", json={}, headers=bearer(ADMIN)) for _ in "abc"]
+    assert [response.status_code for response in responses] == [202, 202, 429]
+    assert responses[0].headers["RateLimit-Policy"] == '"sender";q=2;w=3600'
 
 
 @pytest.mark.parametrize(
