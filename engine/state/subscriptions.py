@@ -48,6 +48,7 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
         again_upto: the log index at which that redelivery ends.
         waits_since_us: the time of the oldest undelivered event, or 0 if there is none.
         fault: the error that is holding up that event.
+        has_new_keys: whether the events that are resent since a time get new delivery IDs.
         cursors: from log level 5, the exact progress of each range. Read it through `ranges`.
     """
 
@@ -59,6 +60,7 @@ class DeliveryPosition(Record, frozen=True, kw_only=True):
     waits_since_us: Instant = 0
     fault: str = ""
     cursors: dict[str, Cursor] = {}  # noqa: RUF012  # msgspec copies an empty default
+    has_new_keys: bool = False
 
     @property
     def ranges(self) -> dict[str, Cursor]:

@@ -9,7 +9,7 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, Limit, actor_of, instant, node_services, services_of
 from app.api.envelope import errors, json_body
-from app.api.problems import Reply, answer, fetched
+from app.api.problems import Reply, answer, fetched, invalid
 from app.api.resources import find_resource
 from app.api.routing import needs
 from app.api.status import StatusRouter, each
@@ -113,7 +113,13 @@ async def resend_events(request: Request, ref: str, key: Key) -> Reply[Subscript
     """Redeliver a subscription's events: all since a given time, or only the failed ones."""
     services = services_of(request)
     subscription = find_resource(services, KINDS["subscription"], ref)
-    since, after = str((await read_object(request)).get("since") or ""), None
+    body = await read_object(request)
+    since, after = str(body.get("since") or ""), None
+    new_keys = body.get("new_keys", False)
+    if not isinstance(new_keys, bool):
+        raise invalid("new_keys", "is not a boolean", "send true or false")
+    if new_keys and not since:
+        raise invalid("new_keys", "needs since", "give the time from which to resend the events")
     if since:
         since_us = instant(since, "since")
         await catch_up(request)
@@ -121,6 +127,8 @@ async def resend_events(request: Request, ref: str, key: Key) -> Reply[Subscript
     await (
         node_services(request)
         .gate.writer(SubscriptionWrites)
-        .resend(subscription.key, after, actor=actor_of(request), request_id=key)
+        .resend(
+            subscription.key, after, has_new_keys=new_keys, actor=actor_of(request), request_id=key
+        )
     )
     return answer({**_status_document(services, subscription), "undelivered": []}, 202)

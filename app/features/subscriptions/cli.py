@@ -64,10 +64,17 @@ def resend(
             **TIME,
         ),
     ] = "",
+    new_keys: Annotated[
+        bool,
+        typer.Option(
+            "--new-keys",
+            help="With --since, use new idempotency keys, so that no event counts as a duplicate.",
+        ),
+    ] = False,
     output: OutputOption = Output.TABLE,
 ) -> None:
     """Redeliver events to a subscription."""
     with connected(context) as client:
-        response = client.subscriptions.resend_events(name, {"since": since})
+        response = client.subscriptions.resend_events(name, {"since": since, "new_keys": new_keys})
     subject = f"all events since {since}" if since else "the undeliverable events"
     show(response, output, [f"{subject} are delivered to {name} again"])

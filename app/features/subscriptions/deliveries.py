@@ -175,7 +175,11 @@ class SubscriptionManager:
             return
         abandoned = partial(self._read_abandoned, subscription)
         ranges = {
-            name: EventRange(cursor, abandoned if name == ABANDONED else self._journal.after)
+            name: EventRange(
+                cursor,
+                abandoned if name == ABANDONED else self._journal.after,
+                has_new_keys=name == REPLAY and progress.has_new_keys,
+            )
             for name, cursor in progress.ranges.items()
         }
         delivery = Delivery(

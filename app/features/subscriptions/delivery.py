@@ -215,8 +215,9 @@ class Delivery:
                 continue
             mark = event_mark(subscription.key, subscription.created_us, *identity_of(event))
             identity = started_execution_id(f"{subscription.key} {self._turn}", mark)
-            if name == REPLAY and self._requests.protocol == "nats":
-                # JetStream would discard the event as a duplicate.
+            # JetStream would discard a resent event as a duplicate.
+            is_jetstream_replay = name == REPLAY and self._requests.protocol == "nats"
+            if is_jetstream_replay or self.ranges[name].has_new_keys:
                 identity = started_execution_id(f"{identity} {self.ranges[name].upto}", mark)
             pending, field = PendingEvent(self.ranges[name], entry, identity), "filter"
             try:

@@ -15,7 +15,8 @@ ReadEvents = Callable[[LogPosition], Awaitable[EventPage]]
 class EventRange:
     """The leader's working copy of a `Cursor`."""
 
-    def __init__(self, cursor: Cursor, read: ReadEvents):
+    def __init__(self, cursor: Cursor, read: ReadEvents, *, has_new_keys: bool = False):
+        self.has_new_keys = has_new_keys
         self._read = read
         self.upto = cursor.upto
         self._reached = cursor.reached

@@ -66,3 +66,10 @@ class Resend(ApiModel):
             "events are sent again."
         ),
     )
+    new_keys: bool = Field(
+        False,
+        description=(
+            "With `since`, give the events new idempotency keys, so that a subscriber that "
+            "discards duplicates processes them again."
+        ),
+    )

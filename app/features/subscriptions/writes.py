@@ -72,14 +72,20 @@ class SubscriptionWrites:
             await self._batcher.take(published)
 
     async def resend(
-        self, subscription: str, after: int | None, *, actor: str, request_id: str
+        self,
+        subscription: str,
+        after: int | None,
+        *,
+        has_new_keys: bool,
+        actor: str,
+        request_id: str,
     ) -> None:
         """Redeliver a subscription's events: all after log entry `after`, or the undeliverable.
 
         Raises:
             Refused: the subscription does not exist, or the caller may not change it.
         """
-        command = ResendEvents(subscription=subscription, after=after)
+        command = ResendEvents(subscription=subscription, after=after, has_new_keys=has_new_keys)
         await self._proposer.propose(command, actor, request_id)
 
     def _refresh_index(self) -> None:

@@ -85,6 +85,10 @@ class ResendEvents(Command, frozen=True, kw_only=True):
 
     subscription: str
     after: int | None = None
+    has_new_keys: bool = False
+
+    def required_level(self) -> tuple[int, str]:
+        return (6, "a resend with new keys") if self.has_new_keys else (self.LEVEL, self.FEATURE)
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `subscription:update` and the permissions to read the subscription's events."""

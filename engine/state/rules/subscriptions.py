@@ -119,7 +119,7 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
         return Rejected(code="NOT_FOUND", message=message, field="name")
     now = structs.replace(delivered, turn=delivered.turn + 1)
     if context.rules.has_subscription_cursors:
-        now = _with_resend(delivered, command.after, context.index)
+        now = _with_resend(delivered, command, context.index)
     elif command.after is None:
         now = structs.replace(now, again_upto=context.index)
     else:
@@ -128,15 +128,18 @@ def resend(state: State, command: ResendEvents, context: Context) -> Decision:
     return Accepted(value=now.turn)
 
 
-def _with_resend(delivered: DeliveryPosition, after: int | None, upto: int) -> DeliveryPosition:
+def _with_resend(delivered: DeliveryPosition, command: ResendEvents, upto: int) -> DeliveryPosition:
     """Add a resend, which includes what remains of an earlier one of the same kind."""
-    if after is None:
+    if command.after is None:
         delivered = structs.replace(delivered, again_upto=upto)
         resent = {ABANDONED: structs.replace(delivered.ranges[ABANDONED], upto=upto)}
     else:
-        start, earlier = (after, END), delivered.cursors.get(REPLAY)
+        start, earlier = (command.after, END), delivered.cursors.get(REPLAY)
+        has_new_keys = command.has_new_keys
         if earlier is not None and earlier.is_resending:
             start = min(start, earlier.start)
+            has_new_keys = has_new_keys or delivered.has_new_keys
+        delivered = structs.replace(delivered, has_new_keys=has_new_keys)
         resent = {REPLAY: Cursor(reached=start, upto=upto)}
     return structs.replace(delivered, cursors=delivered.cursors | resent)
 

@@ -289,6 +289,23 @@ async def test_a_resend_since_a_time_skips_no_waiting_event(program, tmp_path):
 
 
 @pytest.mark.slow
+async def test_a_resend_has_new_keys_only_on_request(program, tmp_path):
+    path = "/api/v1/subscriptions/crm/-/resend"
+    async with scratch_door(tmp_path) as (door, client), run_manager(door):
+        await subscribe(client, "crm", program.url)
+        await send(client, (0, {}))
+        await settled(door, client)
+        since = rfc3339(door.clock.now_us() - 60_000_000)
+        for new_keys, keys in ((True, 2), (False, 2), (True, 3)):
+            response = await client.post(path, json={"since": since, "new_keys": new_keys})
+            response.raise_for_status()
+            await settled(door, client)
+            assert len(program.keys["0"]) == keys
+        assert (await client.post(path, json={"new_keys": True})).status_code == 400
+    assert accepted(program) == [0] * 4
+
+
+@pytest.mark.slow
 async def test_a_resend_since_a_time_keeps_the_order_of_a_key(program, tmp_path):
     async with scratch_door(tmp_path) as (door, client):
         await subscribe(client, "crm", program.url, key="'same'")
