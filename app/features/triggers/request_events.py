@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
+from typing import Final
 
 from starlette.requests import Request
 
 from app.api.body import YAML_TYPES, body_of, content_type, read_json, text_of, warn_about_body
 from app.api.deps import node_services
 from app.features.triggers.writes import EventWrites
+from app.writes.policies import add_warning
 from engine.core import limits
 from engine.core.clock import rfc3339
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.events.event import BATCH, CLUSTER_EVENT_PREFIX, STRUCTURED, Event, event_of
-from engine.model.events.incoming import cloud_events, decode_json, events_in
+from engine.model.events.event import (
+    BATCH,
+    CLUSTER_EVENT_PREFIX,
+    INTEGERS,
+    STRUCTURED,
+    Event,
+    event_of,
+)
+from engine.model.events.incoming import cloud_events, events_in
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
+
+_LONG_INTEGER: Final = re.compile(rb"[:,\[]\s*(-?\d{19,308})\s*(?=[,\]}])")
 
 
 async def request_events(
@@ -53,6 +65,9 @@ async def request_events(
         )
     if problems:
         raise InvalidDocument(problems)
+    if any(int(digits) not in INTEGERS for digits in _LONG_INTEGER.findall(await body_of(request))):
+        message = "integers beyond 64 bits are rounded; send them as strings to keep their digits"
+        add_warning("event", ("", ""), "data", message)
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):
         for event in events:
             event.setdefault(TRACEPARENT, caller)
@@ -70,11 +85,9 @@ async def _read_events(request: Request, headers: Mapping[str, str]) -> list[Eve
         raise
     if events is not None:
         return events
-    value = await read_json(request)  # checks a handwritten body, but rounds large JSON integers
-    if kind not in YAML_TYPES:
-        return events_in(decode_json(text_of(request, body)), kind)
+    value = await read_json(request)
     events = events_in(value, kind)
-    if events == [{"data": value}]:
+    if kind in YAML_TYPES and events == [{"data": value}]:
         from app.formats.document import parse  # most clients send only JSON
 
         (events[0]["data"],) = parse(

@@ -35,7 +35,7 @@ HOPS: Final = "chronoshops"
 """The event attribute that counts how often subscriptions have delivered the event."""
 DATA: Final = ("data", "data_base64")
 _TEXTS: Final = ("id", "source", "type", "subject", "time")
-_INTEGERS: Final = range(-(2**63), 2**64)
+INTEGERS: Final = range(-(2**63), 2**64)
 TOO_LARGE_INTEGER: Final = Problem(
     "data",
     "cannot be stored as JSON: an integer exceeds the 64-bit range, and would lose digits",
@@ -137,7 +137,7 @@ def _storable_number(digits: str) -> int | float:
     from decimal import Decimal  # few events have such numbers
 
     integer, rounded = int(digits), float(digits)
-    return rounded if integer not in _INTEGERS and Decimal(repr(rounded)) == integer else integer
+    return rounded if integer not in INTEGERS and Decimal(repr(rounded)) == integer else integer
 
 
 def _encoding_problem(event: Event) -> Problem | None:

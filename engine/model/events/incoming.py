@@ -6,6 +6,7 @@ The results are as the sender wrote them. `event_of` validates them and adds the
 from __future__ import annotations
 
 import json
+import math
 import re
 from base64 import b64encode
 from collections.abc import Mapping
@@ -16,11 +17,12 @@ from urllib.parse import unquote
 import msgspec
 
 from engine.core.errors import InvalidDocument, Problem
-from engine.model.events.event import BATCH, STRUCTURED, TOO_DEEP, Event
+from engine.model.events.event import BATCH, INTEGERS, STRUCTURED, TOO_DEEP, Event
 from engine.model.jobs.cloudevent import HTTP, Binding
 
 _QUOTED: Final = re.compile(r'"((?:[^"\\]|\\.)*)"')
 _ESCAPE: Final = re.compile(r"\\(.)")
+_LONG_NUMBER: Final = re.compile(r"\d{19}")
 _CHARSET: Final = re.compile(r'charset="?([\w-]+)', re.IGNORECASE)
 
 
@@ -37,7 +39,7 @@ def cloud_events(
     """
     kind = media_type(content_type)
     if kind in (STRUCTURED, BATCH):  # such an event may repeat its attributes in headers
-        return events_in(decode_json(_as_text(body, content_type)), kind)
+        return events_in(_decode_rounded(_as_text(body, content_type)), kind)
     # AMQP allows either an underscore or a colon after the prefix.
     prefixes = (binding.prefix, binding.prefix.replace("Events_", "Events:"))
     if not any(f"{prefix}specversion" in headers for prefix in prefixes):
@@ -95,6 +97,17 @@ def decode_json(body: bytes | str) -> Any:
     except (ValueError, msgspec.DecodeError) as error:
         problem = Problem("body", f"is not JSON: {error}", "configure the sender to send JSON")
         raise InvalidDocument([problem]) from None
+
+
+def _decode_rounded(text: str) -> Any:
+    """Parse JSON, and read the integers that do not fit in 64 bits as floats."""
+
+    def number(digits: str) -> int | float:
+        is_kept = int(digits) in INTEGERS or math.isinf(float(digits))
+        return int(digits) if is_kept else float(digits)
+
+    value = decode_json(text)
+    return json.loads(text, parse_int=number) if _LONG_NUMBER.search(text) else value
 
 
 def media_type(content_type: str) -> str:

@@ -66,23 +66,28 @@ async def test_all_entrances_agree(client, seed, too_large):
         "subject": "".join(chosen.choices('a %"\\€+', k=12)),
         "data": [random_value(chosen, 5), too_large],
     }
+    rounded = event | {"data": [event["data"][0], too_large and float(too_large)]}
     for protocol, binding in BINDINGS.items():
         for kind in (JSON, STRUCTURED):
             headers, body = encoded(event, kind, binding)
             message = SourceMessage("1", body, headers, kind)
-            if too_large:
+            if too_large and kind == JSON:
                 with pytest.raises(InvalidDocument, match="64-bit"):
                     event_from_message(message, protocol, "orders", "")
             else:
-                assert event_from_message(message, protocol, "orders", "") == event
+                assert event_from_message(message, protocol, "orders", "") == rounded
     for trigger, url in (("api", "/api/v1/events"), ("hook", f"{HOOK}?cloudevents=true")):
         events = [event | {"id": kind} for kind in (JSON, STRUCTURED, BATCH)]
         for sent in events:
             headers, body = encoded(sent, sent["id"], HTTP)
             headers |= {"Content-Type": sent["id"]} | (TOKEN if trigger == "hook" else {})
             response = await client.post(url, content=body, headers=headers)
-            assert ("64-bit" in response.text) == response.is_client_error == bool(too_large)
-        assert await stored(client, trigger) == ([] if too_large else events[::-1])
+            is_refused = bool(too_large) and sent["id"] == JSON
+            assert ("64-bit" in response.text) == response.is_client_error == is_refused
+            warnings = response.headers.get("X-Chronos-Warnings", "")
+            assert ("are rounded" in warnings) == (bool(too_large) and not is_refused)
+        kinds = (BATCH, STRUCTURED) if too_large else (BATCH, STRUCTURED, JSON)
+        assert await stored(client, trigger) == [rounded | {"id": kind} for kind in kinds]
 
 
 @pytest.mark.parametrize("encode", [to_binary_event, to_structured_event])
