@@ -42,6 +42,10 @@ def exported_index(history):
     return SegmentReader(history.export_dir).jobs_with_runs_after(0)[1]
 
 
+def test_the_files_are_exported_within_five_seconds():
+    assert (exporter.DEFERRED_ROUNDS_MAX + 1) * exporter.INTERVAL_S < 5
+
+
 def test_a_cursor_sees_a_deferred_run(history):
     with history.cursor() as db:
         assert db.execute("SELECT count(*) FROM executions").fetchall() == [(1,)]

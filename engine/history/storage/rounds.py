@@ -7,8 +7,11 @@ from typing import Final
 from engine.core.clock import SECOND_US
 from engine.core.ids import Instant
 
-DEFERRAL_S: Final = 10.0
-"""How long a few new rows wait to be written and exported, unless a reader needs them."""
+DEFERRAL_S: Final = 4.0
+"""How long a few new rows wait to be written and exported, unless a reader needs them.
+
+Programs that read the exported files rely on them being at most five seconds old.
+"""
 DEFERRED_ROWS_MAX: Final = 1_000
 """More rows are not deferred, so that a reader waits only for a short write."""
 MIDDLE_US: Final = SECOND_US // 2  # most jobs are due on a whole second
