@@ -3,8 +3,8 @@
 It runs while this node owns scheduling. Recording the same anomaly again is harmless, so a new
 leader can start without any state.
 
-The subprocess needs more memory than a small node. With few jobs, it therefore stays only while
-runs are unusual. Otherwise it examines the new runs in an occasional round, and exits.
+The subprocess needs more memory than a small node. With few jobs, it therefore exits soon after the
+last run.
 """
 
 from __future__ import annotations
@@ -21,7 +21,6 @@ import structlog
 from analytics.shared_failures import LOOKBACK_US
 from app.features.anomalies.progress import AnalysisProgress, has_unexamined_imports
 from app.features.anomalies.queries import RunReader
-from app.features.anomalies.triage import RunTriage
 from app.node.worker_process import WorkerFailed, WorkerProcess
 from app.node.worker_tasks import AnomalyRequest, JobDirectory
 from engine.core.clock import Clock
@@ -33,7 +32,6 @@ from engine.history.export.exporter import export_progress
 from engine.history.export.segments import paths_on_disk
 from engine.model.finding import Finding, FindingState
 from engine.model.jobs.job import Job, Sensitivity
-from engine.model.runs.execution import Status
 from engine.raft.store import Store
 from engine.state.messages import Committed
 from engine.state.messages.audit import PersonErased
@@ -44,7 +42,7 @@ from engine.state.messages.time import TimeSetBack
 from engine.state.rules.findings import FINDINGS_MAX
 
 WORKER_FUNCTION: Final = "app.features.anomalies.analyst_worker:look"
-RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported})
+RUN_END_EVENTS: Final = frozenset({ExecutionEnded, ExecutionsImported, FiresSkipped})
 REWRITING_EVENTS: Final = frozenset({PersonErased, TimeSetBack})
 """These change stored runs, so the subprocess is restarted to drop the copies that it caches."""
 FIRST_AFTER_S: Final = 5.0
@@ -61,9 +59,7 @@ EXPORT_WAIT_S: Final = 5.0
 FEW_JOBS_MAX: Final = 250
 """With more jobs, reading all their runs again would cost more than keeping the subprocess."""
 WATCH_US: Final = 300_000_000
-"""With few jobs, how long rounds continue after an unusual run. It also limits restarts."""
-ROUTINE_US: Final = 900_000_000
-"""With few jobs, the time between two rounds while all runs are ordinary."""
+"""With few jobs and no open anomaly, the subprocess is stopped after this shorter time."""
 
 log = structlog.get_logger(__name__)
 
@@ -75,7 +71,6 @@ class AnomalyMonitor:
         node: this node's ID, recorded as the actor of its commands.
         export_dir: the directory of the history's exported segments.
         interval_us: the time between two rounds, in microseconds.
-        is_interval_configured: whether a user set the interval, which then applies to every run.
         wait_for_export: has a log entry exported, and returns False on timeout; called in a thread.
     """
 
@@ -87,7 +82,6 @@ class AnomalyMonitor:
         *,
         export_dir: Path,
         interval_us: int,
-        is_interval_configured: bool = False,
         wait_for_export: Callable[[int, float], bool] = lambda _index, _timeout_s: True,
     ):
         self._node = node
@@ -96,39 +90,22 @@ class AnomalyMonitor:
         self._export_dir = export_dir
         self._wait_for_export = wait_for_export
         self._interval_s = interval_us / 1e6
-        self._is_interval_configured = is_interval_configured
         self._proposed: dict[str, Finding] = {}
         self._sent_job_changes: int | None = None
         self._is_cache_stale = False
         self._progress = AnalysisProgress()
         self._imported_index = self._last_run_index = 0
-        self._triage = RunTriage()
-        self._has_added_detectors = self._examines_every_run = True
-        self._has_new_runs, self._has_unusual_runs = True, False
-        self._watch_until_us = self._routine_at_us = self._job_changes = 0
+        self._has_added_detectors = self._has_new_runs = True
+        self._watch_until_us = self._job_changes = 0
 
     def on_committed(self, committed: Committed) -> None:
         """Record whether a committed log entry finished or changed any runs. Thread-safe."""
         if not RUN_END_EVENTS.isdisjoint(committed.event_types):
             self._last_run_index, self._has_new_runs = committed.index, True
         if ExecutionsImported in committed.event_types:
-            self._imported_index, self._has_unusual_runs = committed.index, True
+            self._imported_index = committed.index
         if not REWRITING_EVENTS.isdisjoint(committed.event_types):
             self._is_cache_stale = True
-        if not self._examines_every_run:
-            self._triage_runs(committed)
-
-    def _triage_runs(self, committed: Committed) -> None:
-        if FiresSkipped in committed.event_types:
-            self._has_unusual_runs = True
-        if ExecutionEnded not in committed.event_types:
-            return
-        for event in committed.events:
-            if isinstance(event, ExecutionEnded):
-                took_us = event.completed_us - event.execution.started_us
-                duration_us = took_us if event.status is Status.SUCCESS else None
-                if self._triage.is_unusual(event.job.id, duration_us):
-                    self._has_unusual_runs = True
 
     def progress_document(self) -> dict[str, Any]:
         """Return the `AnalysisProgress` as of the last round, as plain values."""
@@ -139,14 +116,13 @@ class AnomalyMonitor:
     async def run(self) -> None:
         """Detect anomalies until cancelled, retrying after errors in the next round."""
         self._progress, self._has_new_runs = AnalysisProgress(), True
-        self._routine_at_us = 0
         added_detectors = await asyncio.to_thread(extension_names, "chronos.detectors")
         self._has_added_detectors = bool(added_detectors)
         wait_s = min(FIRST_AFTER_S, self._interval_s)
         while True:
             await asyncio.sleep(wait_s)
             wait_s = self._interval_s
-            if not self._is_round_due():
+            if not self._is_watching():
                 continue
             try:
                 await self._begin_round()
@@ -169,22 +145,21 @@ class AnomalyMonitor:
 
     def _record_failure(self) -> None:
         self._progress.has_failed = self._has_new_runs = True
-        self._routine_at_us = 0
 
     async def _begin_round(self) -> None:
         self._extend_watch()
         self._has_new_runs = False
-        self._routine_at_us = self._clock.monotonic_us() + ROUTINE_US
         if not await asyncio.to_thread(self._wait_for_export, self._last_run_index, EXPORT_WAIT_S):
-            self._has_new_runs, self._routine_at_us = True, 0  # the next round sees the rest
+            self._has_new_runs = True  # the next round sees the rest
 
     async def _run_rounds(self, worker: WorkerProcess[Finding]) -> None:
         """Run one round, and further ones while there is a reason to keep the subprocess."""
         await self._timed_round(worker)
-        while self._is_watching() or self._progress.examined != self._progress.jobs:
+        stays = self._interval_s * 1e6 < self._stay_us()
+        while (stays and self._is_watching()) or self._progress.examined != self._progress.jobs:
             await asyncio.sleep(self._pause_s())
             if self._is_cache_stale:
-                self._has_new_runs, self._routine_at_us = True, 0
+                self._has_new_runs = True
                 return
             await self._begin_round()
             await self._timed_round(worker)
@@ -206,32 +181,30 @@ class AnomalyMonitor:
             return min(IMPORT_PAUSE_S, self._interval_s)
         return self._interval_s
 
-    def _is_round_due(self) -> bool:
-        is_routine_due = self._has_new_runs and self._clock.monotonic_us() >= self._routine_at_us
-        return self._is_watching() or is_routine_due
-
     def _is_watching(self) -> bool:
         """Return whether something happened recently that calls for a round in every interval."""
         self._extend_watch()
         return self._clock.monotonic_us() < self._watch_until_us
 
     def _extend_watch(self) -> None:
-        view, now_us = self._store.view, self._clock.monotonic_us()
-        has_many_jobs = len(view.oldest_jobs(FEW_JOBS_MAX + 1)) > FEW_JOBS_MAX
-        self._examines_every_run = (
-            self._is_interval_configured or self._has_added_detectors or has_many_jobs
-        )
+        view = self._store.view
         is_edited, self._job_changes = view.job_changes != self._job_changes, view.job_changes
-        if self._examines_every_run and self._has_new_runs:
-            self._watch_until_us = now_us + IDLE_US
-        elif (
-            self._has_unusual_runs
+        if (
+            self._has_new_runs
             or has_unexamined_imports(self._export_dir)
-            # Deleting a job resolves its anomalies.
-            or (is_edited and any(f.state is not FindingState.RESOLVED for f in view.findings()))
+            or (is_edited and self._has_open_anomalies())  # deleting a job resolves its anomalies
         ):
-            self._has_unusual_runs = False
-            self._watch_until_us = max(self._watch_until_us, now_us + WATCH_US)
+            self._watch_until_us = self._clock.monotonic_us() + self._stay_us()
+
+    def _stay_us(self) -> int:
+        """Return how long rounds continue after the last run."""
+        has_many_jobs = len(self._store.view.oldest_jobs(FEW_JOBS_MAX + 1)) > FEW_JOBS_MAX
+        is_needed = has_many_jobs or self._has_added_detectors or self._has_open_anomalies()
+        return IDLE_US if is_needed else WATCH_US
+
+    def _has_open_anomalies(self) -> bool:
+        findings = self._store.view.findings()
+        return any(finding.state is not FindingState.RESOLVED for finding in findings)
 
     async def _round(self, worker: WorkerProcess[Finding]) -> None:
         from app.features.anomalies import reporting  # not needed at startup

@@ -7,14 +7,12 @@ from app.node.context import NodeContext
 
 
 def anomaly_monitor(node: NodeContext) -> AnomalyMonitor:
-    settings = node.config.analytics
     monitor = AnomalyMonitor(
         node.id,
         node.store,
         node.clock,
         export_dir=node.export_dir,
-        interval_us=settings.interval_us,
-        is_interval_configured="interval_us" in settings.model_fields_set,
+        interval_us=node.config.analytics.interval_us,
         wait_for_export=node.history.wait_for_export,
     )
     node.replication.replica.subscribe(monitor.on_committed, contain_errors=True)

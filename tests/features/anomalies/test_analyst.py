@@ -8,20 +8,16 @@ from pathlib import Path
 from unittest.mock import Mock
 
 import pytest
-from msgspec.structs import replace
 from structlog.testing import capture_logs
 
 from analytics.models.detector import detectors
-from app.config.sections import AnalyticsSettings
 from app.features.anomalies import analyst
 from app.features.anomalies.analyst import PAST_FINDINGS_MAX, AnomalyMonitor, can_have_anomalies
 from app.features.anomalies.queries import FREQUENT_RUNS_MIN
-from app.features.anomalies.wiring import anomaly_monitor
 from app.node.worker_tasks import DETECTOR_RUNS_MIN, AnomalyRequest
 from engine.core.clock import DAY_US, SystemClock
 from engine.core.containment import ItemFailures, item_failures
 from engine.model.finding import Finding, FindingState
-from engine.model.runs.execution import Status
 from tests.engine.history.events import committed, ended
 from tests.features.anomalies.exported_history import ExportedHistory, run_row
 
@@ -76,7 +72,7 @@ async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health
     monkeypatch.setattr(analyst, "ROUND_S_MAX", 0.01)
     monkeypatch.setattr(analyst, "can_have_anomalies", lambda _: True)
     monkeypatch.setattr(AnomalyMonitor, "_round", lambda *_: asyncio.sleep(60))
-    store = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0))
+    store = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0, findings=list))
     monitor = AnomalyMonitor("n1", store, SystemClock(), export_dir=tmp_path, interval_us=1000)
     item_failures.set(failures := ItemFailures("analyst"))
     with capture_logs() as logs:
@@ -89,45 +85,27 @@ async def test_a_round_that_times_out_is_logged_with_a_reason_and_affects_health
     assert monitor.progress_document()["has_failed"]
 
 
-def test_with_few_jobs_only_unusual_runs_keep_detection_running(tmp_path: Path) -> None:
-    clock, jobs = Mock(monotonic_us=Mock(return_value=0)), [Mock()]
-    store = Mock(view=Mock(oldest_jobs=lambda _: jobs, job_changes=0))
+@pytest.mark.parametrize(
+    ("jobs", "stay_us"), [(1, analyst.WATCH_US), (analyst.FEW_JOBS_MAX + 1, analyst.IDLE_US)]
+)
+def test_every_run_is_examined_and_detection_stops_sooner_with_few_jobs(tmp_path, jobs, stay_us):
+    clock = Mock(monotonic_us=Mock(return_value=0))
+    store = Mock(view=Mock(oldest_jobs=lambda _: [Mock()] * jobs, job_changes=0, findings=list))
     monitor = AnomalyMonitor("n1", store, clock, export_dir=tmp_path, interval_us=1)
     monitor._has_added_detectors = False
-
-    def after_run(passed_us: int, status: Status = Status.SUCCESS) -> tuple[bool, bool]:
-        """Return whether a round is due, and whether the subprocess would stay after it."""
-        clock.monotonic_us.return_value += passed_us
-        monitor.on_committed(committed(1, "RecordExecutions", replace(ended(1)[-1], status=status)))
-        if is_due := monitor._is_round_due():
-            asyncio.run(monitor._begin_round())
-        return is_due, monitor._is_watching()
-
-    assert after_run(0) == (True, False)
-    assert after_run(analyst.ROUTINE_US - 1) == (False, False)
-    assert after_run(1) == (True, False)
-    assert after_run(1, Status.FAILED) == (True, True)
-    assert after_run(analyst.WATCH_US - 1) == (True, True)
-    assert after_run(1) == (False, False)
-    jobs *= analyst.FEW_JOBS_MAX + 1
-    assert after_run(1) == (True, True)
-
-
-@pytest.mark.parametrize(("settings", "stays"), [({}, False), ({"interval": "30s"}, True)])
-def test_a_configured_interval_applies_to_ordinary_runs_of_few_jobs(tmp_path, settings, stays):
-    store = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0))
-    config = Mock(analytics=AnalyticsSettings.model_validate(settings))
-    monitor = anomaly_monitor(
-        Mock(config=config, store=store, clock=SystemClock(), export_dir=tmp_path)
-    )
-    monitor._has_added_detectors = False
-    monitor.on_committed(committed(1, "RecordExecutions", *ended(1)))
-    assert monitor._is_watching() is stays
+    for _ in range(2):
+        monitor.on_committed(committed(1, "RecordExecutions", *ended(1)))
+        assert monitor._is_watching()
+        asyncio.run(monitor._begin_round())
+        clock.monotonic_us.return_value += stay_us - 1
+        assert monitor._is_watching()
+        clock.monotonic_us.return_value += 1
+        assert not monitor._is_watching()
 
 
 @pytest.mark.parametrize("is_exported", [True, False])
 def test_a_round_stays_due_until_the_last_run_is_exported(tmp_path, is_exported):
-    store, wait = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0)), Mock()
+    store, wait = Mock(view=Mock(oldest_jobs=lambda _: [], job_changes=0, findings=list)), Mock()
     wait.return_value = is_exported
     monitor = AnomalyMonitor(
         "n1", store, SystemClock(), export_dir=tmp_path, interval_us=1, wait_for_export=wait
@@ -136,7 +114,7 @@ def test_a_round_stays_due_until_the_last_run_is_exported(tmp_path, is_exported)
     monitor.on_committed(committed(7, "RecordExecutions", *ended(1)))
     asyncio.run(monitor._begin_round())
     assert wait.call_args.args[0] == 7
-    assert monitor._is_round_due() is not is_exported
+    assert monitor._has_new_runs is not is_exported
 
 
 def test_past_anomalies_leave_room_for_live_ones(tmp_path: Path) -> None:
