@@ -36,6 +36,7 @@ class Relay:
         port: the port to listen on. By default, a free one.
 
     Attributes:
+        stall_at: bytes that begin a stall when a client sends them. They are held back too.
         accepted: the number of connections so far.
         held: the number of bytes that a stall is holding back.
     """
@@ -59,6 +60,7 @@ class Relay:
         self._requests_flow.set()
         self._responses_flow.set()
         self.accepted = self.held = 0
+        self.stall_at = b""
         self.open()
 
     @property
@@ -144,6 +146,9 @@ class Relay:
             while data := await reader.read(1 << 16):
                 if is_request and self._mute and MARK in data:
                     link.is_mute = True
+                if is_request and self.stall_at and self.stall_at in data:
+                    self.stall_at = b""
+                    self.stall()
                 if not flow.is_set():
                     self.held += len(data)
                     await flow.wait()

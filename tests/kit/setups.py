@@ -115,7 +115,7 @@ class Setup:
         return response.json()["data"] if response.content else None
 
     def chronosctl(self, *arguments):
-        """Run the `chronosctl` of the node's release, and return its output. It must exit with 0."""
+        """Return the output of the `chronosctl` of the node's release, which must succeed."""
         done = subprocess.run(
             [sys.executable, "-m", "app.cli.main", *map(str, arguments)],
             cwd=self.node.source,
@@ -258,6 +258,7 @@ def _new_node(release, source, folder):
     settings = {
         "auth": {"type": "api_key", "keys": [{"name": "admin", "key": ADMIN_KEY}]},
         "analytics": {"enabled": False},
+        "server": {"http": {"read_timeout": "4m", "write_timeout": "4m"}},  # for a busy machine
     }
     if release != RELEASES[0]:
         settings["dispatcher"] = {"commands": {"modes": ["host"]}}
