@@ -10,6 +10,7 @@ import pytest
 from engine.core.ids import new_request_id
 from engine.raft.membership import read_membership
 from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, job, target, wait_for
+from tests.kit.forked_programs import forked_program
 from tests.kit.local_pods import PATH, LocalRelease
 from tests.kit.releases import check_out
 
@@ -18,14 +19,23 @@ pytestmark = [pytest.mark.external, pytest.mark.slow]
 KEY = "an-administrators-api-key"
 
 
+@pytest.fixture(scope="module")
+def forked_path(tmp_path_factory):
+    """A `PATH` on which `chronos` starts without importing its modules again."""
+    folder = tmp_path_factory.mktemp("programs")
+    with forked_program("chronos", folder):
+        yield f"{folder}:{PATH}"
+
+
 @pytest.fixture
-def release(tmp_path):
+def release(tmp_path, forked_path):
     config = {
         "auth": {"type": "api_key", "keys": [{"name": "ops", "key": KEY}]},
         "cluster": {"backup_folders": [str(tmp_path / "backups")]},
         "analytics": {"enabled": False},
     }
     with closing(LocalRelease(tmp_path, config=config)) as local:
+        local.path = forked_path
         yield local
 
 
@@ -86,14 +96,14 @@ def test_the_chart_runs_a_pinned_image_of_the_last_release_until_it_is_upgraded(
     program.write_text(f'#!/bin/sh\ncd {source} && exec {sys.executable} -m app.cli.serve "$@"\n')
     program.chmod(0o755)
     with target() as sink:
-        release.path = f"{source}:{PATH}"
+        current_path, release.path = release.path, f"{source}:{PATH}"
         release.upgrade(nodes=3, image={"tag": "0.1.3"})
         wait_for(lambda: release.failures() or all(node.healthy() for node in release.nodes[:3]))
         assert not release.failures()
         call(release.nodes[0], "jobs", job("tick", f"{sink.url}/tick"))
         wait_for_run(sink, "/tick")
 
-        release.path = PATH
+        release.path = current_path
         for node in release.nodes[:3]:
             release.kill(node.name)
             release.upgrade(image={"tag": ""})
@@ -103,6 +113,7 @@ def test_the_chart_runs_a_pinned_image_of_the_last_release_until_it_is_upgraded(
 
 
 def test_a_worker_runs_commands_with_a_workers_key(release, tmp_path):
+    release.path = PATH  # the health check reads the command line of the installed program
     upgrade(release, 1)
     node, done = release.nodes[0], tmp_path / "done"
     key = call(node, "keys", {"name": "workers", "roles": ["worker"]})["secret"]

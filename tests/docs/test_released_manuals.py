@@ -51,7 +51,7 @@ def test_every_release_has_a_walkthrough():
     ("release", "name"),
     [(release, name) for release in WALKTHROUGHS for name in WALKTHROUGHS[release]],
 )
-def test_the_readme_and_the_tutorial_work(release, name, tmp_path):
+def test_the_readme_and_the_tutorial_work(release, name, tmp_path, forked_programs):
     text = "".join(
         f"```{tag}\n{one_command_per_line(body) if tag == 'bash' else body}```\n"
         for tag, body in recorded(release, "manual/pages")[name]
@@ -60,7 +60,7 @@ def test_the_readme_and_the_tutorial_work(release, name, tmp_path):
     page.write_text(text.replace("@every 10s", "@every 2s"), encoding="utf-8")  # less waiting
     walkthrough = Walkthrough(**WALKTHROUGHS[release][name])
     assert walkthrough.unmatched(page) == []
-    follow_page(page, walkthrough, tmp_path)
+    follow_page(page, walkthrough, tmp_path, forked_programs)
 
 
 @pytest.mark.parametrize("release", RELEASES)

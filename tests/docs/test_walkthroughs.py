@@ -13,7 +13,6 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.docs.forked_chronosctl import forked_chronosctl
 from tests.docs.walkthrough import Walkthrough, steps
 from tests.kit.certificates import Authority
 from tests.kit.cluster import PATIENCE_S, Cluster, Node, free_ports, wait_for
@@ -59,13 +58,6 @@ def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Itera
         yield node
     finally:
         node.stop()
-
-
-@pytest.fixture(scope="module")
-def forked_programs(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    folder = tmp_path_factory.mktemp("programs")
-    with forked_chronosctl(folder):
-        yield folder
 
 
 @pytest.mark.slow

@@ -112,5 +112,5 @@ class LocalRelease:
                 cwd=self._folder / name,
                 stdout=log,
                 stderr=log,
-                start_new_session=True,
+                process_group=0,
             )

@@ -1,8 +1,9 @@
-"""A `chronosctl` for shell scripts that is forked from a process with its libraries imported.
+"""`chronos` and `chronosctl` for shell scripts, forked from a process with their modules imported.
 
 Imports are most of the CPU time of a command. The script on the `PATH` sends its process ID to a
 thread of the test, which runs the real program with that process's arguments, environment, folder
-and streams, and returns the exit code.
+and streams, and returns the exit code. The program joins the script's process group, so signals
+for the group reach it.
 """
 
 from __future__ import annotations
@@ -12,13 +13,16 @@ import socketserver
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 
-from chronos_cron import chronosctl
-from tests.kit.forks import Forked, Forks
+import chronos_cron
+from tests.kit.forks import NODE_MODULES, Forked, Forks
 
-MODULES = ("typer", "httpx", "httpcore", "yaml", "app.features.jobs.schemas")
+MODULES = {
+    "chronos": (*NODE_MODULES, "app.cli.serve"),
+    "chronosctl": ("typer", "httpx", "httpcore", "yaml", "app.features.jobs.schemas"),
+}
 SCRIPT = """#!/bin/bash
 exec 4<&0 5>&1 6>&2  # copies, because the redirections below replace the streams
 exec 3<>/dev/tcp/127.0.0.1/{port} && echo $$ >&3 && read -r code <&3
@@ -27,25 +31,29 @@ exit "${{code:-99}}"
 
 
 @contextmanager
-def forked_chronosctl(folder: Path) -> Iterator[None]:
-    """Provide the program `chronosctl` in a folder."""
-    forks = Forks(*MODULES)
+def forked_program(name: str, folder: Path) -> Iterator[None]:
+    """Provide a program in a folder. Scripts that use it must be in the test's session."""
+    forks = Forks(*MODULES[name])
 
     class Handler(socketserver.StreamRequestHandler):
         def handle(self) -> None:
-            process = Path("/proc", str(int(self.rfile.readline())))
+            script_pid = int(self.rfile.readline())
+            process = Path("/proc", str(script_pid))
             _bash, _script, *arguments = _strings(process / "cmdline")
+            arguments = [str(os.getpgid(script_pid)), name, *arguments]
             environment = dict(pair.split("=", 1) for pair in _strings(process / "environ"))
             streams = [str(process / "fd" / number) for number in "456"]
             server = forks.server(0)
             pid = server.fork(__name__, arguments, streams, environment, new_session=False)
             commands.append(command := Forked(server, pid))
-            self.wfile.write(b"%d\n" % command.wait())
+            code = command.wait()
+            with suppress(ConnectionError):  # the script was killed with its group
+                self.wfile.write(b"%d\n" % code)
 
     commands: list[Forked] = []
     with closing(forks), socketserver.ThreadingTCPServer(("127.0.0.1", 0), Handler) as listener:
-        (folder / "chronosctl").write_text(SCRIPT.format(port=listener.server_address[1]))
-        (folder / "chronosctl").chmod(0o700)
+        (folder / name).write_text(SCRIPT.format(port=listener.server_address[1]))
+        (folder / name).chmod(0o700)
         threading.Thread(target=listener.serve_forever).start()
         try:
             yield
@@ -60,6 +68,10 @@ def _strings(file: Path) -> list[str]:
 
 
 if __name__ == "__main__":
+    _, group, *sys.argv = sys.argv
+    os.setpgid(0, int(group))
     os.chdir(os.environ["PWD"])
-    sys.argv[0] = "chronosctl"
-    chronosctl()
+    # A node that restarts itself runs this command.
+    installed = Path(sys.executable).with_name(sys.argv[0])
+    sys.orig_argv = [sys.executable, str(installed), *sys.argv[1:]]
+    getattr(chronos_cron, sys.argv[0])()
