@@ -372,8 +372,11 @@ def sql_result(node, n):
 
 
 CASES = {
+    "CALENDARS": calendars,  # first, because each response looks through all jobs
     "ANONYMOUS_BODY": post("auth/login", lambda n: padded(LOGIN, n), by="anonymous"),
-    "REQUEST_BODY": lambda node, n: node.send("semaphores", padded(node.named(), n)),
+    "REQUEST_BODY": lambda node, n: node.send(
+        "pauses", padded({"scope": f"job:{node.new_job()}"}, n)
+    ),
     "WEBHOOK_BODY": webhook_body,
     "BULK_BODY": lambda node, n: node.send("jobs", padded(node.job(), n)),
     "YAML_BODY": lambda node, n: node.send("jobs", padded(node.job(), n), media="yaml"),
@@ -539,7 +542,6 @@ CASES = {
     ),
     "VALUE_DEPTH": job(lambda n: {"inputs": {"a": nested(n)}}),
     "LOG_ENTRY": log_entry,
-    "CALENDARS": calendars,
 }
 
 LATER_ERRORS = {

@@ -19,10 +19,10 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.events.event import (
     BATCH,
     CLUSTER_EVENT_PREFIX,
-    INTEGERS,
     STRUCTURED,
     Event,
     event_of,
+    loses_digits,
 )
 from engine.model.events.incoming import cloud_events, events_in
 from engine.model.runs.trace_context import TRACEPARENT, valid_traceparent
@@ -65,7 +65,7 @@ async def request_events(
         )
     if problems:
         raise InvalidDocument(problems)
-    if any(int(digits) not in INTEGERS for digits in _LONG_INTEGER.findall(await body_of(request))):
+    if any(loses_digits(int(digits)) for digits in _LONG_INTEGER.findall(await body_of(request))):
         message = "integers beyond 64 bits are rounded; send them as strings to keep their digits"
         add_warning("event", ("", ""), "data", message)
     if caller := valid_traceparent(request.headers.get(TRACEPARENT)):

@@ -113,7 +113,7 @@ DEPENDENCIES: Final = _document(100, "dependencies", "one job")
 DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
 INPUTS: Final = _document(200, "inputs", "one job")
 INPUT_VALUES: Final = _document(
-    16 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
+    15 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
 )
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
@@ -177,7 +177,7 @@ EXPRESSIONS_TIME: Final = _run(
     hint="process less data",
 )
 EXPRESSION_RESULT: Final = _run(
-    16 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
+    15 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
 )
 EXPRESSION_RESULTS: Final = _run(
     64 * MIB, BYTES, "all values of a step or run", hint="select only the fields that you need"

@@ -132,12 +132,21 @@ def identity_of(event: Event) -> tuple[str, str]:
     return "" if event["source"] == DEFAULT_SOURCE else event["source"], event["id"]
 
 
-def _storable_number(digits: str) -> int | float:
-    """Read a large integer as a float if that loses no digit, since JavaScript writes floats so."""
+def loses_digits(integer: int) -> bool:
+    """Return whether an integer fits neither in 64 bits nor in a float.
+
+    >>> loses_digits(2**64), loses_digits(10**20)
+    (True, False)
+    """
     from decimal import Decimal  # few events have such numbers
 
-    integer, rounded = int(digits), float(digits)
-    return rounded if integer not in INTEGERS and Decimal(repr(rounded)) == integer else integer
+    return integer not in INTEGERS and Decimal(repr(float(Decimal(integer)))) != integer
+
+
+def _storable_number(digits: str) -> int | float:
+    """Read a large integer as a float if that loses no digit, since JavaScript writes floats so."""
+    integer = int(digits)
+    return integer if integer in INTEGERS or loses_digits(integer) else float(digits)
 
 
 def _encoding_problem(event: Event) -> Problem | None:
