@@ -46,14 +46,18 @@ dispatch:
 """)
 
     def use(self):
+        self.end_outage()  # a release on which this fails may have left one
         self.relay.stall_at = b"noted"
         run_id = self.start("note-the-day")
         self.wait_for(lambda: not self.relay.stall_at)
         attempt = self.wait_for(lambda: self.find_run(run_id))["attempts"]
         self.wait_for(lambda: self.has_ended(run_id, attempt))
+        self.end_outage()
+        assert "noted" in self.wait_for_run(run_id)["response"]
+
+    def end_outage(self):
         self.relay.drop()
         self.relay.resume()
-        assert "noted" in self.wait_for_run(run_id)["response"]
 
     def has_ended(self, run_id, attempt):
         run = self.find_run(run_id)
