@@ -51,7 +51,7 @@ class Node:
         self.shown += text
 
     def begin(self, line: str, attempt: int = 1, timeout: str = "1m", **options: Any) -> None:
-        container = {"image": IMAGE, "command": ["sh", "-c", line], **options}
+        container = {"image": IMAGE, "command": ["sh", "-c", line], "network": "none", **options}
         document = {"type": "container", "container": container}
         job = known("job_a", spec("a", webhook=None, dispatch=document, timeout=timeout))
         run = Execution(

@@ -21,12 +21,7 @@ SHORT = ("tests/analytics/", "tests/app/", "tests/engine/", "tests/features/", "
 """These modules are short. They run last, so that the workers finish together."""
 WAITING_DONE_AT = 0.67
 """After this share of the others, only the short modules remain."""
-CHANGES_NETWORK = {
-    "test_dispatchers.py": 1,
-    "test_torture.py": 2,
-    "test_containers.py": 3,
-    "test_container_dispatch.py": 4,
-}
+CHANGES_NETWORK = {"test_torture.py": 1, "test_containers.py": 2}
 """These add network interfaces, which makes Chromium abort its requests. They run after the
 browser tests, the longest first."""
 BROWSER_BATCHES = (

@@ -89,6 +89,7 @@ class ContainerTarget(CommandTarget):
             "image": IMAGE,
             "command": ["sh", "-c", f"{self._program}{more}"],
             "volumes": [f"{self._folder}:{self._folder}"],
+            "network": "none",  # a new interface takes time, and aborts Chromium's requests
             **options,
         }
         return {"webhook": None, "dispatch": {"type": "container", "container": container}}
