@@ -8,13 +8,14 @@ from typing import Final
 STATUS_COLOR: Final = {
     "success": "#1FA971",
     "failed": "#E5484D",
-    "running": "#3B82F6",
+    "running": "#0B8FE0",
     "pending": "#7C8794",
-    "skipped": "#8B5CF6",
-    "missed": "#8B5CF6",
-    "cancelled": "#7C8794",
-    "unknown": "#C77E05",
+    "skipped": "#A855F7",
+    "missed": "#E93D9B",
+    "cancelled": "#B5A800",
+    "unknown": "#E07B0A",
 }
+"""One color for each status. `status_color` in the console gives badges the same hues."""
 SUCCESS_OPACITY: Final = 0.55
 """Opacity of successful runs, reduced so that failures stand out."""
 GREY: Final = "#7C8794"

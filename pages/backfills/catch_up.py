@@ -38,7 +38,6 @@ WHICH: Final[dict[Literal["undone", "skipped", "failed", "all"], str]] = {
     "failed": "failed",
     "all": "all scheduled times",
 }
-STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
@@ -150,7 +149,7 @@ def _backfills(console: Console) -> None:
             ),
             Column(
                 "State",
-                lambda row: lines(badge(row["state"], STATES[row["state"]]), row["by"]),
+                lambda row: lines(badge(row["state"]), row["by"]),
                 order=itemgetter("state"),
             ),
             Column(

@@ -15,11 +15,7 @@ if TYPE_CHECKING:
     from app.sdk.chronos_client import types
 
 LATE: Final = "latest start"
-BARS: Final = {
-    "failed": STATUS_COLOR["failed"],
-    "missed": STATUS_COLOR["missed"],
-    "skipped": STATUS_COLOR["cancelled"],
-}
+BARS: Final = {status: STATUS_COLOR[status] for status in ("failed", "missed", "skipped")}
 LATENESS_AXIS: Final = {
     "overlaying": "y",
     "side": "right",

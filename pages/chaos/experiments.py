@@ -38,9 +38,9 @@ PAGE = Page(
 ACTIVE_STATES: Final = ("begins", "running")
 STATES: Final = {
     "held": "green",
-    "new": "blue",
-    "begins": "violet",
-    "running": "violet",
+    "new": "violet",
+    "begins": "blue",
+    "running": "blue",
     "stopped": "yellow",
     "unknown": "orange",
     "broken": "red",

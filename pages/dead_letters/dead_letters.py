@@ -46,7 +46,6 @@ PAGE = Page(
 SHOWN: Final = 1_000
 TABLE: Final = "dead_letters"
 RECOVERED: Final = {None: "all", False: "still failing", True: "recovered"}
-STATES: Final = {"running": "blue", "done": "green", "cancelled": "gray"}
 
 
 def render(console: Console) -> None:
@@ -183,7 +182,7 @@ def _redrives(console: Console, redrives: list[types.Redrive]) -> None:
         )
 
     columns: list[Column[types.Redrive]] = [
-        Column("State", lambda row: badge(row["state"], STATES[row["state"]])),
+        Column("State", lambda row: badge(row["state"])),
         Column("Progress", lambda row: f"{row['begun']:,} of {counted(row['total'], 'run')}"),
         Column("Per minute", itemgetter("per_minute"), style="number", is_minor=True),
         Column("Started", lambda row: when(row["started_at"], console.zone)),

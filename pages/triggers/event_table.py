@@ -10,18 +10,6 @@ from typing import Any, Final
 from app.console.session import Console
 from app.console.table import Cell, Column, Link, badge, lines, table, text, when
 
-RESULTS: Final = {
-    "success": "green",
-    "running": "blue",
-    "pending": "blue",
-    "waiting": "yellow",
-    "ignored": "gray",
-    "dropped": "gray",
-    "skipped": "violet",
-    "failed": "red",
-    "cancelled": "orange",
-    "unknown": "orange",
-}
 DATA_SHOWN: Final = 200
 _WITHOUT_RUN: Final = ("left", "waiting", "dropped")
 
@@ -58,5 +46,5 @@ def event_table(console: Console, events: Sequence[Mapping[str, Any]], *, key: s
 def _result(event: Mapping[str, Any]) -> Cell:
     state = "ignored" if event["state"] == "left" else event["state"]
     run = text("Open run", Link("execution", {"id": event["execution_id"]}))
-    label = badge(state, RESULTS.get(state, "gray"))
+    label = badge(state)
     return lines(label if event["state"] in _WITHOUT_RUN else [label, run], event["reason"])

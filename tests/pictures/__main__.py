@@ -72,13 +72,15 @@ class Camera:
 
 def save_screenshot(png: bytes, file: Path) -> None:
     """Save a screenshot with 256 colours, to keep the file small."""
-    Image.open(BytesIO(png)).convert("RGB").quantize(256, dither=Image.Dither.NONE).save(
-        file, optimize=True
-    )
+    image = Image.open(BytesIO(png)).convert("RGB")
+    # The default method merges colours that cover little area, such as those of a legend.
+    image = image.quantize(256, Image.Quantize.MAXCOVERAGE, dither=Image.Dither.NONE)
+    image.save(file, optimize=True)
 
 
 def capture_normal_operation(camera: Camera, node: Node) -> None:
     """Take the screenshots of the demo and the shop in normal operation."""
+    wait_for(lambda: node.request("GET", "/api/v1/overview")["failing_total"] > 1, what="failures")
     camera.take("jobs", "jobs")
     camera.take("resources", "resources?id=namespace/shop")
     camera.take("import-crontab", "import_wizard", paste_crontab)
