@@ -141,8 +141,8 @@ NOISE: Final = tuple(
 )
 
 JOBS: Final = (BEST_HOUR, *HERD, DRIFT, CAUSE, DEPENDENT, WEEKEND, *NOISE)
-SYNTHETIC: Final = "SYNTHETIC history of the demo, made by a seeded generator; it never ran. "
-"""Prefix of every demo job's description."""
+SYNTHETIC: Final = "SYNTHETIC history of the demo, made by a seeded generator; it never ran."
+"""The end of every demo job's description."""
 
 # The remaining jobs belong only to the demo company, which describes them in its own data file.
 

@@ -124,7 +124,7 @@ def history_jobs(base_url: str) -> list[Document]:
         {
             "name": job.name,
             "namespace": NAMESPACE,
-            "description": facts.SYNTHETIC + job.description,
+            "description": f"{job.description} {facts.SYNTHETIC}",
             "schedule": job.schedule,
             "window": job.window,
             "window_start": "fixed",
