@@ -1,14 +1,19 @@
-"""Prints the current work counts and saves their details. See `test_budgets.py`."""
+"""Prints the current work counts. `--details` adds their sources, to compare two checkouts."""
 
-import json
+import argparse
 import sys
 import tempfile
 from pathlib import Path
 
-from tests.budgets.counts import DETAILS, measure
+from tests.budgets.counts import measure
 
 if __name__ == "__main__":
+    parser = argparse.ArgumentParser(prog="python -m tests.budgets", description=__doc__)
+    parser.add_argument("--details", action="store_true", help="list the sources of each count")
+    arguments = parser.parse_args()
     with tempfile.TemporaryDirectory() as folder:
         counts = measure(Path(folder))
-    DETAILS.write_text(json.dumps(counts, indent=0, sort_keys=True) + "\n")
-    sys.stdout.writelines(f"{name}: {count.total()}\n" for name, count in counts.items())
+    for name, count in counts.items():
+        sys.stdout.write(f"{name}: {count.total()}\n")
+        if arguments.details:
+            sys.stdout.writelines(f"  {source}: {count[source]}\n" for source in sorted(count))

@@ -8,11 +8,9 @@ import sys
 import time
 from collections import Counter
 from contextlib import contextmanager
-from pathlib import Path
 
 from tests.kit.cluster import ROOT, Node, free_ports, job, target, wait_for
 
-DETAILS = Path(__file__).with_name("details.json")
 PROBE = "tests.budgets.probe"
 OWN_PACKAGES = ("analytics", "app", "chronos_cron", "engine", "pages")
 BURSTS = (101, 113, 131)
@@ -56,7 +54,7 @@ def counted_node(folder):
 
 
 def measure(folder):
-    """Every count, by the name of its budget."""
+    """Every count, by its name."""
     with counted_node(folder) as counted:
         return {
             **_modules("empty node", counted.report()),
@@ -73,7 +71,7 @@ def _job_list_report(url, folder):
 
 
 def _modules(program, report):
-    """Chronos' own modules, the libraries, and the number of modules of each library."""
+    """Chronos' own modules, and the number of modules of each library."""
     own, libraries = Counter(), Counter()
     for name in report["modules"]:
         package = name.partition(".")[0]
@@ -83,7 +81,6 @@ def _modules(program, report):
             libraries[package] += 1
     return {
         f"{program}: own modules": own,
-        f"{program}: libraries": Counter(libraries.keys()),
         f"{program}: library modules": libraries,
     }
 

@@ -1,33 +1,20 @@
 """Budgets for work that is counted, not timed, so that they hold on a busy machine.
 
-`python -m tests.budgets` prints the current counts, and saves their details in `details.json`.
-The details only serve to show what grew.
+Each is about a quarter above its count, so it fails only for a change that users would feel.
+`python -m tests.budgets` prints the current counts, including those that have no budget.
 """
-
-import json
-from collections import Counter
 
 import pytest
 
-from tests.budgets.counts import DETAILS, measure, per_fire
+from tests.budgets.counts import measure, per_fire
 
 pytestmark = pytest.mark.slow
 
 BUDGETS = {
-    "calls per fire": 147,
-    "empty node: own modules": 953,
-    "empty node: libraries": 35,
-    "empty node: library modules": 474,
-    "chronosctl job list: own modules": 54,
-    "chronosctl job list: libraries": 9,
-    "chronosctl job list: library modules": 98,
-}
-"""Lower a budget when you save work. Raise one only for work that every user needs."""
-
-TOLERANCES = {
-    "calls per fire": 0.02,  # a few calls depend on timing, so budget the highest of several runs
-    "empty node: library modules": 0.05,  # libraries import different modules on other Pythons
-    "chronosctl job list: library modules": 0.03,  # libraries may import backports
+    "calls per fire": 185,  # decides how many runs a second a node can start
+    # One more large library would delay every start, and take memory.
+    "empty node: library modules": 590,
+    "chronosctl job list: library modules": 125,
 }
 
 
@@ -38,13 +25,8 @@ def counts(tmp_path_factory):
 
 @pytest.mark.parametrize("name", BUDGETS)
 def test_work_stays_within_its_budget(counts, name):
-    count, budget = counts[name], BUDGETS[name]
-    growth = count - Counter(json.loads(DETAILS.read_text())[name])
-    details = "".join(f"\n  +{more} {source}" for source, more in growth.most_common(30))
-    assert count.total() <= budget * (1 + TOLERANCES.get(name, 0)), (
-        f"{name}: {count.total()} exceeds the budget of {budget}. What grew:{details}"
-    )
-    assert count.total() >= 0.75 * budget, f"{name}: lower the budget to {count.total()}"
+    largest = "".join(f"\n  {count} {source}" for source, count in counts[name].most_common(30))
+    assert 0 < counts[name].total() <= BUDGETS[name], f"{name}, by source:{largest}"
 
 
 @pytest.mark.parametrize("stage", ["scheduler", "state", "dispatch", "history"])

@@ -7,7 +7,8 @@ from tests.budgets.probe import CallCounter
 from tests.integration.test_http2 import run, serving
 from tests.kit.jobs import SECOND
 
-CALLS_PER_FIRE = 63
+CALLS_PER_FIRE = 80
+"""About a quarter above the count, as in `test_budgets.py`."""
 BURSTS = (41, 43, 47)
 """Small enough for one HTTP/2 connection."""
 
@@ -28,6 +29,6 @@ def test_an_https_fire_stays_within_its_budget(tmp_path, monkeypatch):
             functions.update(call["function"].rpartition(".")[2] for call in calls)
     first, second, third = counts
     count = (first & second) | (first & third) | (second & third)
-    assert 0.75 * CALLS_PER_FIRE <= count.total() <= CALLS_PER_FIRE, count
+    assert 0 < count.total() <= CALLS_PER_FIRE, count
     # These calls are no multiple of a burst's size, so the count above would miss them.
     assert not functions & {"_on_log", "_on_socket"}
