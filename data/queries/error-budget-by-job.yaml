@@ -4,7 +4,7 @@ sql: |
   WITH totals AS (
     SELECT job, sum(evaluated)::BIGINT AS total, count(*) FILTER (is_success) AS successes
     FROM named_runs WHERE evaluated > 0 AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
-    GROUP BY job_id, job
+    GROUP BY job
   )
   SELECT job, total AS runs, total - successes AS failed, successes / nullif(total, 0) AS success_share,
     total * (1 - $slo) AS budget, failed / nullif(budget, 0) AS spent

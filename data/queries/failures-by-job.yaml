@@ -6,7 +6,7 @@ sql: |
     mode(CASE WHEN is_failure THEN left(regexp_replace(coalesce(nullif(error, ''), nullif(reason, ''), 'no reason was recorded'),
       '\d{4,}|\d+(?:\.\d+)?( ?m?s)\b', 'N\1', 'g'), 160) END) AS commonest_cause
   FROM named_runs WHERE (is_success OR is_failure) AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
-  GROUP BY job_id, job HAVING failures > 0 ORDER BY failures DESC, job
+  GROUP BY job HAVING failures > 0 ORDER BY failures DESC, job
 columns:
   - {name: job, title: Job, unit: text}
   - {name: failures, title: Failures, unit: count}

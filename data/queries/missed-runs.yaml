@@ -1,7 +1,7 @@
 title: "Missed runs"
 description: "Skipped fire times, by job and reason."
 sql: |
-  SELECT job_name, reason, sum(fires) AS fires, max(scheduled_time) AS latest, namespace, job, job_id
+  SELECT job_name, reason, sum(fires) AS fires, max(scheduled_time) AS latest, namespace, job
   FROM named_runs WHERE NOT is_run
     AND d >= current_date - $days AND completed_at >= current_date - $days
   GROUP BY ALL ORDER BY fires DESC

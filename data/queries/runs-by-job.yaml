@@ -5,7 +5,7 @@ sql: |
     count(*) FILTER (is_failure) AS failed, sum(skipped) AS skipped, count(*) FILTER (is_run AND attempts > 1) AS retried,
     quantile_cont(duration_ms, 0.95) AS duration_p95_ms, coalesce(sum(duration_ms) / 3600000, 0) AS busy_hours
   FROM named_runs WHERE d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
-  GROUP BY job_id, job ORDER BY failed DESC, 2 DESC, job
+  GROUP BY job ORDER BY failed DESC, 2 DESC, job
 columns:
   - {name: job, title: Job, unit: text}
   - {name: runs, title: Runs, unit: count}

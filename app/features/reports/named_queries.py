@@ -23,9 +23,9 @@ _TOTALS: Final = """
 SELECT completed_at >= $since AS is_current, count(*) FILTER (is_run), count(*) FILTER (is_success),
     count(*) FILTER (status = 'failed'), count(*) FILTER (status = 'unknown'),
     count(*) FILTER (status = 'cancelled'), sum(skipped), count(*) FILTER (is_run AND attempts > 1),
-    count(DISTINCT job_id) FILTER (is_run), median(duration_ms), quantile_cont(duration_ms, 0.95),
+    count(DISTINCT job) FILTER (is_run), median(duration_ms), quantile_cont(duration_ms, 0.95),
     quantile_cont(lateness_ms, 0.95)
-FROM runs WHERE completed_at >= $previous AND completed_at < $until
+FROM named_runs WHERE completed_at >= $previous AND completed_at < $until
 GROUP BY is_current ORDER BY is_current DESC
 """
 

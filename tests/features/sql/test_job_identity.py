@@ -1,4 +1,4 @@
-"""Built-in queries and questions tell jobs apart by their ID, and show their present names."""
+"""Built-in queries and questions tell jobs apart by their namespace and present name."""
 
 import pytest
 
@@ -19,7 +19,7 @@ PER_JOB = {
 
 @pytest.fixture
 async def post(door, client):
-    """Calls a node with two jobs named `backup`, and one that was renamed during its runs."""
+    """Calls a node with two jobs named `backup`, one of them recreated, and a renamed job."""
 
     async def post(path, document):
         response = await client.post(f"/api/v1/{path}", json=document)
@@ -40,6 +40,9 @@ async def post(door, client):
         await add_runs(job_id, (4, 3, 2))
         if name == "former":
             await client.patch(f"/api/v1/jobs/{job_id}", json={"name": "export"})
+        if namespace == "staging":
+            await client.delete(f"/api/v1/jobs/{job_id}")
+            job_id = (await post("jobs", {"namespace": namespace, "name": name} | target))["id"]
         await add_runs(job_id, (1,))
     assert door.history.wait_for(door.store.index, 60)
     door.history.set_jobs_source(CurrentJobs(door.store.view, door.clock))
@@ -68,7 +71,7 @@ async def test_every_built_in_query_identifies_jobs(post, door):
         jobs = [full_name(row) for row in rows if row.keys() & {"job", "job_name"}]
         assert set(jobs) <= JOBS, name
         assert name not in PER_JOB or sorted(jobs) == sorted(JOBS), name
-        assert all(row.get("jobs", 0) <= len(JOBS) for row in rows), name
+        assert all(row.get("jobs", 0) <= len(JOBS) + 1 for row in rows), name
 
 
 async def test_questions_identify_jobs_and_count_runs_as_the_statistics_do(post):
