@@ -9,20 +9,36 @@ from tests.simulation.mutations import MUTANTS, SEEDS_MAX, Mutant, detect_mutant
 pytestmark = [pytest.mark.simulation, pytest.mark.slow]
 
 KNOWN_SEEDS = {
-    "blank": 47,
+    "away": 12,
+    "backfill": 4,
+    "blank": 17,
+    "breaker-victim": 14,
+    "cancel": 19,
+    "claim": 6,
     "decided": 18,
     "deleted": 71,
     "disabled": 21,
-    "epoch-fence": 12,
-    "in-line": 9,
+    "early-ack": 7,
+    "early-resolve": 15,
+    "epoch-fence": 6,
+    "inputs": 4,
     "job-step": 11,
-    "laid-down": 50,
-    "line": 126,
+    "laid-down": 8,
+    "lease": 9,
+    "line": 4,
+    "pause": 2,
+    "quota-deadlock": 5,
+    "reported": 2,
+    "request-ids": 12,
+    "residency": 2,
+    "self-delete": 4,
+    "sub-workflow": 6,
     "superseded": 22,
+    "turn": 2,
     "watchdog": 55,
     "watermark": 14,
     "worker": 19,
-    "wrong-time": 29,
+    "wrong-time": 2,
 }
 """Seeds that detected these mutants, which are tried first. An outdated seed only costs time.
 
@@ -43,7 +59,7 @@ def test_the_simulations_detect_each_mutant(mutant: Mutant) -> None:
 
 def test_a_mutant_is_unpatched_afterwards() -> None:
     claim = next(mutant for mutant in MUTANTS if mutant.name == "claim")
-    detection = detect_mutant(claim)
+    detection = detect_mutant(claim, range(KNOWN_SEEDS["claim"], SEEDS_MAX))
     assert detection is not None
     nothing = Mutant("nothing", "nothing is taken out", lambda _stack: None)
     assert detect_mutant(nothing, range(detection.seed, detection.seed + 1)) is None

@@ -9,14 +9,13 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 from dataclasses import replace
 
 import httpx
 import pytest
 
 from tests.cluster.job_load import check_nothing_missed, remove_member, start_jobs
-from tests.kit.cluster import HTTP, PATIENCE_S, ROOT, Cluster, free_ports, job, target, wait_for
+from tests.kit.cluster import HTTP, PATIENCE_S, Cluster, free_ports, job, target, wait_for
 
 pytestmark = [pytest.mark.cluster, pytest.mark.slow]
 
@@ -49,8 +48,12 @@ def nodes(machines, sink):
 
 
 def chronos(node, *arguments):
-    command = [sys.executable, "-m", "app.cli.serve", *arguments, "--data-dir", node.data_dir]
-    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    """Run a command on a node's data directory. The result's `stderr` has all of its output."""
+    arguments = [str(argument) for argument in (*arguments, "--data-dir", node.data_dir)]
+    output = node.data_dir.with_suffix(".output")
+    with output.open("wb") as log:
+        code = node.forks.start("app.cli.serve", arguments, log).wait(PATIENCE_S)
+    return subprocess.CompletedProcess(arguments, code, stderr=output.read_text())
 
 
 def back_up(node):
