@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import threading
+import time
 import traceback
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
@@ -128,7 +129,8 @@ class Setup:
         return done.stdout
 
     def wait_for(self, condition):
-        return wait_for(condition, self.patience_s)
+        """Return the first true result of `condition`. Many setups poll, so each does so slowly."""
+        return wait_for(lambda: condition() or time.sleep(0.3), self.patience_s)
 
     def start(self, job, **body):
         """Start a run of a job in `default`, or of `NAMESPACE/JOB`, and return the run's ID."""
