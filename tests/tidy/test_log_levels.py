@@ -14,7 +14,7 @@ SOURCES = {
     for path in (ROOT / package).rglob("*.py")
 }
 COMPARISON = re.compile(r"level(\(\))? [<>]=? (\d|\w*LEVEL)")
-ENCODINGS = {"engine/state/entry.py", "engine/state/snapshot.py"}
+ENCODINGS = {"engine/raft/replica.py", "engine/state/entry.py", "engine/state/snapshot.py"}
 """These choose how to encode an entry or a snapshot, which is not a rule."""
 
 

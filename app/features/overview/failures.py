@@ -103,7 +103,7 @@ def group_by_cause(rows: list[Row]) -> list[Row]:
             "jobs": [f"{row['namespace']}/{row['job_name']}" for row in group],
             "since": min((row["last_at"] for row in group), key=datetime.fromisoformat),
             "failing_since": min(
-                (row.get("failing_since", row["last_at"]) for row in group),
+                (row.get("failing_since") or row["last_at"] for row in group),
                 key=datetime.fromisoformat,
             ),
             "runs": [row["execution_id"] for row in group if row["execution_id"]],
