@@ -1,6 +1,7 @@
 """Tests that no console page has serious accessibility violations in either theme.
 
-Pages that another browser test checks with more content are not repeated here.
+Pages that another browser test checks with more content are not repeated here. All pages have the
+same sidebar, so only the first two include it.
 """
 
 from __future__ import annotations
@@ -99,7 +100,7 @@ def test_page_has_no_serious_accessibility_violations(
     console: str, tab: Page, names: dict[str, str], path: str
 ) -> None:
     navigate(tab, f"{console}/{path.format(**names)}")
-    assert not accessibility_violations(tab)
+    assert not accessibility_violations(tab, sidebar=path in ("", "jobs"))
 
 
 def test_job_statistics_have_no_serious_accessibility_violations(

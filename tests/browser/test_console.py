@@ -25,7 +25,7 @@ COLORS = {"runOnly": {"type": "rule", "values": ["color-contrast"]}, "resultType
 STREAMLIT_ELEMENTS = ("stMetricChart", "stDataFrame", "stToolbar", "stHeader")
 
 
-def accessibility_violations(page: Page) -> list[tuple[str, str, object]]:
+def accessibility_violations(page: Page, *, sidebar: bool = True) -> list[tuple[str, str, object]]:
     """Return serious and critical axe violations in both themes as (theme, rule, element).
 
     Streamlit's own elements are excluded. A page is dimmed while it refreshes, so any violations
@@ -39,24 +39,25 @@ def accessibility_violations(page: Page) -> list[tuple[str, str, object]]:
         idle(page)
         violations += [
             (theme, *violation)
-            for violation in current_accessibility_violations(page, rules)
-            and current_accessibility_violations(page, rules)
+            for violation in current_accessibility_violations(page, rules, sidebar=sidebar)
+            and current_accessibility_violations(page, rules, sidebar=sidebar)
         ]
     return violations
 
 
 def current_accessibility_violations(
-    page: Page, rules: dict[str, Any] = AXE
+    page: Page, rules: dict[str, Any] = AXE, *, sidebar: bool = True
 ) -> list[tuple[str, object]]:
     """Return the serious and critical axe violations in the current theme."""
     page.wait_for_function("!document.querySelector('[data-stale=true]')")
     if not page.evaluate("'axe' in window"):
         page.evaluate(Axe().axe_script)
     # Playwright is slow to transfer objects, and axe also describes everything that passed.
-    run = "async rules => (await axe.run(rules)).violations"
+    run = "async ([exclude, rules]) => (await axe.run({exclude}, rules)).violations"
+    excluded = [] if sidebar else ["[data-testid=stSidebar]"]
     return [
         (violation["id"], node["target"])
-        for violation in page.evaluate(run, rules)
+        for violation in page.evaluate(run, [excluded, rules])
         if violation["impact"] in ("serious", "critical")
         for node in violation["nodes"]
         if not any(part in str(node["target"]) + node["html"] for part in STREAMLIT_ELEMENTS)

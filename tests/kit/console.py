@@ -31,7 +31,7 @@ FLAGS = [
     "--disable-component-update",
     "--disable-sync",
     # A test's pages are short-lived: optimizing their scripts and collecting garbage wastes CPU.
-    "--js-flags=--no-turbofan --no-flush-bytecode --single-threaded-gc"
+    "--js-flags=--no-turbofan --no-maglev --no-flush-bytecode --single-threaded-gc"
     " --min-semi-space-size=64 --initial-old-space-size=512",
 ]
 RAN = "[data-testid=stApp][data-test-script-state=notRunning]"

@@ -17,6 +17,8 @@ from tests.simulation.runner import broken_by, repeat
 from tests.simulation.world import World
 
 COUNT = int(os.environ.get("CHRONOS_SEEDS", "120"))
+QUICK_SEEDS = 20
+"""The quick suite runs these, so the extended one continues after them."""
 EXTRA_SEEDS = 300
 """Up to this many more seeds are run while a rare event has not occurred."""
 
@@ -41,7 +43,7 @@ REACHED = (
 @pytest.mark.slow
 def test_the_invariants_hold_under_random_faults() -> None:
     met: Counter[str] = Counter()
-    for seed in range(COUNT + EXTRA_SEEDS):
+    for seed in range(QUICK_SEEDS, COUNT + EXTRA_SEEDS):
         world = World(seed)
         try:
             world.run()
@@ -100,7 +102,7 @@ def test_an_operator_repairs_failures_without_wrong_or_repeated_work(seed: int) 
     assert simulation.referee.model.runs
 
 
-@pytest.mark.parametrize("seed", range(20))
+@pytest.mark.parametrize("seed", range(QUICK_SEEDS))
 @pytest.mark.parametrize("world", [World, MixWorld], ids=["cluster", "mixes"])
 def test_the_invariants_hold_for_the_first_seeds(world, seed: int) -> None:
     simulation = world(seed)
