@@ -62,10 +62,11 @@ class Case:
 
         def runs():
             found = self.call("GET", f"{path or self.path}/executions")["executions"]
-            return [run for run in found if run["status"] == status]
+            matching = [run for run in found if run["status"] == status]
+            return len(matching) == count and matching
 
-        wait_for(lambda: len(runs()) == count, 60, f"{count} runs are {status}")
-        return max(runs(), key=lambda run: run["completed_at"])
+        matching = wait_for(runs, 60, f"{count} runs are {status}")
+        return max(matching, key=lambda run: run["completed_at"])
 
     def fail(self):
         """Wait for the failure, and change the default that a repeat must not use."""

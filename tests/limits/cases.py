@@ -372,7 +372,12 @@ def sql_result(node, n):
 
 
 CASES = {
-    "CALENDARS": calendars,  # first, because each response looks through all jobs
+    # Calendars come first, because each response looks through all jobs.
+    "CALENDAR_DATES": global_resource(
+        "calendars", lambda n: {"dates": [str(date.fromordinal(740_000 + k)) for k in range(n)]}
+    ),
+    "CALENDAR_FILE": global_resource("calendars", lambda n: {"ics": calendar_file(n)}),
+    "CALENDARS": calendars,  # leaves no room for another calendar
     "ANONYMOUS_BODY": post("auth/login", lambda n: padded(LOGIN, n), by="anonymous"),
     "REQUEST_BODY": lambda node, n: node.send(
         "pauses", padded({"scope": f"job:{node.new_job()}"}, n)
@@ -494,10 +499,6 @@ CASES = {
     "CHANNEL_ADDRESS": resource(
         "channels", lambda n: {"address": "http://127.0.0.1:9/".ljust(n, "x")}
     ),
-    "CALENDAR_DATES": global_resource(
-        "calendars", lambda n: {"dates": [str(date.fromordinal(740_000 + k)) for k in range(n)]}
-    ),
-    "CALENDAR_FILE": global_resource("calendars", lambda n: {"ics": calendar_file(n)}),
     "EGRESS_RULES": global_resource("namespaces", lambda n: {"denied_hosts": names(n, "a{}.test")}),
     "POLICY_RULES": policy(lambda n: [{"id": name, "message": "No."} for name in names(n)]),
     "POLICY_DEPTH": policy(lambda n: [{"condition": condition(n)}]),
