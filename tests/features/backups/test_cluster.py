@@ -247,6 +247,10 @@ def test_a_node_restored_from_s3_to_a_point_in_time_grows_to_three(
         return path.exists() and all(key_id in path.read_text() for key_id in key_ids)
 
     wait_for(lambda: all(map(has_keys, restored.nodes)), what="the new nodes fetch the key")
+    wait_for(
+        lambda: [member["voter"] for member in new.status()["nodes"]] == [True] * 3,
+        what="the new nodes vote",
+    )
     first.kill()
     wait_for(restored.settled, what="the two remaining nodes agree")
     check_usable(restored.leader(), lost.sink)
