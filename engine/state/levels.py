@@ -1,4 +1,4 @@
-"""What each log format level changed, with one name for each difference.
+"""The table of differences between log format levels, with one name for each.
 
 An entry is applied by the rules of the level that it records, so that an old log replays to the
 same state. Code asks for a difference by name, and never compares levels itself:

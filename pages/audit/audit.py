@@ -54,7 +54,14 @@ def render(console: Console) -> None:
     filters = _filters(console, period)
     with exporting:
         _export(console, filters)
-    response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
+    try:
+        response = console.client.audit.list(**filters, limit=RECORDS_SHOWN).first()
+    except ApiError as error:
+        if error.code != "NOT_FOUND":
+            raise
+        explanation = f"{error.message}; {error.details[0]['hint']}"
+        empty_state("No matching records", plain(explanation), key="audit")
+        return
     ids = [record["id"] for record in response["records"]]
     view = (period.params, {name: filters[name] for name in filters if not name.endswith("_time")})
     chosen = chosen_id(TABLE, "record", ids[0] if ids else "", view)
@@ -88,7 +95,7 @@ def _filters(console: Console, period: TimeRange) -> dict[str, Any]:
                 width=180,
                 help=(
                     "The resource that was affected: a job's id or namespace/name, a run, or "
-                    "a secret."
+                    "a key such as secret/shop/token."
                 ),
             ),
             "namespace": console.namespace,

@@ -17,7 +17,7 @@ from tests.kit.routes.data import Data
 from tests.kit.routes.requests import JOB
 
 JOB_ID = re.compile(r"job_[0-9a-f]{20}")
-VARYING = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z?|\"filters\": {.*?}")
+VARYING = re.compile(r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\"filters\": {.*?}")
 """Times, and the filters of a report, which are shown as they were given."""
 FORMS = {
     "ID": lambda job: job.id,
@@ -100,10 +100,12 @@ async def mismatches(name, send, *, is_repeatable):
     """Describe how the results for a job's names differ from the one for its ID."""
     results = {label: await send(form) for label, form in FORMS.items()}
     expected_status, expected_text = results.pop("ID")
+    # A result may change with the time, so the ID's result after the names counts too.
+    expected_texts = {expected_text, (await send(FORMS["ID"]))[1]} if is_repeatable else None
     problems = [
         f"{name} with a {label}: {status} {text[:300]}, not {expected_status} {expected_text[:300]}"
         for label, (status, text) in results.items()
-        if status != expected_status or (is_repeatable and text != expected_text)
+        if status != expected_status or (expected_texts and text not in expected_texts)
     ]
     if expected_status == 2 or re.search("no (such )?job", expected_text):
         problems.append(f"{name} with an ID: {expected_text}")
@@ -220,10 +222,10 @@ async def test_a_name_finds_the_runs_of_a_job_that_was_renamed_or_deleted(data, 
     assert failure not in run("run", "list", "--job", "dump").output
 
 
-@pytest.mark.parametrize("given", ["backup", "shop/bakcup"])
-async def test_an_unknown_name_suggests_the_job_that_it_may_mean(data, run, given):
+@pytest.mark.parametrize("command", ["run list --job backup", "job pause shop/bakcup"])
+async def test_an_unknown_name_suggests_the_job_that_it_may_mean(data, run, command):
     await failed_job(data, name="backup", namespace="shop")
-    result = run("run", "list", "--job", given)
+    result = run(*command.split())
     assert result.exit_code == 1
     assert "did you mean shop/backup?" in result.output
 
@@ -242,6 +244,21 @@ async def test_a_question_finds_its_job_in_any_namespace_or_says_that_there_is_n
     assert "did you mean shop/backup?" in misspelled.output
     await failed_job(data, name="backup", namespace="web")
     assert "shop/backup or web/backup?" in run("ask", "why does backup fail?").output
+
+
+@pytest.mark.parametrize(
+    ("question", "job"),
+    [
+        ("why did backup fail", "default/backup"),
+        ("-n shop why did backup fail", "shop/backup"),
+        ("why did backup in shop fail", "shop/backup"),
+        ("why did invoices fail after the backup", "shop/invoices"),
+    ],
+)
+async def test_a_question_chooses_among_the_jobs_that_it_mentions(data, run, question, job):
+    for namespace, name in (("default", "backup"), ("shop", "backup"), ("shop", "invoices")):
+        await data.create("jobs", JOB | {"namespace": namespace, "name": name})
+    assert run("ask", *question.split()).output.startswith(f"{job}: ")
 
 
 @pytest.mark.parametrize("command", [(), ("job", "apply")])

@@ -163,6 +163,12 @@ def test_the_status_of_a_stream_decides_at_the_timeout(
     assert result.outcome == outcome
 
 
+def test_a_download_that_stalls_before_its_declared_length_times_out(bench):
+    with stream(2 << 20, b"Content-Length: 8388608\r\n") as url:
+        job = {"webhook": {"method": "GET", "body": "", "url": url}, "timeout": "1s"}
+        assert run(bench, url, "exe_1", **job)["exe_1"].outcome == "timeout"
+
+
 def test_a_job_can_read_only_the_start_of_a_response(bench):
     with stream(10_000) as url:
         result = bench.one(webhook={"url": url, "whole_response": False}, timeout="1h")
@@ -170,13 +176,13 @@ def test_a_job_can_read_only_the_start_of_a_response(bench):
 
 
 @contextmanager
-def stream(size):
+def stream(size, headers=b""):
     """Serve one response that stops after `size` bytes, and never ends."""
 
     def serve():
         with suppress(OSError), server.accept()[0] as connection:
             connection.recv(65536)
-            connection.sendall(b"HTTP/1.1 200 OK\r\n\r\n" + b"x" * size)
+            connection.sendall(b"HTTP/1.1 200 OK\r\n" + headers + b"\r\n" + b"x" * size)
             while connection.recv(65536):
                 pass
 

@@ -70,7 +70,7 @@ def ask(
         if parsed["about"] == "past":
             _answer_question(client, text, timezone, limit, output)
         elif parsed["about"] == "failure":
-            _explain_failure(client, text, output)
+            _explain_failure(client, text, namespace or "", output)
         elif output is not Output.TABLE:
             show(parsed, output, ())
         else:
@@ -83,9 +83,9 @@ def ask(
             confirm_and_apply(client, parsed["plan"], yes=yes)
 
 
-def _explain_failure(client: ApiClient, question: str, output: Output) -> None:
+def _explain_failure(client: ApiClient, question: str, namespace: str, output: Output) -> None:
     """Print fixes for the job or the error that a question names, or exit if it names neither."""
-    diagnosis = client.assistant.suggest_fix({"problem": question})
+    diagnosis = client.assistant.suggest_fix({"problem": question, "namespace": namespace})
     if not diagnosis["job"]:
         similar = " or ".join(diagnosis.get("similar_jobs", ()))
         hint = f"did you mean {similar}?" if similar else "name one as namespace/name"

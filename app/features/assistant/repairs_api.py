@@ -95,7 +95,7 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
     """
     services, problems = services_of(request), list[Problem]()
     reader = Reader(await read_object(request), "", problems)
-    description = reader.text("problem")
+    description, namespace = reader.text("problem"), reader.text("namespace")
     context = reader.take("context")
     if not description.strip():
         reader.add_problem("problem", "is missing", "such as: orders-backup fails with 503")
@@ -104,24 +104,33 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
     text = f"{description} {str(context or '')[:CONTEXT_MAX]}"
     code = _CODE.search(text)
     reported = ReportedFailure(text, int(code[0]) if code else 0)
-    job = await run_in_threadpool(_job_in, services, text)
+    job = await run_in_threadpool(_job_in, services, text, namespace)
     diagnosis = await run_in_threadpool(_repairs, services, job, reported)
     if job is None:
         diagnosis["similar_jobs"] = await run_in_threadpool(_similar_jobs_in, services, description)
     return answer(diagnosis)
 
 
-def _job_in(services: Services, text: str) -> Job | None:
-    """Return the first job that a text names. A name alone may be in any one namespace."""
+def _job_in(services: Services, text: str, namespace: str) -> Job | None:
+    """Return the first job that a text names, unless it could mean several.
+
+    A name alone is in a namespace that the text mentions, or else in `namespace`, or else in the
+    only namespace that has it.
+    """
     words = [word.rstrip(".") for word in _NAME.findall(text)]
+    by_name: dict[str, dict[str, Job]] = {word: {} for word in words}
+    for known in services.view.jobs():
+        if known.name in by_name:
+            by_name[known.name][known.namespace] = known
     for word in words:
-        if job := lookup_job(services.view, word):
+        by_namespace = by_name[word]
+        mentioned = [job for name, job in by_namespace.items() if name != word and name in by_name]
+        if job := next(iter(mentioned), None) or lookup_job(services.view, word, namespace):
             return job
-    by_name: dict[str, list[Job]] = {word: [] for word in words}
-    for job in services.view.jobs():
-        if job.name in by_name:
-            by_name[job.name].append(job)
-    return next((jobs[0] for jobs in by_name.values() if len(jobs) == 1), None)
+        if by_namespace:
+            only, *others = by_namespace.values()
+            return None if others else only
+    return None
 
 
 def _similar_jobs_in(services: Services, text: str) -> list[str]:

@@ -151,6 +151,7 @@ class Problem(BaseModel):
     context: Any = Field(
         None, description="Additional details about the failure, such as log lines."
     )
+    namespace: str = Field("", description="Namespace of a job that is named alone.")
 
 
 class Repair(ResponseModel):

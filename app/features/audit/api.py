@@ -134,7 +134,14 @@ async def _audit_subject(services: Services, ref: str, namespace: str) -> str:
         return job_id
     anywhere = AuditFilter(resource=ref)
     total, _ = await run_in_threadpool(latest_audit_records, services.history, anywhere, None, 0)
-    return ref if total else await find_job_id(services, ref, namespace)
+    if total:
+        return ref
+    try:
+        return await find_job_id(services, ref, namespace)
+    except Refusal as error:
+        hint = "for a resource that is not a job, write its kind too, as in trigger/default/push"
+        problems = [*error.problems, Problem("resource", "is in no audit record", hint)]
+        raise Refusal(error.code, error.message, problems) from None
 
 
 AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]

@@ -83,7 +83,7 @@ class Webhook(ResponseModel):
     """If set, a 202 response means that the target has not finished yet."""
     whole_response: NotRequired[bool | None]
     """Whether the response must end within the timeout. With false, only its start is read. With
-    null, it must end unless the method is GET and more than 1 MiB has arrived.
+    null, it must end unless it answers a GET, declares no length and exceeds 1 MiB.
     """
 
 

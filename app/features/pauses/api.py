@@ -10,11 +10,13 @@ from starlette.requests import Request
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, pause_response, services_of
 from app.api.envelope import errors, json_body
+from app.api.job_lookup import unknown_job
 from app.api.problems import Reply, answer, fetched
 from app.api.routing import ApiRouter, needs
 from app.features.pauses.schemas import Pause, PauseRequest, Pauses
 from app.features.pauses.writes import PauseWrites
 from app.node.services import Services
+from app.writes.refused import Refused
 from engine.model.pause import Pause as StoredPause
 
 router = ApiRouter(
@@ -51,9 +53,15 @@ async def pause_jobs(request: Request, key: Key) -> Reply[Pause]:
     """
     services = services_of(request)
     document = await read_object(request)
-    pause = await services.gate.writer(PauseWrites).pause(
-        document, actor=actor_of(request), request_id=key
-    )
+    try:
+        pause = await services.gate.writer(PauseWrites).pause(
+            document, actor=actor_of(request), request_id=key
+        )
+    except Refused as error:
+        kind, _, ref = str(document.get("scope")).partition(":")
+        if error.code == "NOT_FOUND" and kind == "job":
+            raise unknown_job(services, ref) from error
+        raise
     return answer(_pause_model(services, pause), 201)
 
 

@@ -10,7 +10,7 @@ import typer
 from app.cli.conventions import qualified
 from app.cli.listing import InNamespace, Listing, list_command
 from app.cli.output import Output, OutputOption, rows, show
-from app.cli.session import connected
+from app.cli.session import connected, refuse
 from app.cli.times import TIME
 
 if TYPE_CHECKING:
@@ -66,6 +66,8 @@ def resume(
     output: OutputOption = Output.TABLE,
 ) -> None:
     """End a pause now, or cancel it if it has not started yet."""
+    if "/" in identity:
+        refuse(f"{identity} is not the ID of a pause; to list them: chronosctl job pauses")
     with connected(context) as client:
         data = client.pauses.end(identity)
     show(data, output, [f"{data['id']} ({data['scope']}) has ended"])

@@ -202,10 +202,11 @@ class ReportGenerator:
         if not (ref := self._parameters.job):
             return
         services, namespace = self._services, self._parameters.namespace
-        if job := lookup_job(services.view, ref, namespace):
+        self._job_filter = qualified_ref(ref, namespace)
+        job = lookup_job(services.view, ref, namespace)
+        if job := job or services.view.job(services.queries.former_job_id(self._job_filter) or ""):
             self._job_filter, self._has_steps = job.id, is_step(job.id)
             return
-        self._job_filter = qualified_ref(ref, namespace)
         with services.history.cursor() as db:
             row = db.execute(_JOB_IN_HISTORY, [self._job_filter]).fetchone()
         if row is None:

@@ -18,6 +18,7 @@ from app.node.event_stream import Follower
 from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
+from app.writes.refused import Refused
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.core.ids import ExecutionId
@@ -324,7 +325,10 @@ class WorkerService:
             worker=name, session=session, namespaces=tuple(sorted(scope.names)), others=scope.others
         )
         worker = None if session else self._view.worker(name)
-        if worker and worker.is_silent(self._clock.now_us()):
+        if worker and not worker.is_silent(self._clock.now_us()):
+            hint = "stop it, or if it crashed, try again in a minute"
+            raise Refused("CONFLICT", f"the worker {name} was connected a moment ago; {hint}")
+        if worker:
             await self._proposer.propose(
                 structs.replace(command, session=worker.session), actor, ""
             )

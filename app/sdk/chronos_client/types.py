@@ -6554,6 +6554,8 @@ class Problem(TypedDict):
     """Description of the failure, such as: orders-backup fails with 503."""
     context: NotRequired[Any]
     """Additional details about the failure, such as log lines."""
+    namespace: NotRequired[str]
+    """Namespace of a job that is named alone."""
 
 
 class Progress(TypedDict):
@@ -10662,7 +10664,7 @@ class Webhook(TypedDict):
     """If set, a 202 response means that the target has not finished yet."""
     whole_response: NotRequired[bool | None]
     """Whether the response must end within the timeout. With false, only its start is read.
-    With null, it must end unless the method is GET and more than 1 MiB has arrived.
+    With null, it must end unless it answers a GET, declares no length and exceeds 1 MiB.
     """
 
 

@@ -27,11 +27,12 @@ from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 
 _encode = msgspec.json.Encoder().encode
+_decode = msgspec.json.decode
 
 AttemptFailure = tuple[AttemptOutcome, str]
 
 STREAM_BYTES_MIN: Final = 1 << 20
-"""A longer response to a GET is a stream or a download, which need not end within the timeout."""
+"""A longer response to a GET that declares no length is a stream, which need not end."""
 LOCATION_LENGTH_MAX: Final = 300
 
 PERMANENT_STATUS_CODES: Final = frozenset(
@@ -167,7 +168,8 @@ def attempt_result(
 def _is_stream(webhook: Webhook, received: ReceivedResponse) -> bool:
     """Return whether the status of a response that has not ended decides the attempt."""
     if webhook.whole_response is None:
-        return webhook.method == "GET" and received.total > STREAM_BYTES_MIN
+        is_long = webhook.method == "GET" and received.total > STREAM_BYTES_MIN
+        return is_long and "content-length" not in map(str.lower, _decode(received.headers))
     return not webhook.whole_response and received.status >= 200
 
 

@@ -5,7 +5,7 @@ SELECT * REPLACE (
     coalesce(present_name, job_name) AS job_name,
     coalesce(present_namespace || '/' || present_name, job) AS job
 )
-FROM {rows} LEFT JOIN (
+FROM {source} LEFT JOIN (
     SELECT job_id, arg_max(namespace, (raft_index, raft_pos)) AS present_namespace,
         arg_max(job_name, (raft_index, raft_pos)) AS present_name
     FROM job_versions GROUP BY job_id

@@ -120,7 +120,7 @@ ANOMALIES: Final = Table(
 
 def _run_views(rows: str) -> tuple[View, View]:
     """Return the views `runs` and `named_runs` over some of the runs."""
-    named = sql("named_runs").replace("{rows}", rows)
+    named = sql("named_runs").replace("{source}", rows)
     return _view(RUNS, rows, EXECUTIONS), _view(NAMED_RUNS, f"({named})", EXECUTIONS, JOB_VERSIONS)
 
 

@@ -39,7 +39,7 @@ UNFILTERED_MEMBERS = frozenset(
         ),
         *("epoch", "leader_node", "now_us", "clock", "set_back", "level", "older_than", "nodes"),
         *("calendars", "calendar", "last_import", "latest_import_index", "last_use", "ended_until"),
-        *("identity", "identities"),
+        *("identity", "identities", "rules"),
         *("handover", "move_to"),  # like `fires_of`, for a job that the caller has already found
         *("history_quotas", "weight", "audit_head", "audit_signed", "audit_checks", "voter_ids"),
         *("members", "roster", "voter_count"),

@@ -24,8 +24,10 @@ def create_job(pages: Pages, name: str, namespace: str = "default") -> str:
 
 
 def test_audit_page_shows_who_changed_a_job_and_how(served: ServedNode, pages: Pages) -> None:
-    for filters in ({"audit_on": "none"}, {"ns": "other"}):
-        assert "No matching records" in texts(pages.open("audit.audit", **filters))
+    assert "No matching records" in texts(pages.open("audit.audit", ns="other"))
+    unknown = pages.open("audit.audit", audit_on="none")
+    assert not unknown.exception
+    assert "no job 'default/none'" in texts(unknown).replace("\\", "")
     job = create_job(pages, "backup")
     pages.client.jobs.patch(job, {"schedule": "@hourly"})
     create_job(pages, "other")

@@ -181,6 +181,7 @@ def test_system_crontabs_that_earlier_releases_recognized_need_no_option() -> No
         ("/var/spool/cron/ann", "nginx stop", "ann", "nginx stop"),
         ("crontabs/nobody", "id -un", "nobody", "id -un"),
         ("nightly.tab", "php /srv/x.php", None, "php /srv/x.php"),
+        ("nightly.tab", "mydump shop | gzip >x.gz", None, "mydump shop | gzip >x.gz"),
         ("nightly.tab", "nginx -s reload", None, "nginx -s reload"),
         ("nightly.tab", "backup /srv >/dev/null 2>&1", None, "backup /srv >/dev/null 2>&1"),
     ],

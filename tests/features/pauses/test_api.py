@@ -81,7 +81,7 @@ async def test_a_repeated_idempotency_key_creates_one_pause(client: httpx.AsyncC
     ("body", "status", "field"),
     [
         ({"scope": "nothing"}, 400, "scope"),
-        ({"scope": "job:default/nobody"}, 404, None),
+        ({"scope": "job:default/nobody"}, 404, "job"),
         ({"scope": "all", "for": "later"}, 400, "for"),
     ],
 )

@@ -102,7 +102,15 @@ def kind_of_lines(lines: Sequence[str], *, has_owner: bool) -> Kind | None:
         return "system"
     if any(word in _RELEASED_ACCOUNTS for word in first_words) or any(map(_HEADING.match, lines)):
         return "system" if all_may_name_users else None
-    # If the first word is a user after all, it is not found as a program, and the run fails. Only a
-    # second command on the line would run as the wrong user.
-    is_risky = any(_SECOND_COMMAND.search(entry.command) for entry in entries)
-    return None if all_may_name_users and is_risky and not has_owner else "user"
+    return None if all_may_name_users and any(map(_is_risky, entries)) and not has_owner else "user"
+
+
+def _is_risky(entry: Entry) -> bool:
+    """Return whether a line looks like a user and a program, followed by a second command.
+
+    If its first word is a user after all, that is not found as a program, and the run fails. Only a
+    second command would run as the wrong user.
+    """
+    second_word = entry.command.split()[1]
+    is_program = second_word in _PROGRAMS or second_word.startswith(("/", "./", "~/", "[", "("))
+    return is_program and _SECOND_COMMAND.search(entry.command) is not None
