@@ -67,14 +67,10 @@ def running_node(folder: Path, settings: dict[str, object], proxy: str) -> Itera
 def test_commands_and_documents_of_a_page_work(
     name: str, tmp_path: Path, forked_programs: Path
 ) -> None:
-    """The tutorial uses the installed `chronosctl`, and the other pages a cheaper fork of it."""
-    programs = INSTALLED if name == "getting-started/tutorial" else forked_programs
-    follow_page(PAGES[name], WALKTHROUGHS.get(name, Walkthrough()), tmp_path, programs)
+    follow_page(PAGES[name], WALKTHROUGHS.get(name, Walkthrough()), tmp_path, forked_programs)
 
 
-def follow_page(
-    page: Path, walkthrough: Walkthrough, tmp_path: Path, programs: Path = INSTALLED
-) -> None:
+def follow_page(page: Path, walkthrough: Walkthrough, tmp_path: Path, programs: Path) -> None:
     # Nothing listens at this proxy, so no request to an address in the manual leaves the machine.
     proxy = f"http://127.0.0.1:{free_ports(1)[0]}"
     transcript = tmp_path / "transcript"

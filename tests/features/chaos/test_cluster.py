@@ -81,7 +81,7 @@ def start(node: Node, name: str, /, **spec: Any) -> Status:
 
 def result(node: Node, name: str) -> Status:
     def ended() -> Status | None:
-        time.sleep(0.8)  # many threads wait at once, and a verdict takes several seconds
+        time.sleep(1.5)  # many threads wait at once, and a verdict takes several seconds
         return current if (current := status(node, name))["ended_at"] else None
 
     return wait_for(ended, what=name)

@@ -40,7 +40,7 @@ class Project(WorkTree):
         super().__init__(folder)
         self.server, self.keeper = server, keeper
         self.path = f"/repos/{USER}/{name}"
-        server.ask("POST", "/user/repos", {"name": name, "default_branch": "main"})
+        server.create_repository(name)
         url = f"{server.url}/{USER}/{name}.git".replace("://", f"://{USER}:{server.token}@")
         self.git("remote", "add", "origin", url)
         door = keeper.door

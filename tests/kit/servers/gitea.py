@@ -16,7 +16,7 @@ from typing import Any
 
 import httpx
 
-from tests.kit.cluster import free_ports, wait_for
+from tests.kit.cluster import HTTP, free_ports, wait_for
 from tests.kit.servers import Server, conda
 
 VERSION = "1.25.4"
@@ -86,7 +86,7 @@ class Gitea(Server):
 
     def _answers(self) -> bool:
         try:
-            return httpx.get(f"{self.url}/api/healthz").is_success
+            return HTTP.get(f"{self.url}/api/healthz").is_success
         except httpx.HTTPError:
             return False
 
@@ -95,13 +95,20 @@ class Gitea(Server):
         """The server's base URL."""
         return f"http://127.0.0.1:{self.port}"
 
+    def create_repository(self, name: str) -> None:
+        """Create a repository without the hooks that check permissions, which each start Gitea."""
+        self.ask("POST", "/user/repos", {"name": name, "default_branch": "main"})
+        (hooks,) = self.folder.glob(f"**/{USER}/{name}.git/hooks")
+        for hook in ("pre-receive", "update"):
+            (hooks / hook).unlink()
+
     def ask(self, method: str, path: str, body: Mapping[str, Any] | None = None) -> Any:
         """Call the API and return the response, retrying while Gitea processes a push."""
         headers = {"Authorization": f"token {self.token}"}
 
         def answered() -> httpx.Response | None:
             url = f"{self.url}/api/v1{path}"
-            reply = httpx.request(method, url, json=body, headers=headers, timeout=60)
+            reply = HTTP.request(method, url, json=body, headers=headers, timeout=60)
             is_late = reply.status_code == httpx.codes.METHOD_NOT_ALLOWED
             return None if is_late and "try again later" in reply.text else reply
 
