@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from functools import partial
+from typing import Any
 
-from msgspec import structs
+from msgspec import json, structs
 
 from engine.core.containment import describe_error, report_item_failure
 from engine.core.errors import InvalidDocument
@@ -75,12 +76,24 @@ def _prepared(view: View, job: Job, run: Execution, now: Instant) -> PreparedRun
         version=job.version,
         previous_us=context.previous_us,
         timezone=context.timezone or job.spec.timezone,
-        inputs=context.inputs,
+        inputs=_changed_inputs(run.full_context.inputs, context.inputs),
         scope=context.scope,
         sealed="" if run.full_context.sealed else context.sealed,
         change=change,
         error=error,
     )
+
+
+def _changed_inputs(stored: dict[str, Any], inputs: dict[str, Any]) -> dict[str, Any]:
+    """Return the inputs that a run lacks. A large one and its request might not fit in one entry.
+
+    Values are compared as JSON, because equal ones such as 1 and 1.0 differ in a request.
+    """
+    return {
+        name: value
+        for name, value in inputs.items()
+        if name not in stored or json.encode(value) != json.encode(stored[name])
+    }
 
 
 def _with_sources(view: View, job: Job, run: Execution) -> RunContext:

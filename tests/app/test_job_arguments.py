@@ -253,6 +253,8 @@ async def test_a_question_finds_its_job_in_any_namespace_or_says_that_there_is_n
         ("-n shop why did backup fail", "shop/backup"),
         ("why did backup in shop fail", "shop/backup"),
         ("why did invoices fail after the backup", "shop/invoices"),
+        ("why did the invoices backup fail", "default/backup"),
+        ("why did the invoices run of shop/backup fail", "shop/backup"),
     ],
 )
 async def test_a_question_chooses_among_the_jobs_that_it_mentions(data, run, question, job):

@@ -9,6 +9,7 @@ import streamlit as st
 from app.client.errors import ApiError
 from app.console.session import Console
 from engine.core.english import counted
+from engine.core.ids import is_job_id
 
 NOT_FOUND: Final = 404
 JOBS_OFFERED: Final = 200
@@ -44,7 +45,9 @@ def group_choice(console: Console, label: str, *, key: str, **options: Any) -> s
 
 
 def job_choice(console: Console, *, key: str, **options: Any) -> str:
-    """Show a job select box, and return `namespace/name`, the typed text, or "" if empty.
+    """Show a job select box, and return a reference to the job, or "" if it is empty.
+
+    A name that is typed alone is in the chosen namespace.
 
     Args:
         console: the context of the current page run.
@@ -61,7 +64,9 @@ def job_choice(console: Console, *, key: str, **options: Any) -> str:
         accept_new_options=True,
         **{"placeholder": "Choose a job", **options},
     )
-    return (chosen or "").strip()
+    ref = (chosen or "").strip()
+    is_name_alone = ref and "/" not in ref and not is_job_id(ref)
+    return f"{namespace}/{ref}" if namespace and is_name_alone else ref
 
 
 def _sizes(console: Console, kind: GroupKind) -> dict[str, int]:

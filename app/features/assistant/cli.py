@@ -11,7 +11,7 @@ from app.cli.documents import job_ref
 from app.cli.options import JobArgument
 from app.cli.output import Output, OutputOption, rows, show, write
 from app.cli.plans import confirm_and_apply
-from app.cli.session import REFUSED, connected, print_notice, refuse
+from app.cli.session import REFUSED, connected, print_notice, print_warning, refuse
 from app.client.api import ApiClient
 from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
@@ -68,6 +68,8 @@ def ask(
             {"input": text, "timezone": timezone or "UTC", "namespace": namespace or "default"},
         )
         if parsed["about"] == "past":
+            if namespace:
+                print_warning(f'-n does not limit this question; add "in namespace {namespace}"')
             _answer_question(client, text, timezone, limit, output)
         elif parsed["about"] == "failure":
             _explain_failure(client, text, namespace or "", output)

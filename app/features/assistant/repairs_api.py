@@ -48,6 +48,7 @@ WORDS_MAX: Final = 10
 """How many words of a description are compared with the names of jobs."""
 _CODE: Final = re.compile(r"\b[45]\d\d\b")
 _NAME: Final = re.compile(r"[A-Za-z0-9][\w.-]*(?:/[A-Za-z0-9][\w.-]*)?")
+_SUBJECT: Final = re.compile(rf"({_NAME.pattern}) (?:keeps? )?fail")
 
 
 class ReportedFailure(NamedTuple):
@@ -112,25 +113,30 @@ async def suggest_fix(request: Request) -> Reply[Repairs]:
 
 
 def _job_in(services: Services, text: str, namespace: str) -> Job | None:
-    """Return the first job that a text names, unless it could mean several.
+    """Return the job that a text is about, unless it could mean several.
 
-    A name alone is in a namespace that the text mentions, or else in `namespace`, or else in the
-    only namespace that has it.
+    An ID or a full name comes first, then the name before "fail", then a name in `namespace`.
     """
-    words = [word.rstrip(".") for word in _NAME.findall(text)]
-    by_name: dict[str, dict[str, Job]] = {word: {} for word in words}
-    for known in services.view.jobs():
+    view, words = services.view, [word.rstrip(".") for word in _NAME.findall(text)]
+    if job := next(filter(None, map(view.job, words)), None):
+        return job
+    by_name: dict[str, list[Job]] = {word: [] for word in words}
+    for known in view.jobs():
         if known.name in by_name:
-            by_name[known.name][known.namespace] = known
-    for word in words:
-        by_namespace = by_name[word]
-        mentioned = [job for name, job in by_namespace.items() if name != word and name in by_name]
-        if job := next(iter(mentioned), None) or lookup_job(services.view, word, namespace):
-            return job
-        if by_namespace:
-            only, *others = by_namespace.values()
-            return None if others else only
-    return None
+            by_name[known.name].append(known)
+    subjects = _SUBJECT.findall(text)
+    if any("/" in subject for subject in subjects):  # its job is unknown, so no other is meant
+        return None
+    local = {word: lookup_job(view, word, namespace) for word in words}
+    names = [word for word in words if by_name[word] or local[word]]
+    if not names:
+        return None
+    name = min(names, key=lambda word: (word not in subjects, local[word] is None))
+    jobs = by_name[name]
+    mentioned = [job for job in jobs if job.namespace != name and job.namespace in by_name]
+    if len(mentioned) == 1:
+        return mentioned[0]
+    return local[name] or (jobs[0] if len(jobs) == 1 else None)
 
 
 def _similar_jobs_in(services: Services, text: str) -> list[str]:

@@ -187,6 +187,23 @@ class LargeInput(Setup):
         assert [request.path for request in self.received] == [f"/size/{5 * MIB}"]
 
 
+class LargeInputInABody(Setup):
+    """The input and the request are each more than half of a log entry."""
+
+    since = "0.1.2"
+    broken_on = ("0.1.3",)
+    documents = """
+        name: upload
+        schedule: "@yearly"
+        enabled: true
+        webhook: {url: TARGET/upload, method: POST, body: "${{ inputs.text }}"}
+    """
+
+    def use(self):
+        self.run("upload", inputs={"text": "x" * 9 * MIB})
+        assert len(self.received.pop().body) == 9 * MIB
+
+
 class EventsOutsideTheRateLimit(Setup):
     """A sender's events do not use up the allowance for its other requests."""
 
