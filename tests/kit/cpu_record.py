@@ -21,7 +21,7 @@ On a machine half as fast as the one that records, two cores need 18 minutes for
 Installation, the checks and waiting take the rest.
 """
 UNRECORDED_MODULE_S = 2.0
-"""What a new module counts as until the next refresh. Most quick modules take less."""
+"""The time that a new module counts as until the next refresh. Most quick modules take less."""
 
 Record = dict[str, dict[str, float]]
 """Seconds by module and column. A column is absent if the module has no tests there."""

@@ -211,7 +211,7 @@ class _SharedServers:
 
 @dataclass
 class Outcome:
-    """What a setup's target received and what `use` returned, or why the setup failed."""
+    """The requests at a setup's target and the result of `use`, or the error of a failed setup."""
 
     received: list[Received] = field(default_factory=list)
     value: Any = None

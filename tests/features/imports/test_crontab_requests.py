@@ -1,4 +1,4 @@
-"""What the REST API makes of `curl` lines when the caller does not choose."""
+"""The jobs that the REST API makes of `curl` lines when the caller does not choose."""
 
 from __future__ import annotations
 
