@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from starlette.concurrency import run_in_threadpool
 
 from app.api.problems import Refusal, not_found
 from app.writes.job_refs import lookup_job, qualified_ref, similar_jobs
+from engine.core.errors import NotReady, OutcomeUnknown
 from engine.core.ids import JobId, is_job_id
 from engine.model.jobs.job import Job
 
@@ -39,7 +41,8 @@ async def find_job_id(services: Services, ref: str, namespace: str | None = None
     """
     job_id = await lookup_job_id(services, ref, namespace)
     if job_id is None:
-        await services.gate.proposer.barrier()  # another node may have just created the job
+        with suppress(NotReady, OutcomeUnknown):  # without a leader, this node's state decides
+            await services.gate.proposer.barrier()  # another node may have just created the job
         job_id = find_job(services, ref, namespace).id
     return job_id
 

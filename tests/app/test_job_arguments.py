@@ -17,8 +17,10 @@ from tests.kit.routes.data import Data
 from tests.kit.routes.requests import JOB
 
 JOB_ID = re.compile(r"job_[0-9a-f]{20}")
-VARYING = re.compile(r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\"filters\": {.*?}")
-"""Times, and the filters of a report, which are shown as they were given."""
+VARYING = re.compile(
+    r"\d{4}-\d\d-\d\d[T ][\d:.]+Z?|\"filters\": {.*?}|\"upto\": \d+|raft_index <= \d+"
+)
+"""Times, and a report's log index and its filters, which are shown as they were given."""
 FORMS = {
     "ID": lambda job: job.id,
     "full name": lambda job: f"{job.namespace}/{job.name}",
@@ -75,7 +77,10 @@ NOT_LOOKED_UP = {
     # This one opens an editor on what `get` returns.
     "edit",
 }
-SKIPS_UNKNOWN_JOBS = {"act_on_many", "job bulk change", "job bulk do", "job bulk replace"}
+SKIPS_UNKNOWN_JOBS = {
+    *("apply_balance", "insight recommend balance"),
+    *("act_on_many", "job bulk change", "job bulk do", "job bulk replace"),
+}
 """These act on the other jobs and succeed, and list those that they skipped."""
 
 
@@ -86,6 +91,8 @@ async def data(served, tmp_path):
         data = Data(served.door, client, tmp_path, "http://127.0.0.1:9")
         data.client = client
         await data.fill(["$run", "$incident", "$new_failed_run", "$workflow"])
+        data.wait_for_history()
+        served.door.export()
         yield data
 
 

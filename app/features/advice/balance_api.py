@@ -14,7 +14,6 @@ from analytics.advice.balance import HERD_MIN_STARTS, Balance, BalancedJob, Coun
 from app.api.body import read_object
 from app.api.deps import Key, actor_of, confirm_read, services_of
 from app.api.envelope import errors, json_body
-from app.api.job_lookup import find_job_id
 from app.api.problems import Reply, answer, fetched, invalid, not_found
 from app.api.routing import ApiRouter, needs
 from app.features.advice.schemas import (
@@ -36,6 +35,7 @@ from app.features.jobs.rescheduling import (
     undo_moves,
 )
 from app.node.services import Services
+from app.writes.job_refs import lookup_job
 from engine.core.clock import DAY_US, MINUTE_US, rfc3339
 from engine.core.durations import format_duration
 from engine.history.queries.job_patterns import usual_durations, versions_with_comment
@@ -112,7 +112,8 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     if namespace is not None and not isinstance(namespace, str):
         raise invalid("namespace", f"{namespace!r} is not a string", "put it in quotes")
     if named is not None:
-        named = {await find_job_id(services, ref, namespace): seen for ref, seen in named.items()}
+        jobs = {ref: lookup_job(services.view, ref, namespace) for ref in named}
+        named = {job.id if job else ref: named[ref] for ref, job in jobs.items()}
     await catch_up(services)
     repeated = f"{COMMENT_PREFIX}{batch_name(key)}: "
     if before := await run_in_threadpool(versions_with_comment, services.history, repeated):
@@ -131,7 +132,8 @@ async def apply_balance(request: Request, key: Key) -> Reply[BalanceDone]:
     moved = {move.job.id for move in moves}
     for name in named or {}:
         if name not in moved:
-            reason = "no move is suggested for it now"
+            is_known = services.view.job(name) is not None
+            reason = "no move is suggested for it now" if is_known else "there is no such job"
             done.skipped.append({"job_id": name, "job": name, "reason": reason})
     return answer(_result_document(done))
 

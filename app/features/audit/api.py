@@ -147,7 +147,7 @@ async def _audit_subject(services: Services, ref: str, namespace: str) -> str:
 AuditFilterParameter = Annotated[AuditFilter, Depends(audit_filter)]
 
 
-@router.get("", responses=errors(400, 403))
+@router.get("", responses=errors(400, 403, 404))
 async def list_audit(
     request: Request, wanted: AuditFilterParameter, limit: Limit = 100, cursor: Cursor = None
 ) -> Reply[AuditRecords]:
@@ -173,7 +173,7 @@ async def list_audit(
     "/export",
     response_class=StreamingResponse,
     responses={
-        **documents(200, None, 400, 403, 409),
+        **documents(200, None, 400, 403, 404, 409),
         200: {
             "description": "The audit records, oldest first.",
             "content": {_NDJSON: {}, "text/csv": {}},

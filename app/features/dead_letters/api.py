@@ -46,7 +46,7 @@ router = ApiRouter(
 )
 
 
-@router.get("/dead-letters", responses=errors(400))
+@router.get("/dead-letters", responses=errors(400, 404))
 async def list_dead_letters(
     request: Request,
     target: Annotated[

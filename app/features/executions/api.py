@@ -93,7 +93,7 @@ RunSort = Literal[
 ]
 
 
-@router.get("/executions", responses=errors(400))
+@router.get("/executions", responses=errors(400, 404))
 async def list_executions(
     request: Request,
     status: Annotated[

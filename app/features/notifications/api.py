@@ -45,7 +45,7 @@ JOBS_SHOWN: Final = 100
 log = structlog.get_logger(__name__)
 
 
-@router.get("/incidents", responses=errors(400))
+@router.get("/incidents", responses=errors(400, 404))
 async def list_incidents(
     request: Request,
     state: Annotated[

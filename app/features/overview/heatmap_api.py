@@ -26,7 +26,7 @@ router = ApiRouter(
 )
 
 
-@router.get("/calendar", responses=errors(400))
+@router.get("/calendar", responses=errors(400, 404))
 async def read_year(
     request: Request,
     year: Annotated[

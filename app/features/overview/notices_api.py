@@ -35,7 +35,7 @@ _Entry = tuple[Any, str, JobId, str, Instant | None]
 """The kind, ID, job, text and start of a notice."""
 
 
-@router.get("/notices", responses=errors(400))
+@router.get("/notices", responses=errors(400, 404))
 async def list_notices(
     request: Request,
     namespace: Annotated[str | None, Query(description="Only jobs in this namespace.")] = None,

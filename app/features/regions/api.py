@@ -38,7 +38,7 @@ async def region_states(request: Request) -> Reply[RegionStates]:
     return fetched(request, status)
 
 
-@router.get("/-/jobs")
+@router.get("/-/jobs", responses=errors(404))
 async def placed_jobs(
     request: Request,
     job: Annotated[str, Query(description="Only this job, by ID or namespace/name.")] = "",

@@ -172,7 +172,7 @@ async def test_job_changed_since_the_plan_is_skipped(demo: Door, client: httpx.A
     assert done["changed"] == []
     assert [skipped["reason"] for skipped in done["skipped"]] == [
         "changed since the plan was made",
-        "no move is suggested for it now",
+        "there is no such job",
     ]
 
 
