@@ -50,6 +50,8 @@ def test_missed_fire_times_run_once_without_overlap_across_failover(
         wait_for(lambda: leader.status()["running"] == 0, what="the last run ends")
         wait_for(nodes.settled, what="all is written down")
         runs = sorted(leader.executions(), key=lambda run: str(run["scheduled_time"]))
+    if runs[-1]["reason"].startswith("superseded"):  # it was due at the moment of disabling
+        runs.pop()
     fires = [int(datetime.fromisoformat(run["scheduled_time"]).timestamp()) for run in runs]
     assert fires == list(range(fires[0], fires[-1] + 1, PERIOD_S)), "each once, and none left out"
     for fire, run in zip(fires, runs, strict=True):

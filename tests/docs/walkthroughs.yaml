@@ -212,7 +212,7 @@ security/data-erasure:
   settings: {auth: {type: api_key}}
   setup: |
     eventually ^n1 ls n1/admin-password
-    chronosctl login --user admin < n1/admin-password
+    until chronosctl login --user admin < n1/admin-password; do sleep 2; done
     printf 'kind: user\nname: %s\nroles: [admin]\n---\n' ann bob | apply
   before: {access audit erase: chronosctl delete user ann}
   stdin: {access audit erase: y}
@@ -220,7 +220,7 @@ security/legal-holds:
   settings: {auth: {type: api_key}}
   setup: |
     eventually ^n1 ls n1/admin-password
-    chronosctl login --user admin < n1/admin-password
+    until chronosctl login --user admin < n1/admin-password; do sleep 2; done
     printf 'kind: user\nname: %s\nroles: [admin]\n---\n' ann bob | apply
     job billing/close
 security/policies:
@@ -232,7 +232,7 @@ security/resource-owners:
   settings: {auth: {type: api_key}}
   setup: |
     eventually ^n1 ls n1/admin-password
-    chronosctl login --user admin < n1/admin-password
+    until chronosctl login --user admin < n1/admin-password; do sleep 2; done
     printf 'kind: user\nname: %s\nroles: [admin]\n---\n' ann bob | apply
     chronosctl access password ann <<< "$PASSWORD"
     chronosctl login --user ann <<< "$PASSWORD"
