@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gzip
 import shutil
 import threading
 from collections.abc import Iterator
@@ -113,8 +114,10 @@ def test_a_follower_behind_the_compacted_log_recovers_every_row(slept: LaggingCl
     wait_for(slept.sleeper.healthy, what="it is back")
     wait_for(slept.nodes.settled, what="it has all")
     assert "history filled from a peer" in slept.sleeper.log()
-    for node in slept.nodes.nodes:  # about 5 KB, regardless of the history's size
-        assert (node.data_dir / "raft" / "raft.snapshot").stat().st_size < 10 * RUNS
+    for node in slept.nodes.nodes:  # a snapshot has the jobs, but none of the imported runs
+        snapshot = gzip.decompress((node.data_dir / "raft" / "raft.snapshot").read_bytes())
+        assert b'"first"' in snapshot
+        assert b"old-" not in snapshot
     assert_same_history(slept.nodes)
 
 
