@@ -26,7 +26,7 @@ from engine.model.jobs.canary import CanaryRule
 from engine.model.jobs.declared_inputs import looks_like_declaration
 from engine.model.jobs.document import Defaults, parse_job
 from engine.model.jobs.explicit_fields import explicit_field_markers, toggles_retry_policy
-from engine.model.jobs.job import Job, JobSpec
+from engine.model.jobs.job import Job, JobSpec, unsaved_job
 from engine.model.runs.inputs import ESCAPED_MARK, evaluates_expressions, undeclared_inputs
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of
 from engine.model.validation.request_checks import check_request
@@ -335,7 +335,7 @@ class Jobs:
                 reason = f"the input {declared.name} has a default that looks like a declaration"
                 hint = "declare inputs in a list, such as [{name: day, type: date}]"
                 warn(spec, Problem(f"inputs.{declared.name}", reason, hint))
-        if spec.catch_up_us and spec.labels and not spec.max_wait_us:
+        if spec.catch_up_us and spec.labels and not _limits_worker_waits(spec, stored):
             reason = "catch_up_window does not limit how long a run waits for a worker"
             warn(spec, Problem("catch_up_window", reason, "set the command's max_wait for that"))
         if spec.is_workflow or not (stored or spec.has_expressions):
@@ -506,3 +506,8 @@ def _with_batch_index(problems: Iterable[Problem], position: int, count: int) ->
     if count == 1:
         return list(problems)
     return [replace(problem, field=f"jobs[{position}].{problem.field}") for problem in problems]
+
+
+def _limits_worker_waits(spec: JobSpec, stored: Job | None) -> bool:
+    job = structs.replace(stored, spec=spec) if stored else unsaved_job(spec)
+    return job.max_wait_us is not None

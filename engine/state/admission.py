@@ -225,7 +225,7 @@ def wait_limit_us(job: Job, run: Execution, rules: Rules) -> int | None:
     if run.trigger is not Trigger.SCHEDULE or run.started_us:
         return None
     if run.wait_reason is Reason.WORKER and rules.limits_worker_waits_separately:
-        return job.spec.max_wait_us
+        return job.max_wait_us
     is_limited = run.wait_reason in (Reason.WORKER, Reason.PAUSE, Reason.POLICY)
     return job.spec.catch_up_us if is_limited else None
 

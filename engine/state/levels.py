@@ -81,6 +81,7 @@ class Rules:
         self.stores_git_sync_details: Final = level >= 4
 
         # Release 0.1.3.
+        self.is_0_1_3_or_later: Final = level >= 5
         # Runs and attempts
         self.backfills_wait_for_open_work: Final = level >= 5
         self.hands_over_moved_fire_times: Final = level >= 5
@@ -115,6 +116,7 @@ class Rules:
         self.reserves_worker_names: Final = level >= 5
 
         # Not released yet.
+        self.keeps_behavior_of_stored_jobs: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6

@@ -13,6 +13,7 @@ from typing import Final
 from msgspec import structs
 
 from engine.core.ids import Instant
+from engine.model.jobs.job import EarlierRelease
 from engine.state.entry import Entry
 from engine.state.levels import rules_at
 from engine.state.messages import Accepted, Committed, Event, Rejected, Result
@@ -55,6 +56,8 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     state.applied_index = index
     level = entry.level if rules.stores_level_in_state else 0
     if level != state.level:
+        if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
+            _mark_stored_jobs(state)
         state.level = level
         release_workflow_slots(state)
     person = ensure_pseudonym(state, entry.actor, index) if entry.origin.salt else ""
@@ -79,6 +82,14 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     committed = _committed(index, state.now, entry, tuple(events), result, person)
     watched = state.subscriptions.watched
     return replace(committed, watched=watched) if watched else committed
+
+
+def _mark_stored_jobs(state: State) -> None:
+    """Record which release ran the existing jobs, before the first entry of a later one."""
+    release = EarlierRelease.V0_1_3 if state.rules.is_0_1_3_or_later else EarlierRelease.V0_1_2
+    for key, job in state.jobs.items():
+        state.jobs[key] = structs.replace(job, upgraded_from=release)
+    state.has_marked_jobs = True
 
 
 def _decide(state: State, entry: Entry, context: Context, events: list[Event]) -> Result:

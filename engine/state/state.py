@@ -134,6 +134,7 @@ class State:
             do not count, even if they exist again, until an edit adds them anew.
         alerted_index: the log index up to which alerts are recorded in incidents; 0 if unknown.
         active_key: the name of the encryption key in use; "" until the first rotation.
+        has_marked_jobs: whether the jobs of an earlier release have their `upgraded_from`.
         repairs: when recent repeats succeeded, by the key of their work. `KEY/*` stands for
             all work in a workflow or step that was marked or repeated, and `KEY/` for some of it.
     """
@@ -204,6 +205,7 @@ class State:
     alerted_index: int = 0
     active_key: str = ""
     deleted_approvers: dict[JobId, tuple[str, ...]] = field(default_factory=dict)
+    has_marked_jobs: bool = False
 
     @property
     def rules(self) -> Rules:

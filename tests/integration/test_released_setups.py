@@ -47,5 +47,8 @@ def test_a_setup_gives_the_same_result_as_on_the_release(outcomes, setup, releas
             assert_same(upgraded, fresh)
     else:
         assert not released.error, released.error
-        assert_same(fresh, released)
+        if release in setup.differs_on:
+            assert fresh.value != released.value
+        else:
+            assert_same(fresh, released)
         assert_same(upgraded, released)

@@ -71,6 +71,8 @@ class Setup:
     """The first release that has the features which the setup uses."""
     broken_on: tuple[str, ...] = ()
     """Releases on which the setup fails. What they were able to store must work today."""
+    differs_on: tuple[str, ...] = ()
+    """Releases that gave another correct result, which only the jobs that they stored keep."""
     documents = ""
     """YAML documents for `store`. TARGET stands for `url`, and FOLDER for `folder`."""
 

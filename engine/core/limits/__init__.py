@@ -26,6 +26,9 @@ _namespace = partial(Limit, scope=Scope.NAMESPACE, code="CONFLICT")
 _node = partial(Limit, scope=Scope.NODE)
 _cluster = partial(Limit, scope=Scope.CLUSTER)
 
+_ENTRY_VALUE: Final = 16 * MIB - KIB
+"""The largest value that fits into a log entry, beside the entry's other fields."""
+
 # Request bodies. A route declares a limit other than the first two with `app.api.body.accepts`.
 
 ANONYMOUS_BODY: Final = _body(16 * KIB, subject="a request that needs no API key, such as a login")
@@ -113,7 +116,7 @@ DEPENDENCIES: Final = _document(100, "dependencies", "one job")
 DEPENDENCY_TIMEOUT: Final = _document(31 * DAY_US, MICROSECONDS, "waiting for dependencies")
 INPUTS: Final = _document(200, "inputs", "one job")
 INPUT_VALUES: Final = _document(
-    15 * MIB, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
+    _ENTRY_VALUE, BYTES, "all inputs, or all variables", hint="pass a reference to the data instead"
 )
 PAYLOAD: Final = _document(
     64 * KIB, BYTES, "a job's body, message, statement, command or standard input"
@@ -177,7 +180,7 @@ EXPRESSIONS_TIME: Final = _run(
     hint="process less data",
 )
 EXPRESSION_RESULT: Final = _run(
-    15 * MIB, BYTES, "a computed value", hint="select only the fields that you need"
+    _ENTRY_VALUE, BYTES, "a computed value", hint="select only the fields that you need"
 )
 EXPRESSION_RESULTS: Final = _run(
     64 * MIB, BYTES, "all values of a step or run", hint="select only the fields that you need"

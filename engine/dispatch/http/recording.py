@@ -22,7 +22,7 @@ from engine.dispatch.http.response_headers import (
 )
 from engine.dispatch.response_capture import http_response, with_response
 from engine.model.credentials.redaction import redacted_url
-from engine.model.jobs.job import NO_RETRY_POLICY, Webhook
+from engine.model.jobs.job import NO_RETRY_POLICY, EarlierRelease, Job
 from engine.model.runs.attempt_trace import Step, opening_steps
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Lease
 
@@ -110,7 +110,7 @@ def attempt_result(
     finished_us = started_us + times.total_us
     retry_after_us: int | None = 0
     total_bytes = received.total
-    if fault and fault[0] is AttemptOutcome.TIMEOUT and _is_stream(prepared.webhook, received):
+    if fault and fault[0] is AttemptOutcome.TIMEOUT and _is_stream(request.job, received):
         fault, total_bytes = None, total_bytes + 1  # no reader must take the body for the whole
     if fault is not None:
         outcome, error = fault
@@ -165,12 +165,17 @@ def attempt_result(
     return result
 
 
-def _is_stream(webhook: Webhook, received: ReceivedResponse) -> bool:
+def _is_stream(job: Job, received: ReceivedResponse) -> bool:
     """Return whether the status of a response that has not ended decides the attempt."""
-    if webhook.whole_response is None:
-        is_long = webhook.method == "GET" and received.total > STREAM_BYTES_MIN
-        return is_long and "content-length" not in map(str.lower, _decode(received.headers))
-    return not webhook.whole_response and received.status >= 200
+    webhook = job.spec.webhook
+    if webhook.whole_response is not None:
+        return not webhook.whole_response and received.status >= 200
+    if received.total <= STREAM_BYTES_MIN:
+        return False
+    if job.upgraded_from is EarlierRelease.V0_1_2:  # that release read no further
+        return True
+    has_length = "content-length" in map(str.lower, _decode(received.headers))
+    return webhook.method == "GET" and not has_length
 
 
 def _status_error(received: ReceivedResponse, prepared: Prepared, settings: HttpSettings) -> str:

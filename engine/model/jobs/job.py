@@ -395,12 +395,6 @@ class JobSpec(Value, frozen=True, kw_only=True):
         return tuple(sorted(f"{name}={value}" for name, value in labels.items()))
 
     @property
-    def max_wait_us(self) -> int | None:
-        """How long a scheduled run may wait for the job's worker, or None if there is no limit."""
-        text = self.target.options.get("max_wait") if self.target else None
-        return parse_duration(text) if text else None
-
-    @property
     def url(self) -> str:
         """The job's target address: a URL, "report:weekly", or "http:etl/name/run".
 
@@ -427,6 +421,13 @@ class JobSpec(Value, frozen=True, kw_only=True):
         if self.target:
             return self.target.method
         return "WRITE" if self.report else self.webhook.method
+
+
+class EarlierRelease(StrEnum):
+    """A release from which a cluster was upgraded. The first stands for those before it too."""
+
+    V0_1_2 = "0.1.2"
+    V0_1_3 = "0.1.3"
 
 
 class Job(Value, frozen=True, kw_only=True):
@@ -457,6 +458,16 @@ class Job(Value, frozen=True, kw_only=True):
     """The keys of the recommendations that users dismissed."""
     past: tuple[ScheduleSpan, ...] = ()
     """The schedules before the latest trials and moves, until an edit replaces the schedule."""
+    upgraded_from: EarlierRelease | None = None
+    """The release that last ran the job. Where releases differ, the job keeps that behavior."""
+
+    @property
+    def max_wait_us(self) -> int | None:
+        """How long a scheduled run may wait for the job's worker, or None if there is no limit."""
+        target = self.spec.target
+        if target and (text := target.options.get("max_wait")):
+            return parse_duration(text)
+        return self.spec.catch_up_us if self.upgraded_from is EarlierRelease.V0_1_3 else None
 
     def planned_start(self, fire_us: Instant) -> Instant:
         """Return when a fire time's run should start: at that time, or after its random delay."""

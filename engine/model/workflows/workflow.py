@@ -275,4 +275,5 @@ def step_job(workflow: Job, node: str) -> Job | None:
         created_at=workflow.created_at,
         updated_at=workflow.updated_at,
         updated_by=workflow.updated_by,
+        upgraded_from=workflow.upgraded_from,
     )

@@ -91,6 +91,17 @@ def test_a_snapshot_restores_last_runs_and_the_index_of_steps(machine, level):
     assert decode_state(encode_state(machine.state, level)) == machine.state
 
 
+@pytest.mark.parametrize(("level", "release"), [(3, "0.1.2"), (4, "0.1.2"), (5, "0.1.3")])
+def test_only_jobs_from_before_the_upgrade_keep_their_release(level, release):
+    machine = Machine(level)
+    machine.add("old")
+    machine.level = 6
+    machine.add("new")
+    for machine.level in (5, 6):  # the level drops while a new member has not registered
+        machine.do(Barrier())
+    assert [job.upgraded_from for job in machine.state.jobs.values()] == [release, None]
+
+
 LAMBDA = "arn:aws:lambda:eu-west-1:123456789012:function:f"
 COMMAND_STEP = {"type": "command", "config": {"run": "true", "labels": {"host": "db"}}}
 SQL = {"url": "postgresql://h/db", "statement": "CALL f(:x)"}

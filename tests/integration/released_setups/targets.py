@@ -141,6 +141,24 @@ class ProbeOfAStream(Setup):
         del self.received[1:]  # a busy machine may need several attempts
 
 
+class StreamThatAPostStarts(ProbeOfAStream):
+    broken_on = ()
+    differs_on = ("0.1.0-chronos", "0.1.0-chronos-cron", "0.1.2")
+    documents = """
+        name: start-stream
+        schedule: "@yearly"
+        enabled: true
+        timeout: 10s
+        retry_policy: {max_attempts: 1}
+        webhook: {url: TARGET/convert, method: POST}
+    """
+
+    def use(self):
+        run_id = self.start("start-stream")
+        self.wait_for(lambda: (self.find_run(run_id) or {}).get("completed_at"))
+        return self.find_run(run_id)["status"]
+
+
 class PluginOnALargeResponse(Setup):
     since = "0.1.0-chronos-cron"
     broken_on = ("0.1.3",)

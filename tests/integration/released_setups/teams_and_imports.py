@@ -62,7 +62,7 @@ class WorkerWithAnotherKey(Setup):
 
 class RunThatWaitsForItsWorker(Setup):
     since = "0.1.2"
-    broken_on = ("0.1.3",)
+    differs_on = ("0.1.3",)
     documents = """
         name: dump-on-laptop
         schedule: "@every 1s"
@@ -75,13 +75,13 @@ class RunThatWaitsForItsWorker(Setup):
     def use(self):
         job = self.call("POST", "jobs/default/dump-on-laptop/enable")["id"]
         path = f"executions?job_id={job}&status=pending"
-        (waiting,) = self.wait_for(lambda: self.call("GET", path)["executions"])
+        waiting, *_ = self.wait_for(lambda: self.call("GET", path)["executions"])
         time.sleep(3)
         worker = {"session": "s", "labels": {"host": "laptop"}, "places": 1}
         self.call("PUT", "workers/laptop", worker)
         claimed = self.call("POST", "workers/laptop/claim", {"session": "s", "turn": 1})
         self.call("POST", "jobs/default/dump-on-laptop/disable")
-        assert waiting["id"] in json.dumps(claimed)
+        return waiting["id"] in json.dumps(claimed)
 
 
 class PersonalCrontab(Setup):

@@ -10,13 +10,14 @@ from engine.core.durations import parse_duration
 from engine.dispatch.commands import order_of
 from engine.dispatch.dispatcher import Request
 from engine.model.jobs.explicit_fields import is_explicit
+from engine.model.jobs.job import EarlierRelease
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of
 
 RUN: Final = "chronos/execution-id"
 """The label that identifies all Kubernetes Jobs of a run."""
 INHERITED: Final = "chronos/inherited"
 """The annotation that lists the fields of a CronJob that take the place of Chronos's defaults."""
-_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout"}
+_INHERITABLE: Final = {"activeDeadlineSeconds": "timeout", "backoffLimit": "retry_policy"}
 DEFAULT_TTL_S: Final = 3600
 """The default time that a finished Job is retained, with its pods and their logs."""
 RESULT_TTL_S, OUTPUT_TTL_S = 10, 60
@@ -45,6 +46,7 @@ def job_manifest(template: Json, options: Kubernetes, request: Request, name: st
         field
         for field, setting in _INHERITABLE.items()
         if options.cronjob and field in spec and not is_explicit(request.job.spec, setting)
+        if field != "backoffLimit" or request.job.upgraded_from is EarlierRelease.V0_1_3
     ]
     notes |= {INHERITED: ",".join(inherited)} if inherited else {}
     pod = spec["template"]["spec"]
