@@ -114,7 +114,10 @@ def find_health_problem(raft: RaftNode, node_id: str) -> HealthProblem | None:
             AlarmCode.NODE_REJOINING,
         )
     if status.leader is None:
-        hint = "try another node, or wait until a majority of the nodes is up"
+        hint = (
+            "try another node, or wait until a majority of the nodes is up; if they are lost "
+            "permanently, stop this node and run chronos recover"
+        )
         return HealthProblem("NO_LEADER", f"{node_id} knows no leader", hint, AlarmCode.NO_LEADER)
     if status.stalled_s > COMMIT_STALL_S:
         reason = f"{node_id} has seen no log entry committed for {status.stalled_s:.0f} s"
