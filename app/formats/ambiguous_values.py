@@ -3,8 +3,8 @@
 YAML reads `no` as false, `007` as 7 and `1.10` as 1.1. A boolean or numeric field expects that, and
 a text field rejects the result. A free-form field, such as a workflow's `inputs`, would store a
 value that its author may not have meant, so numbers whose digits would change are refused there.
-Words such as `no` are refused only where text is usually meant, as in a policy's `value`, and get
-a warning elsewhere.
+Words such as `no` and amounts such as `10.50` are refused only where text is usually meant, as in a
+policy's `value`, and get a warning elsewhere.
 """
 
 from __future__ import annotations
@@ -35,6 +35,7 @@ _NAMED_ENTRIES: Final = frozenset({"nodes", "properties", "$defs"})
 _TYPED_BY_SIBLING: Final = frozenset({"default", "example", "examples", "choices", "enum", "const"})
 _USUALLY_TEXT: Final = _TYPED_BY_SIBLING | {"value"}
 _THOUSANDS: Final = re.compile(r"-?[1-9]\d{0,2}(_\d{3})+")
+_AMOUNT: Final = re.compile(r"-?(0|[1-9]\d*)\.\d+")
 _NON_TEXT_TYPES: Final = frozenset({"boolean", "integer", "double", "number"})
 _ORDERING_OPERATORS: Final = frozenset(
     {"greater_than", "greater_or_equal", "less_than", "less_or_equal"}
@@ -67,7 +68,7 @@ def ambiguous_values(root: Node, field: str = "") -> list[AmbiguousValue]:
         elif isinstance(node, MappingNode):
             pending += _object_contents(node)
         elif isinstance(node, ScalarNode) and _is_checked(node, refused_tags):
-            explicit, is_refused = _explicit_spelling(node), node.tag in refused_tags
+            explicit, is_refused = _explicit_spelling(node), _is_refused(node, refused_tags)
             if explicit != node.value.lower() and (is_refused or id(node) not in found):
                 found[id(node)] = AmbiguousValue(node, explicit, is_refused)
     return sorted(found.values(), key=lambda value: value.node.start_mark.index)
@@ -80,6 +81,11 @@ def _is_checked(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
     if refused_tags == _NUMBER_TAGS:
         return node.tag in _ALL_TAGS and not _THOUSANDS.fullmatch(node.value)
     return node.tag in refused_tags
+
+
+def _is_refused(node: ScalarNode, refused_tags: frozenset[str]) -> bool:
+    is_amount = refused_tags == _NUMBER_TAGS and _AMOUNT.fullmatch(node.value)
+    return node.tag in refused_tags and not is_amount
 
 
 def _fields(node: Node | None) -> dict[str, Node]:

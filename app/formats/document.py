@@ -235,7 +235,7 @@ def parse(
             it for other systems' formats, which have their own rules.
         field: the name of the field, if the text is the value of a single field.
         text_fields: the YAML fields whose values stay as they are written; see `keep_as_text`.
-        warn: called for each word, such as `no`, that becomes a boolean in a free-form field.
+        warn: called for each value, such as `no` or `10.50`, that a free-form field converts.
 
     Raises:
         AmbiguousValuesError: a free-form field has values that YAML would silently retype.

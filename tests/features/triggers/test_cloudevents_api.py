@@ -101,7 +101,7 @@ async def test_a_structured_event_may_repeat_attributes_in_headers(
         (json.dumps(ORDER | {"specversion": "9"}), {}, "specversion"),
         ("{}", BINARY | {"ce-specversion": "9"}, "specversion"),
         ("{}", BINARY | {"ce-subject": "%C0%A0"}, "ce-subject"),
-        ("version: 1.10", {"Content-Type": "application/yaml"}, "would be read as 1.1"),
+        ("agent: 007", {"Content-Type": "application/yaml"}, "would be read as 7"),
     ],
 )
 async def test_invalid_events_are_refused(
