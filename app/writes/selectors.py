@@ -26,7 +26,7 @@ from engine.model.kinds import NAME, ValidatedResource
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import ANY_NAMESPACE, DEFAULT_RULE, RuleSpec
 from engine.model.pause import Scope, ScopeKind
-from engine.model.resource import Resource, key_of
+from engine.model.resource import FROM_0_1_2, Resource, key_of
 
 _OWN_NAMESPACE_ALERTS: Final = frozenset({AlertKind.SUCCEEDED, AlertKind.APPROVAL})
 _CLUSTER_WIDE_REPORTS: Final = ("capacity", "failures", "reliability", "weekly")
@@ -55,7 +55,8 @@ def scoped_rule(
         return rule
     before = RuleSpec.model_construct(**stored.body) if stored else None
     namespaces = _rule_namespaces(rule, spec, before, actor, is_explicit=is_explicit)
-    if spec.is_cluster_wide:
+    keeps_earlier_scope = stored and FROM_0_1_2 in stored.own and not namespaces
+    if spec.is_cluster_wide and not keeps_earlier_scope:
         is_team = _only_reads_everywhere(actor, "rule:update" if before else "rule:create")
         _warn_about_rule(rule, spec, namespaces, names_any_scope=is_team and not is_explicit)
     return rule._replace(body=rule.body | {"namespaces": namespaces}) if namespaces else rule

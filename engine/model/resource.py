@@ -29,6 +29,8 @@ CLUSTER: Final = "cluster"
 BASELINE: Final = "baseline"
 REGION: Final = "region"
 PLACEMENT: Final = "placement"
+FROM_0_1_2: Final = "from_0_1_2"
+"""In `Resource.own`, marks an alert rule that was last applied by release 0.1.2 or earlier."""
 
 
 def key_of(kind: str, namespace: str, name: str) -> str:

@@ -13,6 +13,7 @@ from engine.model.incident import AlertKind
 from engine.model.jobs.job import Job
 from engine.model.kinds.channel import GLOBAL_CHANNEL_NAMESPACE
 from engine.model.kinds.rule import DEFAULT_RULE, RuleSpec, channel_keys, minute_of
+from engine.model.resource import FROM_0_1_2, Resource
 from engine.state.view import View
 from engine.timing.local_days import first_instant_showing, wall_at
 from engine.timing.zones import find_zone
@@ -27,6 +28,7 @@ class Rule(NamedTuple):
         overrides: the rules that take precedence over it; see `applies_to`.
         is_demo: the demo company created the rule.
         recipients: the keys of the channels that it names, also through on-call schedules.
+        reports_all: it reports every namespace to any of its channels, as release 0.1.2 did.
     """
 
     key: str
@@ -35,6 +37,7 @@ class Rule(NamedTuple):
     overrides: tuple[Rule, ...] = ()
     is_demo: bool = False
     recipients: tuple[str, ...] = ()
+    reports_all: bool = False
 
     def may_notify(self, channel: str, namespace: str) -> bool:
         """Return whether a channel may be notified about a namespace, or the cluster if it is "".
@@ -43,7 +46,8 @@ class Rule(NamedTuple):
         and the cluster only if it sets `on`. Any other rule says explicitly what it wants.
         """
         is_teams = channel.split("/")[1] == self.namespace != GLOBAL_CHANNEL_NAMESPACE
-        if not is_teams or self.spec.jobs or self.spec.tags or self.spec.namespaces:
+        is_explicit = self.spec.jobs or self.spec.tags or self.spec.namespaces
+        if not is_teams or is_explicit or self.reports_all:
             return True
         return namespace == self.namespace if namespace else not self.spec.has_default_alerts
 
@@ -99,8 +103,9 @@ def rules_of(view: View) -> list[Rule]:
         with contained("alert rule", rule.key):
             spec, is_demo = RuleSpec.model_validate(rule.body), is_demo_resource(rule)
             recipients = tuple(_recipients(view, spec, rule.namespace))
+            reports_all = _keeps_earlier_scope(view, rule)
             written.append(
-                Rule(rule.key, rule.namespace, spec, is_demo=is_demo, recipients=recipients)
+                Rule(rule.key, rule.namespace, spec, (), is_demo, recipients, reports_all)
             )
     enabled = [rule for rule in written if rule.spec.enabled]
     if all(rule.key != DEFAULT_RULE for rule in written):
@@ -110,6 +115,17 @@ def rules_of(view: View) -> list[Rule]:
     return [
         rule._replace(overrides=specific) if rule.key == DEFAULT_RULE else rule for rule in enabled
     ]
+
+
+def _keeps_earlier_scope(view: View, rule: Resource) -> bool:
+    """Return whether an alert rule is from 0.1.2 or earlier, and may still read all namespaces.
+
+    A rule is suspended if its owner may not read them, but that check needs an owner.
+    """
+    if FROM_0_1_2 not in rule.own:
+        return False
+    ownership = view.ownerships().get(rule.key)
+    return ownership is None or bool(ownership.owner)
 
 
 def _recipients(view: View, spec: RuleSpec, namespace: str) -> Iterator[str]:

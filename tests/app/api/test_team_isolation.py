@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import threading
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 
 import anyio
@@ -20,6 +21,8 @@ from engine.core.limits.limit import Limit, Scope
 from engine.core.supervisor import spawn
 from engine.guard.namespace_set import NamespaceSet
 from engine.model.incident import AlertKind
+from engine.model.ownership import Ownership
+from engine.state.rules.resources import mark_stored_rules
 from tests.engine.state.test_caps import CASES as STATE_CASES
 from tests.features.triggers.test_api import start_due_batches
 from tests.kit.access import ADMIN, bearer, config_with_auth, issue_key
@@ -128,6 +131,23 @@ async def test_the_rule_of_a_team_that_reads_everything_covers_everything(teams,
     (rule,) = [rule for rule in rules_of(teams.view) if rule.key == "rule/b/alarms"]
     assert rule.spec.covers_namespace("")
     assert rule.may_notify("channel/b/pager", "")
+
+
+async def test_a_rule_of_0_1_2_keeps_paging_for_all_teams_if_it_has_an_owner(teams):
+    await teams.ok("b", "channels", {"name": "pager", "namespace": "b", "address": CHANNEL})
+    rule = {"name": "all", "namespace": "b", "channels": ["pager"]}
+    await teams.ok("root", "rules", rule)
+    state = teams.view._state
+    for level, covered in ((5, "b"), (4, "ab")):
+        mark_stored_rules(replace(state, level=level))
+        assert teams.covered("b/all") == covered
+    assert (await teams.call("b", "rules/b/all", rule | {"after": 2}, "PUT")).status_code == 403
+    edited = await teams.call("root", "rules/b/all", rule | {"after": 2}, "PUT")
+    assert edited.is_success
+    assert "X-Chronos-Warnings" not in edited.headers
+    assert teams.covered("b/all") == "ab"
+    state.ownerships["rule/b/all"] = Ownership(owner="")
+    assert teams.covered("b/all") == "b"
 
 
 async def test_the_report_of_a_team_that_reads_everything_covers_everything(teams, bea):
