@@ -232,6 +232,7 @@ def test_waiting_runs_are_neither_lost_nor_repeated(released_cluster, tmp_path):
             next(wait, None)
         wait_for(lambda: received().total() >= expected.total(), what="all requests arrive")
         scene.call("POST", "jobs/default/j0/disable")
+        wait_for(nodes.settled, what="the history has the last run of j0")
         leader = nodes.leader()
         wait_for(lambda: all(run["completed_at"] for run in leader.executions()))
 

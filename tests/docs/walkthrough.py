@@ -16,6 +16,8 @@ from engine.model.kinds import KINDS
 FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```", re.DOTALL | re.MULTILINE)
 CLIENT_COMMAND = re.compile(r"(^|\| |\$\()(\w+=\S+ )*(chronosctl|curl) ")
 """Other commands install software or administer the machine, and are not run."""
+MANUAL_RUN = re.compile(r"\bchronosctl (job (run|trigger)|workflow run) ")
+"""These commands can meet an open scheduled run; see `between_runs` in `walkthrough.sh`."""
 FILE_COMMENT = re.compile(r"# (?:(chronosctl .* -f )(\S+\.yaml).*|(\S+\.yaml))\n")
 FUNCTIONS = Path(__file__).with_suffix(".sh")
 
@@ -84,7 +86,8 @@ class Walkthrough:
             yield f"echo {shlex.quote('$ ' + step.text[:100])}"
             tolerance = " || [ $? = 1 ]" if step.text.startswith(tuple(self.exits_with_1)) else ""
             stdin = entry(self.stdin) or "$PASSWORD"
-            yield f'{{ {filled_in(step.command)}\n}} <<< "{stdin}"{tolerance}'
+            command = MANUAL_RUN.sub(r"between_runs \g<0>", filled_in(step.command))
+            yield f'{{ {command}\n}} <<< "{stdin}"{tolerance}'
 
 
 def steps(page: Path) -> Iterator[Step]:

@@ -11,6 +11,20 @@ eventually() {
     cat output
 }
 
+# between_runs COMMAND...: starts a manual run. A job that forbids overlap refuses it while a scheduled run is open,
+# so this waits for that run to end and tries again, as the error tells a reader to. Any other error fails the script.
+between_runs() {
+    local code open
+    until "$@" 2> errors; do
+        code=$?
+        cat errors >&2
+        open=$(grep -oP 'exe_\w+(?= is still open and the job forbids overlap)' errors) || return $code
+        eventually '"completed_at": *"' chronosctl run get "$open" -o json > /dev/null
+        grep -q '"trigger": *"schedule"' output || return $code
+    done
+    cat errors >&2
+}
+
 # apply: applies the documents on standard input.
 apply() { cat > setup.yaml && chronosctl apply -f setup.yaml; }
 
@@ -23,6 +37,6 @@ job() {
 
 # run NAMESPACE/NAME: runs a job, and waits until the history has the run.
 run() {
-    chronosctl job run "$1"
+    between_runs chronosctl job run "$1"
     eventually 'success|failed' chronosctl run list --job "$1"
 }

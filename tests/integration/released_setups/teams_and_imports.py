@@ -1,13 +1,17 @@
 """Setups of teams, workers and crontab imports that release 0.1.3 broke."""
 
 import json
-import time
+from datetime import datetime, timedelta
 
 from tests.kit.setups import Setup
 
 
 def issue_key(setup, name, **fields):
     return setup.call("POST", "keys", {"name": name} | fields)["secret"]
+
+
+def fire_time(run):
+    return datetime.fromisoformat(run["scheduled_time"])
 
 
 class OnCallRule(Setup):
@@ -74,9 +78,14 @@ class RunThatWaitsForItsWorker(Setup):
 
     def use(self):
         job = self.call("POST", "jobs/default/dump-on-laptop/enable")["id"]
-        path = f"executions?job_id={job}&status=pending"
-        waiting, *_ = self.wait_for(lambda: self.call("GET", path)["executions"])
-        time.sleep(3)
+
+        def runs(query=""):
+            return self.call("GET", f"executions?job_id={job}{query}")["executions"]
+
+        waiting, *_ = self.wait_for(lambda: runs("&status=pending"))
+        # On a busy machine the scheduler lags the clock, so wait until it has passed the window.
+        later = fire_time(waiting) + timedelta(seconds=3)
+        self.wait_for(lambda: max(map(fire_time, runs())) >= later)
         worker = {"session": "s", "labels": {"host": "laptop"}, "places": 1}
         self.call("PUT", "workers/laptop", worker)
         claimed = self.call("POST", "workers/laptop/claim", {"session": "s", "turn": 1})
