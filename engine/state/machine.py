@@ -21,6 +21,7 @@ from engine.state.rules.audit import ensure_pseudonym
 from engine.state.rules.pauses import pause_failed_jobs
 from engine.state.rules.registry import DECIDES, EVOLVES, Context
 from engine.state.rules.replicas import with_notes
+from engine.state.rules.resources import mark_stored_rules
 from engine.state.rules.slots import release_workflow_slots
 from engine.state.rules.time import OUTDATED, is_outdated
 from engine.state.state import REQUEST_AGE_US_MAX, REQUESTS_MAX, RememberedResult, State
@@ -58,6 +59,7 @@ def apply(state: State, index: int, entry: Entry) -> Committed:
     if level != state.level:
         if rules.keeps_behavior_of_stored_jobs and not state.has_marked_jobs:
             _mark_stored_jobs(state)
+            mark_stored_rules(state)
         state.level = level
         release_workflow_slots(state)
     person = ensure_pseudonym(state, entry.actor, index) if entry.origin.salt else ""
