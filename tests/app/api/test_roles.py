@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -10,6 +11,7 @@ from typing import NamedTuple
 
 import httpx
 import pytest
+import structlog
 
 from app.api.main import describe_app
 from app.api.middleware.authenticate import is_open
@@ -86,6 +88,15 @@ def target() -> Iterator[str]:
         server.shutdown()
 
 
+@pytest.fixture
+def without_debug_log() -> Iterator[None]:
+    """Log at a node's default level, instead of rendering a line for each of 5,000 requests."""
+    former = structlog.get_config()["wrapper_class"]
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.INFO))
+    yield
+    structlog.configure(wrapper_class=former)
+
+
 class Api:
     """Sends the request of a case as a user with a local account."""
 
@@ -158,6 +169,7 @@ class Api:
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("without_debug_log")
 async def test_a_role_gets_the_administrators_status_or_a_refusal(
     tmp_path: Path, target: str
 ) -> None:

@@ -6,6 +6,7 @@ import json
 import re
 import shlex
 import shutil
+import time
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,6 +29,7 @@ from tests.kit.servers.ministack import KEY, REGION, SECRET, Ministack
 pytestmark = [pytest.mark.cluster, pytest.mark.external]
 MANUAL = ROOT / "docs" / "operations" / "backup-and-restore.md"
 BUCKET, FOLDER = "company-backups", "chronos"
+JOBS = 3
 API_KEY = "a-key-of-the-restored-cluster"
 LOGIN = {"user": "ann", "password": "a password from before"}
 
@@ -54,12 +56,18 @@ def back_up(nodes, name):
     path = f"/api/v1/backups/{name}/-"
     before = nodes.leader().request("GET", f"{path}/status")["checked_at"]
     nodes.leader().request("POST", f"{path}/run", json={})
+    return wait_until_verified(nodes.leader(), name, before)
+
+
+def wait_until_verified(node, name, before=None):
+    """Return a backup's status once its time of verification is no longer `before`."""
 
     def verified():
-        status = nodes.leader().request("GET", f"{path}/status")
+        time.sleep(0.3)  # a backup starts two processes, which takes seconds
+        status = node.request("GET", f"/api/v1/backups/{name}/-/status")
         return status["checked_at"] != before and status
 
-    status = wait_for(verified, what="a verified backup")
+    status = wait_for(verified, what=f"the backup {name} is verified")
     assert (status["state"], status["fault"]) == ("kept", "")
     return status
 
@@ -95,12 +103,12 @@ def lost(tmp_path_factory):
             leader.request("POST", "/api/v1/connections", json=connection)
             backup = {"name": "night", "place": bucket.path, "connection": "s3"}
             leader.request("POST", "/api/v1/backups", json=backup)
-            start_jobs(nodes, sink.url)
+            start_jobs(nodes, sink.url, JOBS)
             since = back_up(nodes, "night")["since"]
             killed = nodes.leader()
             killed.kill()
             assert back_up(nodes, "night")["since"] == since
-            stop_jobs(nodes)
+            stop_jobs(nodes, JOBS)
 
             leader = nodes.leader()
             before_mistake_us = SystemClock().now_us()
@@ -109,8 +117,7 @@ def lost(tmp_path_factory):
             leader.request("DELETE", "/api/v1/backups/night")
             shared = {"name": "shared", "place": str(root / "shared")}
             leader.request("POST", "/api/v1/backups", json=shared)
-            path = "/api/v1/backups/shared/-/status"
-            wait_for(lambda: leader.request("GET", path)["checked_at"], what="a folder backup")
+            wait_until_verified(leader, "shared")
             wait_for(nodes.settled, what="the others at the same index")
         # The restored nodes must not write new backups into that folder.
         environment.delenv("CHRONOS_CLUSTER__BACKUP_FOLDERS")

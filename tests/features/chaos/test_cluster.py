@@ -76,15 +76,24 @@ def start(node: Node, name: str, /, **spec: Any) -> Status:
     document = {"name": name, "jobs": [name], "lateness": "1h", **spec}
     node.request("POST", "/api/v1/experiments", json=document)
     node.request("POST", f"/api/v1/experiments/{name}/-/run", json={})
-    return wait_for(lambda: (current := status(node, name))["begun_at"] and current, what=name)
+    return poll_status(node, name, until="begun_at", interval_s=0.3)
 
 
 def result(node: Node, name: str) -> Status:
-    def ended() -> Status | None:
-        time.sleep(1.5)  # many threads wait at once, and a verdict takes several seconds
-        return current if (current := status(node, name))["ended_at"] else None
+    return poll_status(node, name, until="ended_at", interval_s=1.5)
 
-    return wait_for(ended, what=name)
+
+def poll_status(node: Node, name: str, *, until: str, interval_s: float) -> Status:
+    """Return the first status in which the field `until` is set.
+
+    This polls slowly, because each status queries the history and many threads wait at once.
+    """
+
+    def check() -> Status | None:
+        time.sleep(interval_s)
+        return current if (current := status(node, name))[until] else None
+
+    return wait_for(check, what=f"{until} of {name}")
 
 
 def add_job(node: Node, name: str, url: str, **fields: Any) -> None:
@@ -181,14 +190,12 @@ class Cases:
                 add_job(self._node, name, self._healthy_url)
             else:
                 add_job(self._node, name, self._dependent_url + f"/{name}", **FRAGILE)
-            start(self._node, name, node=victim.name, **spec)
-            wait_for(lambda: self._is_over(name, spec["fault"]), what=f"the end of {name}")
-
-    def _is_over(self, name: str, fault: str) -> bool:
-        current = status(self._node, name)
-        if current["ended_at"] or fault == RESTART:  # the node may still be starting
-            return bool(current["ended_at"])
-        return datetime.fromisoformat(current["ends_at"]).timestamp() <= time.time()
+            begun = start(self._node, name, node=victim.name, **spec)
+            if spec["fault"] == RESTART:  # the node may still be starting when the fault ends
+                poll_status(self._node, name, until="ended_at", interval_s=0.5)
+            elif not begun["ended_at"]:
+                fault_end = datetime.fromisoformat(begun["ends_at"]).timestamp()
+                wait_for(lambda: time.time() >= fault_end, what=f"the end of {name}")
 
 
 @pytest.fixture(scope="module")
