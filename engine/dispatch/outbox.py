@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Callable, Iterator
 from itertools import chain
 
+import msgspec
 import structlog
 from msgspec import UNSET
 
@@ -84,6 +85,8 @@ class Batches:
 def encoded_size_max(result: AttemptResult) -> int:
     """Return an upper bound on a result's encoded size. JSON uses up to 6 bytes a character."""
     texts = len(result.response) + len(result.trace) + len(result.error)
+    if result.report is not UNSET:
+        texts += len(msgspec.json.encode(result.report))
     return 6 * (texts if result.output is UNSET else texts + len(result.output)) + 256
 
 

@@ -74,6 +74,8 @@ _ROWS: Final = {
     "workflow_records": "{runs}",
     "run_contexts": "{runs}",
     "run_context_parts": "{runs}",
+    "attempt_reports": "{runs}",
+    "run_metrics": "{runs}",
     "events": "{runs}",
     "journal": "{shared_runs}",
     "undelivered": "{runs}",

@@ -119,6 +119,7 @@ class Rules:
         self.keeps_behavior_of_stored_jobs: Final = level >= 6
         self.lends_reserved_worker_names: Final = level >= 6
         self.limits_worker_waits_separately: Final = level >= 6
+        self.records_attempt_reports: Final = level >= 6
         self.retries_unconfirmed_work: Final = level >= 6
 
 

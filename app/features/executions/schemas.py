@@ -56,6 +56,14 @@ class AttemptDetail(ResponseModel):
     response: str
     steps: list[Step]
     injected: NotRequired[Injected | None]
+    log_bytes: NotRequired[int]
+    """The size of the attempt's log. 0 if it has none."""
+    log_missing_bytes: NotRequired[int]
+    """How much of the output could not be stored, because of a limit or a full disk."""
+    cause_line_number: NotRequired[int | None]
+    """The line of the log that explains a failure, from 1."""
+    outputs: NotRequired[dict[str, str]]
+    """The values that the attempt reported, by name."""
 
 
 class RunInputs(ApiModel):
@@ -104,6 +112,14 @@ class Execution(ResponseModel):
     """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
+    cause: NotRequired[str]
+    """Why the run failed, with what varies masked, so that equal failures have equal causes."""
+    cause_line: NotRequired[str]
+    """The original text of the cause, such as a line of the log."""
+    cpu_ms: NotRequired[float | None]
+    peak_memory_bytes: NotRequired[int | None]
+    warnings: NotRequired[list[str]]
+    """The warnings of the last attempt. They do not change the run's status."""
 
 
 class CancelledExecution(Execution):
@@ -160,6 +176,8 @@ class ExecutionDetail(Execution):
     """A run with its attempts and their recorded steps."""
 
     attempts_detail: list[AttemptDetail]
+    metrics: NotRequired[dict[str, float]]
+    """The numbers that the last attempt of a finished run reported, by name."""
     context: NotRequired[RunContext | None]
     attempts_missing: NotRequired[Annotated[str, Field(default="")]]
     """The reason why some of the run's attempts cannot be read, if any."""
@@ -173,21 +191,6 @@ class ExecutionDetail(Execution):
     """The workflow run that this run is a step of, if any."""
     progress: NotRequired[Progress | None]
     """Progress of the run, if it is still running and reports progress."""
-
-
-class Output(ResponseModel):
-    """Live output of a running command, available on the node that runs it."""
-
-    attempt: int
-    """The attempt that wrote this output. 0 if this node has no output for the run."""
-    text: str
-    next: str
-    """Cursor to send as `after` to get the output that follows."""
-    missed: bool
-    """Whether some earlier output has already been discarded."""
-    status: Status
-    node_id: str
-    """The node that runs or ran the command. Request the output from that node."""
 
 
 class Executions(ResponseModel):

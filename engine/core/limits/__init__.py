@@ -189,6 +189,8 @@ EXPRESSION_ITERATIONS: Final = _run(
     9_999, "iterations", "the loops of one evaluation", hint="process less data"
 )
 """The CEL library enforces this, and has no setting for it."""
+OUTPUT_FILE: Final = _run(64 * KIB, BYTES, "the file `CHRONOS_OUTPUT`")
+REPORTED_VALUES: Final = _run(100, "values", "the outputs and metrics of an attempt")
 QUEUED_RUNS: Final = _run(
     100, "runs", "the queue of a job with `concurrency: queue`", code="CONFLICT"
 )

@@ -18,6 +18,7 @@ from msgspec import structs
 
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.runs.execution import AttemptResult, WholeResponse
+from engine.model.runs.report import AttemptReport
 
 if TYPE_CHECKING:
     from engine.dispatch.dispatcher import Request
@@ -66,7 +67,7 @@ def log_protocol_failure(request: Request, error: Exception, secrets: Iterable[s
 
 
 def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptResult:
-    """Redact the error, response, trace and output of an attempt."""
+    """Redact the error, response, trace, output and report of an attempt."""
     if not secrets:
         return result
     trace = result.trace
@@ -81,6 +82,22 @@ def redact_result(result: AttemptResult, secrets: tuple[str, ...]) -> AttemptRes
         trace=trace,
         output=result.output and redact_data(result.output, secrets),
         whole=result.whole and _redact_whole(result.whole, secrets),
+        report=result.report and _redact_report(result.report, secrets),
+    )
+
+
+def _redact_report(report: AttemptReport, secrets: tuple[str, ...]) -> AttemptReport:
+    outputs = {
+        redact_data(name, secrets): redact_data(text, secrets)
+        for name, text in report.outputs.items()
+    }
+    unchanged = {name for name, text in report.outputs.items() if outputs.get(name) == text}
+    return structs.replace(
+        report,
+        outputs=outputs,
+        metrics={name: value for name, value in report.metrics.items() if name in unchanged},
+        warnings=tuple(redact(text, secrets) for text in report.warnings),
+        cause_line=redact(report.cause_line, secrets),
     )
 
 

@@ -19,7 +19,14 @@ from engine.history.audit.leaves import HAS_ACTOR, HAS_CONTENTS, ID, WHAT, WHO
 from engine.history.audit.redaction import Contents, is_about, redacted
 from engine.history.export.files import mark_for_rewrite
 from engine.history.readable import Readable
-from engine.history.storage.schema import AUDIT, RESOURCE_VERSIONS, STORED, Column, Table
+from engine.history.storage.schema import (
+    AUDIT,
+    EXECUTIONS,
+    RESOURCE_VERSIONS,
+    STORED,
+    Column,
+    Table,
+)
 from engine.model.erasure import IDENTIFIERS, Eraser
 from engine.proof.amendments import Erasure, Resolution
 from engine.proof.record import ERASED, ERASURE, RESOLUTION, SIGNING, TIME_SET
@@ -30,6 +37,8 @@ RECORDS_MAX: Final = 10_000
 COPY_CHARS_MAX: Final = 1 << 20
 """Maximum total size of the redacted copies in one erasure, in characters."""
 PAGE: Final = 2_000
+_RUN_CAUSE: Final = EXECUTIONS, "cause"
+"""In other tables, a column of this name is an identifier."""
 _IS_EVIDENCE: Final = (
     f"outcome = 'accepted' AND action IN ('{ERASURE}', '{RESOLUTION}', '{SIGNING}', '{TIME_SET}')"
 )
@@ -231,7 +240,8 @@ def erase_rows(
     """
     days: set[str] = set()
     for column in table.columns:
-        if column.type in ("VARCHAR", "JSON") and column.name not in IDENTIFIERS:
+        is_free_text = column.name not in IDENTIFIERS or (table, column.name) == _RUN_CAUSE
+        if column.type in ("VARCHAR", "JSON") and is_free_text:
             days |= _erase_column(db, source, column, eraser, index)
     return days
 

@@ -31,11 +31,8 @@ def attempts(
     db: duckdb.DuckDBPyConnection, execution_id: ExecutionId, since: Instant, until: Instant
 ) -> list[Document]:
     """Return a run's finished attempts from the node's own tables, in order."""
-    rows, labels = (
-        _attempt_rows(db, execution_id, since, until, ""),
-        injection_labels(db, [execution_id]),
-    )
-    return [_document(row, labels.get((execution_id, row[0]))) for row in rows]
+    rows = _attempt_rows(db, execution_id, since, until, "")
+    return _documents(db, rows, execution_id, since, until)
 
 
 def attempts_detail(
@@ -49,7 +46,6 @@ def attempts_detail(
     with history.cursor() as db, transaction(db):
         archived = marked_days(db)
         rows = _attempt_rows(db, execution_id, since, until, "")
-        labels = injection_labels(db, [execution_id])
     missing = ""
     days = [day for name, day in history.cold_storage.days().items() if name in archived]
     if days and len(rows) < expected:
@@ -65,8 +61,8 @@ def attempts_detail(
         except ChronosError as error:
             missing = str(error)
     in_order = sorted(rows, key=lambda row: row[0])
-    documents = [_document(row, labels.get((execution_id, row[0]))) for row in in_order]
-    detail: Document = {"attempts_detail": documents}
+    with history.cursor() as db:
+        detail: Document = {"attempts_detail": _documents(db, in_order, execution_id, since, until)}
     return detail | ({"attempts_missing": missing} if missing else {})
 
 
@@ -81,7 +77,23 @@ def _attempt_rows(
     return db.execute(source + sql("attempts"), values).fetchall()
 
 
-def _document(row: tuple[Any, ...], label: Document | None) -> Document:
+def _documents(
+    db: duckdb.DuckDBPyConnection,
+    rows: list[tuple[Any, ...]],
+    execution_id: ExecutionId,
+    since: Instant,
+    until: Instant,
+) -> list[Document]:
+    labels = injection_labels(db, [execution_id])
+    values = {"execution_id": execution_id, "since": since, "until": until}
+    reports = {row[0]: row[1:] for row in db.execute(sql("attempt_reports"), values).fetchall()}
+    return [_document(row, labels.get((execution_id, row[0])), reports.get(row[0])) for row in rows]
+
+
+def _document(
+    row: tuple[Any, ...], label: Document | None, report: tuple[Any, ...] | None
+) -> Document:
+    log_bytes, missing_bytes, cause_line_number, outputs = report or (0, 0, None, "{}")
     return {
         "attempt": row[0],
         "node_id": row[1],
@@ -93,6 +105,10 @@ def _document(row: tuple[Any, ...], label: Document | None) -> Document:
         "response": row[7],
         "steps": steps_of(row[8], row[2]),
         "injected": label,
+        "log_bytes": log_bytes,
+        "log_missing_bytes": missing_bytes,
+        "cause_line_number": cause_line_number,
+        "outputs": orjson.loads(outputs),
     }
 
 

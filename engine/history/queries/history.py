@@ -47,7 +47,7 @@ _COLUMNS: Final = (
     "raft_index, raft_pos, id, job_id, job_name, namespace, job_version, status, reason, trigger, "
     "epoch_us(scheduled_time), epoch_us(scheduled_until), epoch_us(started_at), "
     "epoch_us(completed_at), lateness_ms, attempts, status_code, response, error, node_id, "
-    "replay_of, url, method, fires"
+    "replay_of, url, method, fires, cause, cause_line, cpu_ms, peak_memory_bytes, warnings"
 )
 _FIGURES: Final = ("runs", "missed", "success_rate", "lateness_ms")
 _STARTED, _COMPLETED = 12, 13  # indexes of started_at and completed_at in _COLUMNS
@@ -61,7 +61,7 @@ _SORT_COLUMNS: Final = {
 _NEWEST_FIRST: Final = "completed_at DESC, raft_index DESC, raft_pos DESC"
 """Sort order for runs: by end time, not log order, because imports add runs that ended long ago."""
 _CURSOR: Final = re.compile(r"[0-9]{1,18}:[0-9]{1,18}:[0-9]{1,9}")
-_SEARCHED: Final = ("job_name", "reason", "error", FAILED_OUTPUT_SQL)
+_SEARCHED: Final = ("job_name", "reason", "error", "cause_line", FAILED_OUTPUT_SQL)
 """The texts that a search covers, besides the ID. DuckDB scans each distinct text once."""
 _IS_STEP: Final = "trigger = 'workflow' AND contains(job_id, '.')"
 _IN_IDS: Final = re.compile(r"[ex_0-9a-f]+")
@@ -189,6 +189,8 @@ class Queries:
             started, completed = rows[-1][_STARTED], rows[-1][_COMPLETED]
             since = max(0, started - CLOCK_SKEW_MAX_US) if started is not None else 0
             until = completed + CLOCK_SKEW_MAX_US
+            values = {"execution_id": execution_id, "index": rows[-1][0]}
+            document["metrics"] = dict(db.execute(sql("metrics_of_run"), values).fetchall())
         attempt_count = document["attempts"]
         return document | attempts_detail(self._history, execution_id, attempt_count, since, until)
 
@@ -485,6 +487,11 @@ def _document(
         "change": change,
         "replay_count": replays.get(row[2], 0),
         "fires": row[23],
+        "cause": row[24] or "",
+        "cause_line": row[25] or "",
+        "cpu_ms": row[26],
+        "peak_memory_bytes": row[27],
+        "warnings": orjson.loads(row[28] or "[]"),
     }
 
 

@@ -7,6 +7,7 @@ crash after it leaves exported files, which are removed at the next start.
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from itertools import chain
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
@@ -108,16 +109,21 @@ def archive_moved_day(history: History, day: Day, archive: Path) -> None:
         at_hand = history.cold_storage.local_copies([day], 0, 1 << 60, table, patience_s=None)
         with at_hand as paths, history.cursor() as db:
             if paths:
-                db.execute(f"CREATE TEMP TABLE cold AS FROM {table.name} LIMIT 0")
-                db.execute(
-                    "INSERT INTO cold BY NAME FROM read_parquet(?, hive_partitioning = false)",
-                    [[*map(str, paths)]],
-                )
+                load_cold_rows(db, table, paths)
                 archive_expired_rows(
                     db, history.export_dir, table, day.day, has_left, {}, archive, "temp.cold"
                 )
     with history.cursor() as db:
         db.execute("INSERT INTO derived VALUES (?, 0)", [ARCHIVED_DAY_PREFIX + day.day])
+
+
+def load_cold_rows(db: duckdb.DuckDBPyConnection, table: Table, paths: Iterable[Path]) -> None:
+    """Read files from cold storage into `temp.cold`. Older files may lack some of its columns."""
+    db.execute(f"CREATE TEMP TABLE cold AS FROM {table.name} LIMIT 0")
+    db.execute(
+        "INSERT INTO cold BY NAME FROM read_parquet(?, hive_partitioning = false)",
+        [[*map(str, paths)]],
+    )
 
 
 def delete_local_runs(history: History, day: Day) -> None:

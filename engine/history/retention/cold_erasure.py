@@ -9,7 +9,7 @@ from msgspec import structs
 
 from engine.history.audit.erasure import erase_rows, erasures
 from engine.history.readable import Readable
-from engine.history.retention.cold_archive import TABLES, write_rows
+from engine.history.retention.cold_archive import TABLES, load_cold_rows, write_rows
 from engine.history.retention.cold_cache import Day, Piece
 from engine.model.erasure import Eraser
 
@@ -43,8 +43,7 @@ def erase_day(
         with at_hand as paths, history.cursor() as db:
             if not paths:
                 continue
-            files = [str(path) for path in paths]
-            db.execute("CREATE TEMP TABLE cold AS FROM read_parquet(?)", [files])
+            load_cold_rows(db, table, paths)
             changed = [
                 erase_rows(db, table, "temp.cold", eraser, index) for index, eraser in erasers
             ]

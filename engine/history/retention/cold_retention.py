@@ -11,7 +11,7 @@ from msgspec import structs
 
 from engine.core.clock import DAY_US
 from engine.core.ids import Instant
-from engine.history.retention.cold_archive import TABLES, write_rows
+from engine.history.retention.cold_archive import TABLES, load_cold_rows, write_rows
 from engine.history.retention.cold_cache import Day, Piece
 from engine.history.retention.policy import LegalHoldScope, Retention, expiry_conditions
 
@@ -64,7 +64,7 @@ def apply_retention_to_day(
         with at_hand as paths, history.cursor() as db:
             if not paths:
                 continue
-            db.execute("CREATE TEMP TABLE cold AS FROM read_parquet(?)", [[*map(str, paths)]])
+            load_cold_rows(db, table, paths)
             expired, values = conditions[table]
             ((count,),) = db.execute(f"DELETE FROM temp.cold WHERE {expired}", values).fetchall()  # noqa: S608  # trusted SQL
             pieces += (

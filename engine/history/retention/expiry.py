@@ -7,6 +7,7 @@ from collections.abc import Mapping
 from typing import Any, Final, NamedTuple
 
 from engine.history.storage.schema import (
+    ATTEMPT_REPORTS,
     ATTEMPTS,
     EVENTS,
     EXECUTIONS,
@@ -17,6 +18,7 @@ from engine.history.storage.schema import (
     REPLAY_CHANGES,
     RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
+    RUN_METRICS,
     UNDELIVERED,
     WORKFLOW_RECORDS,
     WORKFLOW_STEPS,
@@ -152,6 +154,8 @@ def expired_rows(is_old: str, is_held: str) -> dict[Table, str]:
             table: with_the_run(table)
             for table in (REPLAY_CHANGES, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS)
         },
+        ATTEMPT_REPORTS: with_the_run(ATTEMPT_REPORTS),
+        RUN_METRICS: with_the_run(RUN_METRICS),
         WORKFLOW_RECORDS: with_their_run(WORKFLOW_RECORDS),
         # The step that started a held job has the output of that run.
         WORKFLOW_STEPS: f"{with_their_run(WORKFLOW_STEPS)} AND execution_id NOT IN ({held})",

@@ -1,7 +1,7 @@
 -- The recorded contexts of the finished runs $ids.
 SELECT
     id,
-    {'work': work, 'cause': cause, 'initiator': initiator, 'requested_by': requested_by, 'first_run': first_run,
+    {'work': work, 'cause': run_contexts.cause, 'initiator': initiator, 'requested_by': requested_by, 'first_run': first_run,
         'fire_us': epoch_us(scheduled_time)},
     data
 FROM run_contexts JOIN executions ON execution_id = id

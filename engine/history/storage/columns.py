@@ -46,6 +46,8 @@ def arrow_array(values: Sequence[Any], sql_type: str, arrow_type: pa.DataType) -
     """Convert the values of one column to an Arrow array. Timestamps are in microseconds."""
     import pyarrow as pa
 
+    if values[0] is None and values.count(None) == len(values):
+        return pa.nulls(len(values), arrow_type)
     validity = None
     buffers = _buffers(values, sql_type)
     if buffers is None:  # cheaper than searching every column for nulls first

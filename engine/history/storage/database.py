@@ -20,6 +20,7 @@ from engine.history.storage.memory_limits import HISTORY_MB, memory_limit
 from engine.history.storage.sqlfiles import migrations
 from engine.model.parameter import quote_literal
 
+CAUSES_MIGRATION: Final = 12
 ROW_GROUP_SIZE: Final = 40_960  # a checkpoint rewrites the growing row group: keep it small
 CHECKPOINT_THRESHOLD: Final = "32MB"
 ALLOCATOR_FLUSH_THRESHOLD: Final = "8MB"  # freed memory above this is returned to the OS
@@ -162,6 +163,10 @@ def _migrate(connection: duckdb.DuckDBPyConnection) -> None:
         if number > done:
             connection.execute("BEGIN")
             connection.execute(text)
+            if number == CAUSES_MIGRATION and done:
+                from engine.history.storage.stored_causes import add_causes  # needed only once
+
+                add_causes(connection)
             connection.execute("INSERT INTO migrations VALUES (?)", [number])
             connection.execute("COMMIT")
 

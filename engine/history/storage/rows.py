@@ -33,7 +33,9 @@ from engine.history.storage.run_rows import (
     context_row,
     execution_row,
     imported_rows,
+    metric_rows,
     replay_change_row,
+    report_rows,
     settled_step_row,
     skipped_row,
     step_row,
@@ -162,19 +164,22 @@ def project(committed: Committed, rows: Rows) -> int:
             follows = events[index + 1] if index + 1 < len(events) else None
             rows["attempts"].append(attempt_row(head, count, event, follows))
             count += 1
+            if event.result.report is not UNSET:
+                count += _add(rows, "attempt_reports", report_rows(head, count, event))
             if event.result.injected is not UNSET:
                 count += _project_label(head, count, event, rows)
         elif type(event) is ExecutionEnded:
             rows["executions"].append(execution_row(head, count, event))
             count += 1
+            if event.result is not None and event.result.report is not UNSET:
+                count += _add(rows, "run_metrics", metric_rows(head, count, event))
             if event.execution.part is not None:
                 rows["workflow_steps"].append(step_row(head, count, event))
                 count += 1
             if event.execution.context is not UNSET:
                 rows["run_contexts"].append(context_row(head, count, event))
-                parts = context_part_rows(head, count + 1, event)
-                rows["run_context_parts"] += parts
-                count += 1 + len(parts)
+                count += 1
+                count += _add(rows, "run_context_parts", context_part_rows(head, count, event))
             if event.execution.exposure is not UNSET:
                 count += _project_label(head, count, event, rows)
         elif type(event) is FiresSkipped:
@@ -198,6 +203,11 @@ def project(committed: Committed, rows: Rows) -> int:
         ]
         count += len(watched)
     return count
+
+
+def _add(rows: Rows, table: str, new_rows: list[Row]) -> int:
+    rows[table] += new_rows
+    return len(new_rows)
 
 
 def _project_label(

@@ -16,8 +16,10 @@ from engine.history.queries.events import EVENT_MAX
 from engine.history.storage.row_values import Row, make_row, to_json
 from engine.model.credentials.redaction import redacted_url
 from engine.model.jobs.job import JobSpec
+from engine.model.runs.cause import Cause, cause_in_response, cause_of
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.execution import AttemptResult, Execution, Status
+from engine.model.runs.report import NO_REPORT
 from engine.state.messages import Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -29,6 +31,8 @@ from engine.state.messages.imports import ExecutionsImported
 from engine.state.messages.workflows import StepSettled
 
 _RUNNING: Final = Status.RUNNING
+_HAS_CAUSE: Final = (Status.FAILED, Status.UNKNOWN)
+_NO_REPORT_COLUMNS: Final = (None,) * 5
 _any_json: Final = msgspec.json.Decoder(msgspec.Raw)
 
 PART_LENGTH: Final = 4_000
@@ -45,6 +49,7 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
     spec = (job_with_change(job, execution.change) if execution.change else job).spec
     url, method, tags = _target_columns(spec)
     started = execution.started_us or None
+    is_plain = event.status not in _HAS_CAUSE and not (result and result.report)
     return (
         head[0],
         position,
@@ -73,7 +78,44 @@ def execution_row(head: tuple[int, Instant], position: int, event: ExecutionEnde
         method,
         tags,
         1,
+        *(_NO_REPORT_COLUMNS if is_plain else _report_columns(event, method)),
     )
+
+
+def _report_columns(event: ExecutionEnded, method: str) -> Row:
+    """Return a run's cause, its original line, CPU time, peak memory and warnings."""
+    result, cause = event.result, None
+    if event.status in _HAS_CAUSE:
+        cause = cause_of(result, method) if result and result.error else Cause.of_line(event.reason)
+    report = (result and result.report) or NO_REPORT
+    return (
+        *(cause or (None, None)),
+        None if report.cpu_us is None else report.cpu_us / 1000,
+        report.peak_memory_bytes,
+        to_json(report.warnings) if report.warnings else None,
+    )
+
+
+def report_rows(head: tuple[int, Instant], position: int, event: AttemptEnded) -> list[Row]:
+    """Return the row with an attempt's log size and outputs, if it has either."""
+    run, report = event.execution, event.result.report or NO_REPORT
+    if not (report.log or report.outputs):
+        return []
+    sizes = (report.log.size_bytes, report.log.missing_bytes) if report.log else (0, 0)
+    attempt = run.id, run.job_id, event.job.namespace, event.result.attempt
+    details = report.cause_line_number or None, to_json(report.outputs)
+    return [make_row(head, position, (*attempt, *sizes, *details))]
+
+
+def metric_rows(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> list[Row]:
+    """Return a row for each metric of a finished run."""
+    run, job = event.execution, event.job
+    owner = run.id, job.id, job.name, job.namespace, event.status, run.scheduled_us
+    metrics = ((event.result and event.result.report) or NO_REPORT).metrics
+    return [
+        make_row(head, number, (*owner, *metric))
+        for number, metric in enumerate(metrics.items(), position)
+    ]
 
 
 def context_part_rows(head: tuple[int, Instant], position: int, event: ExecutionEnded) -> list[Row]:
@@ -158,6 +200,7 @@ def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -
         "",
         *_target_columns(job.spec),
         event.fires,
+        *_NO_REPORT_COLUMNS,
     )
 
 
@@ -169,6 +212,7 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
     for row_position, run in enumerate(event.runs, position):
         identity, name, namespace, tags = jobs[run.job]
         started, completed = run.started_us, run.completed_us
+        cause = cause_in_response(run.error, "", "") if run.status in _HAS_CAUSE else (None, None)
         rows.append(
             (
                 head[0],
@@ -198,6 +242,8 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 "",
                 tags,
                 1,
+                *cause,
+                *(None, None, None),
             )
         )
     return rows

@@ -121,6 +121,19 @@ EXECUTIONS: Final = Table(
         Column("method", "VARCHAR", "HTTP method, or the verb of another protocol, such as RUN"),
         Column("tags", "JSON", "Tags of the job, as an object of strings"),
         Column("fires", "INTEGER", "Number of fire times; more than 1 only for a skipped range"),
+        Column(
+            "cause",
+            "VARCHAR",
+            "Why the run failed, with what varies masked; null unless it failed or is unknown",
+        ),
+        Column(
+            "cause_line", "VARCHAR", "The original text of the cause, such as a line of the log"
+        ),
+        Column("cpu_ms", "DOUBLE", "CPU time of the last attempt in ms; null if not measured"),
+        Column(
+            "peak_memory_bytes", "BIGINT", "Peak memory of the last attempt; null if not measured"
+        ),
+        Column("warnings", "JSON", "Warnings of the last attempt, as a list; null if it has none"),
     ),
 )
 
@@ -455,10 +468,37 @@ RUN_CONTEXT_PARTS: Final = Table(
     (*RUN_CONTEXTS.columns[:6], Column("text", "VARCHAR", "One part of the encrypted text")),
 )
 
+ATTEMPT_REPORTS: Final = Table(
+    "attempt_reports",
+    "One row per finished attempt that has a log or outputs",
+    (
+        *RUN_CONTEXTS.columns[:6],
+        Column("attempt", "INTEGER", "Number of the attempt, from 1"),
+        Column("log_bytes", "BIGINT", "Size of the log before compression; 0 if there is none"),
+        Column("log_missing_bytes", "BIGINT", "Bytes of output that could not be stored"),
+        Column("cause_line_number", "BIGINT", "Line of the log with the cause; null if none"),
+        Column("outputs", "JSON", "The reported values, as an object of strings"),
+    ),
+)
+
+RUN_METRICS: Final = Table(
+    "run_metrics",
+    "One row per number that the last attempt of a finished run reported",
+    (
+        *RUN_CONTEXTS.columns[:5],
+        Column("job_name", "VARCHAR", "Name of the job in the version that was run"),
+        Column("namespace", "VARCHAR", "Namespace of the job"),
+        Column("status", "VARCHAR", "Status of the run"),
+        Column("scheduled_time", "TIMESTAMP", "Fire time of the run, UTC"),
+        Column("name", "VARCHAR", "Name of the metric, such as rows"),
+        Column("value", "DOUBLE", "Value of the metric"),
+    ),
+)
+
 STORED: Final = (
     *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, AUDIT, FINDINGS, REPLAY_CHANGES),
     *(RESOURCE_VERSIONS, INCIDENTS, EVENTS, WORKFLOW_STEPS, JOURNAL, UNDELIVERED),
-    *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS),
+    *(WORKFLOW_RECORDS, INJECTIONS, RUN_CONTEXTS, RUN_CONTEXT_PARTS, ATTEMPT_REPORTS, RUN_METRICS),
 )
 """The tables that are written from the Raft log: append-only, in (raft_index, raft_pos) order."""
 

@@ -12,6 +12,7 @@ import orjson
 
 from engine.core.errors import CorruptData
 from engine.history.storage.schema import (
+    ATTEMPT_REPORTS,
     ATTEMPTS,
     AUDIT,
     EXECUTIONS,
@@ -21,6 +22,7 @@ from engine.history.storage.schema import (
     REPLAY_CHANGES,
     RUN_CONTEXT_PARTS,
     RUN_CONTEXTS,
+    RUN_METRICS,
     STORED,
     WORKFLOW_RECORDS,
     Table,
@@ -33,16 +35,25 @@ FORMAT: Final = 1
 ROWS_MAX: Final = 50_000
 """Target number of rows in one transfer between nodes. A log entry is never split."""
 
-SCHEMA: Final = 11
+SCHEMA: Final = 12
 """The schema version that this build requests from peers: the migration that made its tables."""
 RELEASED_SCHEMA: Final = 4
 """The schema version of a first-release peer, which does not state its version."""
+_RELEASED_EXECUTIONS: Final = replace(EXECUTIONS, columns=EXECUTIONS.columns[:27])
+"""The runs as they were before schema 12."""
 RELEASED: Final = (
-    *(EXECUTIONS, ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
+    *(_RELEASED_EXECUTIONS, ATTEMPTS, JOB_VERSIONS, replace(AUDIT, columns=AUDIT.columns[:8])),
     *(FINDINGS, REPLAY_CHANGES),
 )
 """The history tables as they were in the first release."""
-_ADDED_IN: Final = {WORKFLOW_RECORDS: 10, INJECTIONS: 10, RUN_CONTEXTS: 11, RUN_CONTEXT_PARTS: 11}
+_ADDED_IN: Final = {
+    WORKFLOW_RECORDS: 10,
+    INJECTIONS: 10,
+    RUN_CONTEXTS: 11,
+    RUN_CONTEXT_PARTS: 11,
+    ATTEMPT_REPORTS: 12,
+    RUN_METRICS: 12,
+}
 """The schema version of each table that a peer of the second release does not know."""
 _MAGIC: Final = b"CHRH"
 
@@ -103,7 +114,8 @@ def _tables_of(schema: int) -> tuple[Table, ...]:
     """Return the history tables that a peer with this schema version can store."""
     if schema <= RELEASED_SCHEMA:
         return RELEASED
-    return tuple(table for table in STORED if _ADDED_IN.get(table, 0) <= schema)
+    tables = STORED if schema >= SCHEMA else (_RELEASED_EXECUTIONS, *STORED[1:])
+    return tuple(table for table in tables if _ADDED_IN.get(table, 0) <= schema)
 
 
 def _range_end(cursor: duckdb.DuckDBPyConnection, after: int, upto: int, rows_max: int) -> int:

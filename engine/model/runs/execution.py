@@ -17,6 +17,7 @@ from engine.core.value import Record, Value
 from engine.model.runs.context import RunContext, first_context
 from engine.model.runs.context import Trigger as Trigger
 from engine.model.runs.reason import Reason
+from engine.model.runs.report import AttemptReport
 
 EXTERNAL_EPOCH: Final = 1 << 62
 """The epoch of attempts that run outside the nodes, which survive a change of leader."""
@@ -356,6 +357,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
         injected: set only by the dispatcher's fault injection, never from a response.
         is_definite: marks a failed success condition, which is not in doubt whatever its status.
         whole: set only until the response has been checked, so it never enters the Raft log.
+        report: the log, metrics, outputs and warnings, if the attempt has any.
     """
 
     execution_id: ExecutionId
@@ -375,6 +377,7 @@ class AttemptResult(Record, frozen=True, kw_only=True):
     injected: Injection | UnsetType = UNSET
     is_definite: bool | UnsetType = UNSET
     whole: WholeResponse | UnsetType = UNSET
+    report: AttemptReport | UnsetType = UNSET
 
     @property
     def is_injected_failure(self) -> bool:

@@ -73,6 +73,8 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         ):
             late += 1
             continue
+        if result.report is not UNSET:
+            result = recordable_result(result, context)
         if (label := result.injected) is not UNSET:
             if context.rules.labels_injected_faults:
                 execution = yield from _label(state, execution, label.experiment, result)
@@ -95,6 +97,13 @@ def record(state: State, command: RecordExecutions, context: Context) -> Decisio
         else:
             yield from finish_attempt(state, execution, result, context)
     return Accepted(value=len(command.results) - late)
+
+
+def recordable_result(result: AttemptResult, context: Context) -> AttemptResult:
+    """Drop a result's report while older nodes would leave it out of their history."""
+    if context.rules.records_attempt_reports:
+        return result
+    return structs.replace(result, report=UNSET)
 
 
 def _ends_unconfirmed(

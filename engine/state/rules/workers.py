@@ -38,7 +38,7 @@ from engine.state.messages.workers import (
     WorkerJoined,
     WorkersHeard,
 )
-from engine.state.rules.attempts import finish_attempt, lose_attempt
+from engine.state.rules.attempts import finish_attempt, lose_attempt, recordable_result
 from engine.state.rules.cleanup import time_out
 from engine.state.rules.endings import end_execution
 from engine.state.rules.pings import RUN_OUTPUT_MAX, append_output
@@ -228,6 +228,7 @@ def report(state: State, command: ReportAttempts, context: Context) -> Decision:
             late.append(position)
             continue
         reported = result if command.worker else _merge_target_result(execution, result, context.at)
+        reported = recordable_result(reported, context)
         # The time may have been set back since the result was recorded.
         reported = structs.replace(reported, finished_us=min(reported.finished_us, context.at))
         if reported.outcome is AttemptOutcome.LOST and context.rules.accepts_reported_losses:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from msgspec import structs
+from msgspec import UNSET, UnsetType, structs
 
 from engine.model.finding import Finding
 from engine.model.jobs.job import Job, JobSpec, Webhook, WebhookAuth
@@ -17,6 +17,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.report import AttemptReport
 from engine.model.workflows.workflow import StepStatus
 from engine.state.messages import Accepted, Committed, Event, Rejected
 from engine.state.messages.events import EventsLeft, LeftEvent
@@ -111,6 +112,9 @@ def committed(
     )
 
 
+ONE_METRIC = AttemptReport().with_output_file("rows=12")
+
+
 def ended(
     index: int,
     position: int = 0,
@@ -120,6 +124,7 @@ def ended(
     status: Status = Status.SUCCESS,
     trigger: Trigger = Trigger.SCHEDULE,
     at: int | None = None,
+    report: AttemptReport | UnsetType = UNSET,
 ) -> tuple[Event, Event]:
     job = job or make_job()
     scheduled = NOON + index * SECOND if at is None else at
@@ -147,6 +152,7 @@ def ended(
         error="" if good else "500 Internal Server Error",
         response="ok" if good else "späte Antwort",
         trace='[["prepare",0,{"url":"https://example.org"}],["response",100000,{"status":200}]]',
+        report=report,
     )
     return (
         AttemptEnded(execution=execution, job=job, result=result),
@@ -278,7 +284,7 @@ def story() -> list[Committed]:
         committed(2, "CreateJobs", JobCreated(job=job, next_us=NOON), target="job_1"),
         committed(3, "CreateJobs", JobCreated(job=second_job, next_us=NOON), target="job_2"),
         begun(4),
-        committed(5, "RecordExecutions", *with_context(*ended(5, job=job))),
+        committed(5, "RecordExecutions", *with_context(*ended(5, job=job, report=ONE_METRIC))),
         # mixed keyword types
         committed(
             6, "RecordExecutions", *ended(6, job=job), *ended(6, 1, job=second_job, **failed)

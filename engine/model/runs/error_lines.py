@@ -1,0 +1,164 @@
+"""Finds the line of a failed command's log that a person would point to.
+
+A failure usually leaves several lines: the error itself, errors that follow from it, and a summary.
+The lines are graded, and the first explanation in the last group of the best grade is chosen.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from enum import IntEnum
+from typing import Final, NamedTuple
+
+KEYWORDS: Final = (
+    *("err", "exception", "fatal", "panic", "critical", "fail", "not ", "n't ", "no ", "unable"),
+    *(
+        "conflict",
+        "denied",
+        "refused",
+        "time",
+        "invalid",
+        "unknown",
+        "unexpected",
+        "exceed",
+        "kill",
+        "fault",
+    ),
+    *("corrupt", "lock", "missing", "exists", "reset", "unreachable", "broken", "out of", "died"),
+)
+"""Lower-case texts, one of which a line of standard output must contain to be examined."""
+GROUP_GAP_MAX: Final = 4
+"""The most lines from one error to the next of the same group."""
+EXAMINED_CHARS_MAX: Final = 1_000
+
+_REASON: Final = re.compile(
+    r"no such \w+|not found|(?:does not|doesn't|do not) exist|already (?:exists|locked|in use)"
+    r"|denied|refused|unreachable|no route|reset by|broken pipe|timed? ?out\b(?![=:] ?\d)"
+    r"|no space left|quota|read-only file|too many|out of memory|not permitted|file exists"
+    r"|not a directory|is a directory|is locked|deadlock|unauthori[sz]ed|forbidden|violat"
+    r"|syntax error|unexpected (?:end|eof|token)|unbound variable|(?:not|can't) resolve"
+    r"|has changed and|not known"
+    r"|not in \w+ format|corrupt|\binvalid\b|wrong password|authentication fail"
+    r"|verification failed|segmentation fault|\bkilled\b|division by zero|can't locate"
+    r"|(?:can't|cannot|couldn't|could not) find|(?-i:\bE(?:NOENT|ACCES|NOSPC|CONN[A-Z]+)\b)",
+    re.IGNORECASE,
+)
+_EXCEPTION: Final = re.compile(
+    r"^(?:Exception in thread \"[^\"]*\" |Caused by: |\s*\[cause\]: |Uncaught |E {3})?"
+    r"(?:[\w$.]*(?:Error|Exception|Interrupt)(?: \[\w+\])?(?:: |$)"
+    r"|(?:[a-z_]\w*\.)+[A-Z]\w+: )(?<!^Error: )"
+)
+_MARKER: Final = re.compile(
+    r"\b(?:ERROR|FATAL|CRITICAL|SEVERE|PANIC)\b|^curl: \(\d+\)|\bORA-\d+|\bERR!|^CONFLICT\b"
+    r"|(?i:(?<![\w./-])(?:error|fatal|panic)(?: ?[(\[][^:]*[)\]]| near line \d+| \w*\d+)?: "
+    r"|level\"?[=:] ?\"?(?:error|fatal|critical))"
+)
+_TROUBLE: Final = re.compile(
+    r"(?<![\w./-])(?:cannot|can't|could not|couldn't|did not|unable to|failed|failure|error|died"
+    r"|missing|unknown|unexpected|exceeded|aborted|aborting|incomplete)(?![\w/-]|\.\w)",
+    re.IGNORECASE,
+)
+_HARMLESS: Final = re.compile(
+    r"^\s+at |^\s+File \"|^\s*\d*\s+\| |^\s*(?:DETAIL|CONTEXT|HINT|LINE \d+|Traceback)\b|^\++ "
+    r"|\b(?:INFO|DEBUG|TRACE|NOTICE|WARN|WARNING)\b|\w+Warning: "
+    r"|(?i:\b(?:warning|note|hint|detail): |level\"?[=:] ?\"?(?:info|debug|warn)"
+    r"|\bretrying\b|will retry|\bignor(?:ed|ing)\b|\bskipping\b|\bcontinuing\b|falling back)"
+)
+_NO_ERRORS: Final = re.compile(
+    r"\b(?:0|no|zero|without) (?:errors?|fail\w+|invalid|missing|corrupt\w*)\b"
+    r"|\b(?:errors?|fail\w+|invalid|missing)\"? ?[=:] ?(?:0|none|null|false)\b",
+    re.IGNORECASE,
+)
+_SUMMARY: Final = re.compile(
+    r"^\S*make(?:\[\d+\])?: (?:\*\*\* \[|Target )|^rsync error: |previous errors|see above"
+    r"|transaction is aborted|\bexit(?:ed|ing)? (?:with |now|status|code|\d)|non-zero exit"
+    r"|\b(?:status|rc|code)[ =]\d{1,3}\)?\.?$(?<![45]\d\d)|child returned status|giving up"
+    r"|(?<![\w:.,-])\d+ (?:\w+ )?(?:errors?|failed|failures?)\b|compilation (?:aborted|terminated)",
+    re.IGNORECASE,
+)
+_FAILED_CHILD: Final = re.compile(r"non-zero exit|Command failed|exit(?:ed with)? (?:code|status)")
+_PROGRAM: Final = re.compile(r"(?!(?i:error|fatal))[A-Za-z_./][\w./-]*:")
+_PROGRAM_MESSAGE: Final = re.compile(r"[\w./-]+(?:\[\d+\])?: \S| at \S+ line \d+")
+
+
+class CandidateLine(NamedTuple):
+    """A line of a log without colours. `number` counts from 1."""
+
+    number: int
+    text: str
+    is_stderr: bool = False
+
+
+class _Grade(IntEnum):
+    HARMLESS = 0
+    PLAIN = 1
+    SUMMARY = 2
+    MESSAGE = 3
+    """A program's message on standard error, such as `tar: short read`."""
+    TROUBLE = 4
+    """It says that something failed, but not why."""
+    REASON = 5
+    """It has a well-known reason, but is not marked as an error."""
+    ERROR = 6
+
+
+def find_error_line(lines: Sequence[CandidateLine]) -> CandidateLine | None:
+    """Return the line that best explains a failure, or None if none can."""
+    graded = [
+        (_grade(line), line)
+        for line in (line._replace(text=line.text[:EXAMINED_CHARS_MAX]) for line in lines)
+    ]
+    best = max((grade for grade, _ in graded), default=_Grade.HARMLESS)
+    if best is _Grade.HARMLESS:
+        return None
+    finalists = [line for grade, line in graded if grade is best]
+    chosen = finalists[-1]
+    if best is _Grade.PLAIN:
+        chosen = next((line for line in reversed(finalists) if line.is_stderr), chosen)
+    elif not _EXCEPTION.match(chosen.text):  # the last exception is already the most telling one
+        related = [line for grade, line in graded if grade >= min(best, _Grade.REASON)]
+        chosen = _first_of_group(related, chosen)
+        if program := _PROGRAM.match(chosen.text):  # its later errors often follow from its first
+            own = (line for line in finalists if line.text.startswith(program[0]))
+            chosen = _first_of_group(related, next(own, chosen))
+    return chosen._replace(text=chosen.text.strip())
+
+
+def _first_of_group(lines: Sequence[CandidateLine], last: CandidateLine) -> CandidateLine:
+    """Return the line from which `last` follows, preferring one that gives a reason."""
+    group = [last]
+    for line in reversed(lines):
+        if 0 < group[-1].number - line.number <= GROUP_GAP_MAX:
+            group.append(line)
+    exception = next((line for line in group if _EXCEPTION.match(line.text)), None)
+    if exception:
+        return exception
+    group.reverse()
+    if _MARKER.search(group[0].text):
+        return group[0]
+    reasons = [line for line in group if _REASON.search(line.text)] or group
+    return next((line for line in reasons if _MARKER.search(line.text)), reasons[0])
+
+
+def _grade(line: CandidateLine) -> _Grade:
+    text = _NO_ERRORS.sub("", line.text)
+    if _EXCEPTION.match(text):
+        return _Grade.SUMMARY if _FAILED_CHILD.search(text) else _Grade.ERROR
+    marker, harmless = _MARKER.search(text), _HARMLESS.search(text)
+    if not text.strip() or (harmless and not (marker and marker.start() < harmless.start())):
+        return _Grade.HARMLESS
+    if text.startswith("    ") and not marker:  # source code or a detail
+        return _Grade.HARMLESS
+    if _REASON.search(text) and not text.startswith("rsync error"):
+        return _Grade.ERROR if marker else _Grade.REASON
+    if _SUMMARY.search(text):
+        return _Grade.SUMMARY
+    if marker:
+        message = text[marker.end() :].lstrip(":] ")
+        is_vague = ":" not in message and _TROUBLE.search(message)
+        return _Grade.TROUBLE if is_vague else _Grade.ERROR
+    is_message = line.is_stderr and _PROGRAM_MESSAGE.search(text)
+    if _TROUBLE.search(text):
+        return _Grade.TROUBLE if line.is_stderr or ": " in text else _Grade.SUMMARY
+    return _Grade.MESSAGE if is_message else _Grade.PLAIN

@@ -1,0 +1,121 @@
+"""What an attempt did, beyond its outcome: its log, its numbers, its outputs and its warnings."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from msgspec import field, structs
+
+from engine.core import limits
+from engine.core.value import Value
+
+OUTPUT_VARIABLE: Final = "CHRONOS_OUTPUT"
+"""The environment variable that names the file to which a command appends its values."""
+WARNING: Final = "warning"
+"""The name under which a run reports a warning instead of an output."""
+WARNINGS_MAX: Final = 20
+WARNING_CHARS_MAX: Final = 500
+BUILT_IN_METRICS: Final = ("duration_ms", "cpu_ms", "peak_memory_bytes")
+NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
+_NUMBER: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)
+_NOT_FINITE: Final = re.compile(r"[+-]?(?:nan|inf|infinity)", re.IGNORECASE)
+_FORMATTED_NUMBER: Final = re.compile(r"[+-]?\d+(?:(?:,\d{3})+(?:\.\d+)?|,\d+)", re.ASCII)
+
+
+class LogSummary(Value, frozen=True, kw_only=True):
+    """The size of an attempt's log. `missing_bytes` were written, but could not be stored."""
+
+    size_bytes: int
+    missing_bytes: int = 0
+
+
+class AttemptReport(Value, frozen=True, kw_only=True):
+    """The facts that an attempt's machine or target reported. All text is redacted.
+
+    Attributes:
+        outputs: the reported values as they were written, by name.
+        metrics: the outputs that are numbers.
+        cause_line: the line of the log that explains a failure.
+        cause_line_number: its position in the log, from 1.
+    """
+
+    outputs: dict[str, str] = field(default_factory=dict)
+    metrics: dict[str, float] = field(default_factory=dict)
+    warnings: tuple[str, ...] = ()
+    cpu_us: int | None = None
+    peak_memory_bytes: int | None = None
+    log: LogSummary | None = None
+    cause_line: str = ""
+    cause_line_number: int = 0
+
+    def with_warnings(self, *warnings: str) -> AttemptReport:
+        """Return a copy with further warnings. Those beyond `WARNINGS_MAX` become one."""
+        texts = [*dict.fromkeys(text[:WARNING_CHARS_MAX] for text in (*self.warnings, *warnings))]
+        if len(texts) > WARNINGS_MAX:
+            texts[WARNINGS_MAX - 1 :] = ["further warnings were left out"]
+        return structs.replace(self, warnings=tuple(texts))
+
+    def with_values(self, values: Iterable[tuple[str, str, str]]) -> AttemptReport:
+        """Return a copy with further outputs. One that cannot be accepted becomes a warning.
+
+        Args:
+            values: each value's name, its text, and where it comes from, such as "line 3".
+        """
+        outputs, metrics, warnings = dict(self.outputs), dict(self.metrics), []
+        for name, text, source in values:
+            if name.lower() == WARNING:
+                warnings.append(text or f"{source} is a warning without text")
+            elif problem := _problem(name, text, outputs):
+                warnings.append(f"{source} was ignored, because {problem}")
+            else:
+                outputs[name] = text
+                metrics.pop(name, None)
+                if _NUMBER.fullmatch(text):
+                    metrics[name] = float(text)
+                elif _FORMATTED_NUMBER.fullmatch(text):
+                    warnings.append(f"{source} is no metric; write the number without commas")
+        return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
+
+    def with_output_file(self, text: str) -> AttemptReport:
+        r"""Return a copy with the `name=value` lines of a `CHRONOS_OUTPUT` file.
+
+        >>> report = AttemptReport().with_output_file("rows=12\ntable = orders\n\noops\n")
+        >>> report.outputs, report.metrics
+        ({'rows': '12', 'table': 'orders'}, {'rows': 12.0})
+        >>> report.warnings
+        ("line 4 of CHRONOS_OUTPUT ('oops') was ignored, because it is not name=value",)
+        """
+        values, warnings = [], []
+        if len(data := text.encode(errors="replace")) > limits.OUTPUT_FILE.maximum:
+            text = data[: limits.OUTPUT_FILE.maximum].rpartition(b"\n")[0].decode()
+            rest = text.count("\n") + 2 if text else 1
+            reason = limits.OUTPUT_FILE.reason
+            warnings.append(f"CHRONOS_OUTPUT was ignored from line {rest} on, because it {reason}")
+        for number, line in enumerate(text.replace("\x00", "\ufffd").split("\n"), 1):
+            line = line.lstrip("\ufeff").strip()  # noqa: PLW2901  # only the clean line is needed
+            name, equals, value = line.partition("=")
+            source = f"line {number} of CHRONOS_OUTPUT ({line[:60]!r})"
+            if equals:
+                values.append((name.strip(), value.strip(), source))
+            elif line:
+                warnings.append(f"{source} was ignored, because it is not name=value")
+        return self.with_warnings(*warnings).with_values(values)
+
+
+NO_REPORT: Final = AttemptReport()
+
+
+def _problem(name: str, text: str, outputs: dict[str, str]) -> str:
+    """Return why a value cannot be added to the outputs, or "" if it can."""
+    if not NAME.fullmatch(name):
+        return "a name has up to 64 letters, digits, `_`, `.` and `-`, and begins with a letter"
+    if name in BUILT_IN_METRICS:
+        return f"Chronos measures {name} itself"
+    if _NOT_FINITE.fullmatch(text) or (_NUMBER.fullmatch(text) and math.isinf(float(text))):
+        return "its number is not finite"
+    if name not in outputs and len(outputs) >= limits.REPORTED_VALUES.maximum:
+        return f"it {limits.REPORTED_VALUES.reason}"
+    return ""
