@@ -14,6 +14,7 @@ from engine.dispatch.commands.orphans import lock_file_in
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.http.outbound import HttpSettings
 from engine.history.retention.policy import Retention, Rule
+from engine.logs.store import LogStore
 from engine.model.jobs.document import Defaults
 from engine.model.jobs.job import MissedRunPolicy, RetryPolicy
 from engine.raft.pysync.node import RaftConfig
@@ -63,7 +64,9 @@ def retention(config: Config) -> Retention:
     )
 
 
-def worker_limits(config: Config, connections_max: int) -> WorkerLimits:
+def worker_limits(
+    config: Config, connections_max: int, logs: LogStore | None = None
+) -> WorkerLimits:
     """Return the dispatch worker's limits, given at most `connections_max` connections."""
     concurrency, http = config.dispatcher.concurrency, config.dispatcher.http
     return WorkerLimits(
@@ -75,6 +78,7 @@ def worker_limits(config: Config, connections_max: int) -> WorkerLimits:
         ca_file=http.ca_file,
         proxy=http.proxy,
         no_proxy=http.no_proxy,
+        logs=logs,
     )
 
 

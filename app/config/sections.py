@@ -8,7 +8,14 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Annotated, ClassVar, Final, Literal
 
-from pydantic import Field, ValidationInfo, computed_field, field_validator, model_validator
+from pydantic import (
+    ByteSize,
+    Field,
+    ValidationInfo,
+    computed_field,
+    field_validator,
+    model_validator,
+)
 
 from app.config.section import Section
 from app.config.setting_sources import with_secret
@@ -366,10 +373,18 @@ class RetentionSettings(Section):
     archive: Path | None = None
 
 
+class RunLogSettings(Section):
+    """Limits for the logs of runs: for the text of one log, and for all compressed files."""
+
+    size_max: ByteSize = Field(default=ByteSize(10 << 30), ge=1 << 20)
+    disk_max: ByteSize = Field(default=ByteSize(20 << 30), ge=1 << 20)
+
+
 class HistorySettings(Section):
     """Settings for this node's run history."""
 
     retention: RetentionSettings = RetentionSettings()
+    logs: RunLogSettings = RunLogSettings()
 
 
 class AnalyticsSettings(Section):

@@ -45,5 +45,4 @@ def create_services(node: NodeContext) -> Services:
             others=lambda: sum(peer.connected for peer in replication.raft.status().peers),
         ),
         attempts=replication.attempts,
-        outputs=dispatch.outputs,
     )

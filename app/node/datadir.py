@@ -23,6 +23,7 @@ import structlog
 from app.config import generated
 from engine.core.errors import ChronosError, CorruptData
 from engine.core.files import open_atomically
+from engine.logs.store import FOLDER as RUN_LOGS
 from engine.raft.membership import StoredMembership, read_membership, write_membership
 
 log = structlog.get_logger(__name__)
@@ -47,7 +48,16 @@ PREVIOUS: Final = "previous"
 """Folder with the data that a node had before it joined a cluster again."""
 FROM_ARCHIVE: Final = "raft/from-archive"
 """File that exists while a node's data is nothing but the contents of a backup archive."""
-NOT_REPLACED: Final = (LOCK, KEYS, STAGING, PREVIOUS, generated.FOLDER, ".config", "lost+found")
+NOT_REPLACED: Final = (
+    LOCK,
+    KEYS,
+    STAGING,
+    PREVIOUS,
+    RUN_LOGS,
+    generated.FOLDER,
+    ".config",
+    "lost+found",
+)
 """The machine's own files. `.config` exists if the directory is a service user's home."""
 NODE_FILE_PATTERNS: Final = (
     LOCK,
@@ -69,6 +79,7 @@ NODE_FILE_PATTERNS: Final = (
     "depots.json",
     "moving",
     "search",
+    RUN_LOGS,
     PREVIOUS,
     generated.FOLDER,
     AUDIT_ALARM,
@@ -112,7 +123,12 @@ def restrict_permissions(data_dir: Path) -> None:
     node_files = [
         path for path in entries if any(fnmatch(path.name, name) for name in NODE_FILE_PATTERNS)
     ]
-    within = [inner for path in node_files if path.is_dir() for inner in path.rglob("*")]
+    within = [
+        inner
+        for path in node_files
+        if path.is_dir() and path.name != RUN_LOGS
+        for inner in path.rglob("*")
+    ]
     for path in (*([data_dir] if len(node_files) == len(entries) else []), *node_files, *within):
         try:
             mode = path.lstat().st_mode
@@ -281,7 +297,7 @@ def set_aside(data_dir: Path, *, keep: Collection[str] = ()) -> Path:
     """Move a stopped node's files, except `keep` and logs, to a new subfolder, and return it."""
     (data_dir / PREVIOUS).mkdir(mode=0o700, exist_ok=True)
     folder = Path(tempfile.mkdtemp(prefix="data-", dir=data_dir / PREVIOUS))
-    patterns = set(NODE_FILE_PATTERNS) - {LOCK, PREVIOUS, "*.log", *keep}
+    patterns = set(NODE_FILE_PATTERNS) - {LOCK, PREVIOUS, RUN_LOGS, "*.log", *keep}
     # The log goes last, so that a node cannot start as empty after an interruption.
     for pattern in sorted(patterns, key=lambda name: name == "raft"):
         for path in data_dir.glob(pattern):

@@ -18,11 +18,11 @@ from app.node.node_protocols import node_dispatcher_factories
 from app.node.replication import Replication
 from app.node.sensitive_requests import protected_result
 from engine.dispatch.commands.leases import CommandLeases
-from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.outbox import Outbox
 from engine.dispatch.protocols.http import HttpDispatcher
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
+from engine.logs.store import FOLDER, LogStore
 from engine.model.runs.execution import AttemptResult
 
 log = structlog.get_logger(__name__)
@@ -47,7 +47,11 @@ class Dispatch:
         self._replication = replication
         self._hooks = hooks
         self.outbox = Outbox(replication.id, replication.store)
-        self.outputs = LiveOutput()
+        self.logs = LogStore(
+            config.cluster.data_dir / FOLDER,
+            replication.machine_clock,
+            config.history.logs.size_max,
+        )
         self.opener = CredentialResolver(
             view,
             replication.keyring,
@@ -73,13 +77,12 @@ class Dispatch:
         leases = CommandLeases(expire=lambda: not replication.is_alone())
         hooks.protocols |= node_dispatcher_factories(
             config,
-            self.outputs,
             alone=replication.is_alone,
             leases=leases,
             egress_of=self._resolver.egress_of,
         )
         self.worker = Worker(
-            limits=worker_limits(config, targets_max),
+            limits=worker_limits(config, targets_max, self.logs),
             clock=replication.store.log_time,
             may_send=replication.raft.lease_valid,
             on_results=self.outbox.put,

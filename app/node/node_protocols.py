@@ -9,7 +9,6 @@ from typing import Final
 from app.config.component_settings import command_settings, http_settings
 from app.config.node import Config
 from engine.dispatch.commands.leases import CommandLeases
-from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import MakeDispatcher, dispatcher_with_options
 from engine.dispatch.http.preconnect import EgressOf
 from engine.dispatch.protocols.command import CommandDispatcher
@@ -21,7 +20,6 @@ PRELOADED_PROTOCOLS: Final = ("aws", "cloudrun", "container", "kubernetes", "lam
 
 def node_dispatcher_factories(
     config: Config,
-    outputs: LiveOutput,
     *,
     alone: Callable[[], bool],
     leases: CommandLeases,
@@ -31,26 +29,20 @@ def node_dispatcher_factories(
 
     Args:
         config: this node's settings.
-        outputs: receives the output of running commands.
         alone: returns whether the node has no peers.
         leases: the leases of the commands that run on this node.
         egress_of: returns the hosts that a job may call.
     """
-    http, on_live = http_settings(config), outputs.put
+    http = http_settings(config)
     return {
-        "command": partial(
-            CommandDispatcher, settings=command_settings(config), on_live=on_live, leases=leases
-        ),
+        "command": partial(CommandDispatcher, settings=command_settings(config), leases=leases),
         "container": dispatcher_with_options(
             "container",
             socket=config.dispatcher.containers.socket,
             is_alone=alone,
-            on_live=on_live,
         ),
         "aws": dispatcher_with_options("aws", settings=http),
         "cloudrun": dispatcher_with_options("cloudrun", settings=http),
         "http": partial(HttpDispatcher, settings=http, egress_of=egress_of),
         "lambda": dispatcher_with_options("lambda", settings=http),
-        "kubernetes": dispatcher_with_options("kubernetes", on_live=on_live),
-        "ssh": dispatcher_with_options("ssh", on_live=on_live),
     }

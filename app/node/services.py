@@ -20,7 +20,6 @@ from app.node.task_monitor import NodeReport, TaskMonitor
 from app.writes.gate import Gate
 from engine.core.alarms import Alarm
 from engine.core.clock import Clock
-from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.egress import Egress
 from engine.dispatch.vaults.vaults import Vaults
 from engine.guard.access import FULL_ACCESS, Access
@@ -128,6 +127,5 @@ class Services:
     egress: Egress
     token_borrower: TokenBorrower = field(default_factory=TokenBorrower)
     attempts: AccessAuditor
-    outputs: LiveOutput = field(default_factory=LiveOutput)
     access: Access = FULL_ACCESS
     """The permissions of the caller for whom these services are scoped."""

@@ -22,6 +22,7 @@ from engine.core.limits import RESPONSE
 from engine.core.registry import Registry
 from engine.core.value import Record
 from engine.dispatch.reactor import Reactor
+from engine.logs.store import LogStore
 from engine.model.connection import Connection
 from engine.model.credentials.hosts import SecretHostRestriction
 from engine.model.egress import EgressPolicy
@@ -86,7 +87,7 @@ class WorkerLimits:
     `per_target_max` limits concurrent attempts per target, as the protocol defines it (host and
     port for HTTP). A `per_job_max` of 0 means no limit beyond the job's own concurrency policy.
     `ca_file` lists additional trusted authorities. `proxy` and `no_proxy` work as in
-    `HttpSettings`.
+    `HttpSettings`. Without `logs`, only excerpts of the output of commands are kept.
     """
 
     in_flight_max: int = 1000
@@ -99,6 +100,7 @@ class WorkerLimits:
     ca_file: Path | None = None
     proxy: str = field(default="", repr=False)
     no_proxy: str = ""
+    logs: LogStore | None = None
 
     @property
     def at_once_max(self) -> int:

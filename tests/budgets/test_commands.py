@@ -8,7 +8,7 @@ from engine.dispatch.commands import shim_pool
 from engine.dispatch.commands.runner import CommandRunner
 from tests.budgets.counts import per_fire
 from tests.budgets.probe import CallCounter
-from tests.kit.commands import ALL, fork_servers, unrelated_order
+from tests.kit.commands import ALL, WatchedLog, fork_servers, unrelated_order
 
 COMMANDS = 13
 CALLS_PER_COMMAND = 120
@@ -18,7 +18,7 @@ SHIM_BYTES = 1 << 20
 
 def run_all(runner, line):
     orders = [unrelated_order(line) for _ in range(COMMANDS)]
-    return asyncio.gather(*(runner.run(order, len) for order in orders))
+    return asyncio.gather(*(runner.run(order, WatchedLog()) for order in orders))
 
 
 async def test_a_burst_starts_one_interpreter_and_stays_within_its_calls():
@@ -46,7 +46,7 @@ async def test_a_shim_imports_nothing(monkeypatch):
     )
     monkeypatch.setattr(shim_pool, "_LOADER", report_imports + shim_pool._LOADER)
     with closing(CommandRunner(ALL)) as runner:
-        result = await runner.run(unrelated_order("true"), len)
+        result = await runner.run(unrelated_order("true"), WatchedLog())
     assert (result.exit_status, result.output) == (0, "")
 
 
@@ -56,7 +56,8 @@ async def test_a_shim_stays_within_its_memory():
         # The orphan makes the shim reap a process, as it does every second.
         orders = [unrelated_order("(true &); echo; exec sleep 600") for _ in range(3)]
         tasks = [
-            asyncio.create_task(runner.run(order, lambda _: started.release())) for order in orders
+            asyncio.create_task(runner.run(order, WatchedLog(lambda _: started.release())))
+            for order in orders
         ]
         for _ in tasks:
             await started.acquire()

@@ -47,7 +47,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[KubernetesTarge
 @pytest.fixture
 def bench(server: KubernetesTarget) -> Iterator[DispatchHarness]:
     server.seen.clear()
-    server.live.clear()
+    server.logs.clear()
     instance = DispatchHarness(server)
     yield instance
     instance.worker.stop(SECOND)
@@ -77,7 +77,7 @@ def test_the_next_leader_reattaches_to_a_running_job(
 ) -> None:
     job = server.job("sh", "-c", "echo one; sleep 2; echo two")
     bench.send("exe_1", job)
-    wait_for(lambda: "one\n" in server.live)
+    wait_for(lambda: "one\n" in server.logs.text)
     bench.worker.stop(1)
     assert not bench.results
     successor = DispatchHarness(server)
@@ -95,7 +95,7 @@ def test_a_job_is_deleted_on_timeout_or_cancellation(
 ) -> None:
     job = server.job("sh", "-c", "echo begun; sleep 60")
     bench.send("exe_1", job | ({"timeout": "1500ms"} if how == "timeout" else {}))
-    wait_for(lambda: server.live)
+    wait_for(lambda: server.logs.text)
     if how == "cancel":
         bench.worker.cancel("exe_1")
     else:
@@ -114,7 +114,7 @@ def test_the_reason_why_a_job_is_pending_is_shown_live(
     try:
         wait_for(lambda: server.cluster.ask("GET", f"{QUOTAS}/none").json()["status"])
         bench.send("exe_1", server.good())
-        wait_for(lambda: any("exceeded quota" in text for text in server.live))
+        wait_for(lambda: "exceeded quota" in server.logs.text)
     finally:
         server.cluster.ask("DELETE", f"{QUOTAS}/none")
 

@@ -24,6 +24,7 @@ from engine.model.connection import Connection
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status, Trigger
 from tests.kit.cluster import wait_for
 from tests.kit.jobs import SECOND, known, spec
+from tests.kit.logs import TemporaryLogs
 from tests.kit.servers.podman import IMAGE, WAITS, Podman
 from tests.kit.servers.registry import PASSWORD, USER, Registry
 
@@ -31,14 +32,14 @@ pytestmark = pytest.mark.external
 
 
 class Node:
-    """The container dispatcher of a node, with its recorded results and live output."""
+    """The container dispatcher of a node, with its recorded results and logs."""
 
     def __init__(self, socket: Path | None):
         self.results: list[AttemptResult] = []
-        self.shown = ""
-        make = partial(ContainerDispatcher, socket=socket, on_live=self._show)
+        self.logs = TemporaryLogs()
+        make = partial(ContainerDispatcher, socket=socket)
         self.worker = Worker(
-            limits=WorkerLimits(),
+            limits=WorkerLimits(logs=self.logs),
             clock=SystemClock(),
             may_send=lambda: True,
             on_results=self.results.extend,
@@ -46,9 +47,6 @@ class Node:
             resolver=Resolver(open_secret=lambda _: Secret(PASSWORD)),
         )
         self.worker.start()
-
-    def _show(self, _execution: str, _attempt: int, text: str) -> None:
-        self.shown += text
 
     def begin(self, line: str, attempt: int = 1, timeout: str = "1m", **options: Any) -> None:
         container = {"image": IMAGE, "command": ["sh", "-c", line], "network": "none", **options}
@@ -120,10 +118,10 @@ def test_a_successor_adopts_the_running_container(
     podman: Podman, node: Node, successor: Node
 ) -> None:
     node.begin(WAITS)
-    wait_for(lambda: "one" in node.shown)
+    wait_for(lambda: "one" in node.logs.text)
     node.worker.stop(1)
     successor.begin(WAITS, attempt=2)
-    wait_for(lambda: "one" in successor.shown)
+    wait_for(lambda: "one" in successor.logs.text)
     (container,) = podman.containers()
     podman.go_on()
     result = successor.result()
@@ -137,7 +135,7 @@ def test_a_container_that_exited_without_a_leader_is_reported_not_rerun(
     podman: Podman, node: Node, successor: Node
 ) -> None:
     node.begin(f"{WAITS}; exit 3")
-    wait_for(lambda: "one" in node.shown)
+    wait_for(lambda: "one" in node.logs.text)
     node.worker.stop(1)
     (container,) = podman.containers()
     podman.go_on()
@@ -150,7 +148,7 @@ def test_a_container_that_exited_without_a_leader_is_reported_not_rerun(
 @pytest.mark.delivery
 def test_an_engine_that_restarts_loses_no_run_and_no_output(podman: Podman, node: Node) -> None:
     node.begin(WAITS)
-    wait_for(lambda: "one" in node.shown)
+    wait_for(lambda: "one" in node.logs.text)
     podman.stop()
     podman.start()
     podman.go_on()
@@ -172,7 +170,7 @@ def test_a_timed_out_container_is_stopped_and_its_output_is_kept(
 
 def test_cancelling_a_run_removes_its_container(podman: Podman, node: Node) -> None:
     node.begin("echo one; sleep 60")
-    wait_for(lambda: "one" in node.shown)
+    wait_for(lambda: "one" in node.logs.text)
     node.worker.cancel("exe_1")
     wait_for(lambda: not podman.containers())
     assert not node.results
@@ -186,7 +184,7 @@ def test_name_labels_and_environment_identify_the_run(podman: Podman, node: Node
         "default/a",
     )
     assert (environment["SIZE"], environment["TOKEN"]) == ("8", "***")
-    assert PASSWORD not in node.shown
+    assert PASSWORD not in node.logs.text
     (container,) = podman.containers()
     assert container["Names"] == ["chronos-exe-1-1"]
     labels = {"chronos.execution": "exe_1", "chronos.job": "default/a", "chronos.attempt": "1"}
@@ -241,7 +239,7 @@ def test_pulling_a_private_image_needs_registry_credentials(
     node.results.clear()
     login = {"registry_user": USER, "registry_password": "${secret:a}"}
     assert node.run("echo one", image=image, **login).response == "one\n"
-    assert "pull" in node.shown.lower()
+    assert "pull" in node.logs.text.lower()
 
 
 def test_containers_are_disabled_unless_a_socket_is_configured() -> None:

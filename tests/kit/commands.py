@@ -12,6 +12,8 @@ from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings, Order, Ran
 from engine.dispatch.commands.runner import CommandRunner
+from engine.logs.store import LogId
+from engine.logs.writer import LogWriter
 from tests.kit.programs import require_program
 
 ALL = CommandSettings(modes=("host", "sandbox"), users=("*",))
@@ -49,6 +51,19 @@ def fork_servers() -> list[psutil.Process]:
     ]
 
 
+class WatchedLog(LogWriter):
+    """A log that is not stored, and passes each part of its text to a function."""
+
+    def __init__(self, on_text=len):
+        super().__init__(None, LogId("exe_1", 1))
+        self._on_text = on_text
+
+    def write(self, stream, data):
+        super().write(stream, data)
+        if data:
+            self._on_text(data.decode(errors="replace"))
+
+
 async def run(order: Order, settings: CommandSettings, *arguments: Any) -> Ran:
     """Run a command with a fork server of its own."""
     with closing(CommandRunner(settings)) as runner:
@@ -57,7 +72,7 @@ async def run(order: Order, settings: CommandSettings, *arguments: Any) -> Ran:
 
 async def run_line(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:
     """Run a shell line and return its result."""
-    return await run(order(line, **how), settings, lambda _: None)
+    return await run(order(line, **how), settings, WatchedLog())
 
 
 async def run_sandboxed(line: str, settings: CommandSettings = ALL, **how: Any) -> Ran:

@@ -42,7 +42,6 @@ from engine.core.errors import NotReady
 from engine.core.ids import Instant, sent_under
 from engine.core.supervisor import Supervisor
 from engine.core.version import LEVEL, VERSION
-from engine.dispatch.commands.live import LiveOutput
 from engine.dispatch.dispatcher import WorkerLimits
 from engine.dispatch.secrets.resolver import Resolver
 from engine.dispatch.worker import Worker
@@ -52,6 +51,7 @@ from engine.history.queries.resource_versions import resource_history
 from engine.history.queries.run_contexts import contexts_of
 from engine.history.retention.policy import retention_of
 from engine.history.sandbox.pool import SqlSandbox
+from engine.logs import store as run_logs
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
 from engine.raft.log_time import LogTime
 from engine.raft.membership import Membership
@@ -210,7 +210,7 @@ class Door:
             dispatch=SimpleNamespace(
                 vaults=self.vaults,
                 opener=opener,
-                outputs=LiveOutput(),
+                logs=run_logs.LogStore(cluster.data_dir / run_logs.FOLDER, self.clock),
                 feed=SimpleNamespace(),
                 worker=SimpleNamespace(in_flight=0),
                 create_worker=self._make_worker,

@@ -17,7 +17,8 @@ from app.features.workers.exchange import Claim, FinishedCommand, Register, Repo
 from app.features.workers.writes import WorkerWrites
 from app.writes.refused import Refused
 from engine.core.errors import ChronosError
-from engine.dispatch.commands import OnOutput, Order, Ran
+from engine.dispatch.commands import Order, Ran
+from engine.logs.frames import Stream
 from engine.model.runs.execution import AttemptOutcome
 from tests.simulation.node import SimNode, StrictSupervisor
 
@@ -143,7 +144,7 @@ class SimWorker:
             world.referee.seen["a worker is killed"] += 1
             await asyncio.sleep(world.random.uniform(0.01, 1.0))
 
-    async def _run(self, order: Order, on_output: OnOutput, _lease: object) -> Ran:
+    async def _run(self, order: Order, log, _lease: object) -> Ran:
         """Simulate a command whose outcome depends on the job's `mood` tag."""
         world = self._world
         world.referee.runs_at(self._name, order.execution_id, order.attempt)
@@ -152,7 +153,7 @@ class SimWorker:
         seconds, effect, ended, status = world.targets.met(mood)
         if effect is not None:
             world.loop.call_later(effect, world.targets.effects.update, [order.execution_id])
-        on_output("begun")
+        log.write(Stream.STDOUT, b"begun")
         await asyncio.sleep(seconds)
         if ended is AttemptOutcome.TIMEOUT:
             return Ran(began=True, timed_out=True)

@@ -111,6 +111,11 @@ class Storage:
         with _wrap_os_errors(), source.open("rb") as file:
             self._upload(file, name)
 
+    def touch(self, name: str) -> None:
+        """Create an empty file in the storage location."""
+        self.claim()
+        self._upload(BytesIO(), name)
+
     def _upload(self, file: BinaryIO, name: str) -> None:
         with _wrap_os_errors():
             if self._location.is_bucket:

@@ -3,7 +3,7 @@
 from app.feature import Command, Feature, Routes, Service
 
 FEATURE = Feature(
-    requires=("backups",),
+    requires=("backups", "logs"),
     routes=(Routes("api:router", under=("/api/v1/depots/-", "/api/v1/depots/*/-")),),
     commands=(Command("cluster cold-storage", "cli:app", aliases=("cold-storage", "depot")),),
     pages=("depots",),

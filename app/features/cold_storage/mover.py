@@ -20,6 +20,7 @@ from engine.core.clock import DAY_US, SECOND_US, Clock, rfc3339
 from engine.core.containment import describe_error, report_item_failure, report_item_success
 from engine.core.durations import parse_duration
 from engine.core.errors import ChronosError, NotReady
+from engine.core.ids import Instant
 from engine.dispatch.egress import Egress
 from engine.history.retention.cold_cache import DAYS
 from engine.history.retention.policy import ClockStability
@@ -47,6 +48,7 @@ class ColdStorageManager:
         egress: opens the connections that `depot` resources refer to.
         folder: where this node stores files in transit.
         allowed: the only local folders in which cold storage may be located.
+        maintain_logs: moves the logs that ended before a time to a location. It blocks.
     """
 
     def __init__(
@@ -61,7 +63,9 @@ class ColdStorageManager:
         egress: Egress,
         folder: Path,
         allowed: Sequence[Path],
+        maintain_logs: Callable[[Storage, Instant], None] = lambda _storage, _until: None,
     ):
+        self._maintain_logs = maintain_logs
         self._view = view
         self._history = history
         self._leads = leads
@@ -152,11 +156,13 @@ class ColdStorageManager:
         if spec.enabled and not self._history.is_standby():
             await asyncio.to_thread(storage.claim if self._leads() else storage.check_owner)
             now = self._clock.now_us()
-            await asyncio.to_thread(depot.move, now - now % DAY_US - parse_duration(spec.after))
+            until_us = now - now % DAY_US - parse_duration(spec.after)
+            await asyncio.to_thread(depot.move, until_us)
             await asyncio.to_thread(depot.erase, self._view.erased_names())
             await asyncio.to_thread(depot.apply_retention)
             await asyncio.to_thread(depot.shrink_local_window)
             await asyncio.to_thread(depot.delete_orphans)
+            await asyncio.to_thread(self._maintain_logs, storage, until_us)
 
     def _fetch(self, depot: str, name: str, path: Path) -> None:
         """Download a file from a cold storage location. Safe to call from any thread."""

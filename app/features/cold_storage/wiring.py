@@ -2,8 +2,12 @@
 
 from __future__ import annotations
 
+from functools import partial
+
+from app.features.backups.storage import Storage
 from app.features.cold_storage.mover import ColdStorageManager
 from app.node.context import NodeContext
+from engine.core.ids import Instant
 
 
 def mover(node: NodeContext) -> ColdStorageManager:
@@ -17,4 +21,11 @@ def mover(node: NodeContext) -> ColdStorageManager:
         egress=node.egress,
         folder=node.data_dir / "moving",
         allowed=node.config.cluster.backup_folders,
+        maintain_logs=partial(_maintain_logs, node),
     )
+
+
+def _maintain_logs(node: NodeContext, storage: Storage, until_us: Instant) -> None:
+    from app.features.cold_storage.logs import maintain_cold_logs  # most nodes have no cold storage
+
+    maintain_cold_logs(node, storage, until_us)

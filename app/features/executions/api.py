@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, Final, Literal, cast
 
@@ -45,7 +44,6 @@ from app.features.executions.schemas import (
     CancelledExecution,
     ExecutionDetail,
     Executions,
-    Output,
     Progress,
     RunContext,
     RunInputs,
@@ -77,7 +75,6 @@ router = ApiRouter(
     dependencies=[Depends(confirm_read)],
 )
 
-OUTPUT_POLL_S: Final = 0.1
 REPLAYS_MAX: Final = 50
 RunSort = Literal[
     "duration",
@@ -184,51 +181,6 @@ async def read_execution(request: Request, execution_id: str) -> Reply[Execution
     services = services_of(request)
     execution = await find_execution(services, execution_id)
     return fetched(request, await _with_related_runs(services, execution))
-
-
-@router.get("/executions/{execution_id}/output", responses=errors(400, 404))
-async def read_output(
-    request: Request,
-    execution_id: str,
-    after: Annotated[str, Query(description="The `next` value from the previous response.")] = "",
-    wait: Annotated[
-        str, Query(description="How long to wait for more output, at most 10m.")
-    ] = "0s",
-) -> Reply[Output]:
-    """Show a command's live output, while it runs and for a short time afterwards.
-
-    Only the node that runs the command has this output. The part that is stored permanently is in
-    the run's `response`.
-    """
-    services = services_of(request)
-    until_us = services.clock.monotonic_us() + timeout_us(wait)
-    while True:
-        execution = services.view.execution(execution_id)
-        try:
-            piece = services.outputs.after(execution_id, after)
-        except ValueError:
-            raise invalid(
-                "after",
-                f"{after[:60]!r} is not an output position",
-                "use `next` from the previous response",
-            ) from None
-        if execution is None or piece.text or services.clock.monotonic_us() >= until_us:
-            break
-        await asyncio.sleep(OUTPUT_POLL_S)
-    if execution is not None:
-        run = describe_execution(execution, services.view.sent_by(execution))
-    else:
-        run = await find_execution(services, execution_id)
-    return answer(
-        {
-            "attempt": piece.attempt,
-            "text": piece.text,
-            "next": piece.cursor,
-            "missed": piece.missed,
-            "status": run["status"],
-            "node_id": run["node_id"],
-        }
-    )
 
 
 @router.get(

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from functools import partial
 from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
@@ -22,16 +21,13 @@ from app.cli.changes import (
 from app.cli.listing import Listing, list_command
 from app.cli.options import RunArgument, RunsInNamespace, RunsOfJob
 from app.cli.output import Output, OutputOption, duration_words, fields, rows, show, write
-from app.cli.session import REFUSED, connected, for_each, print_notice, refuse
+from app.cli.session import connected, for_each
 from app.cli.times import TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.run_summary import answer_words, is_call, progress_words, runs_a_command
 from app.features.executions.replay_requests import replay_request
-from app.sdk.chronos_client.values import job_ref
-from app.sdk.chronos_client.waiting import OPEN, wait_until
 
 if TYPE_CHECKING:
-    from app.client.api import ApiClient
     from app.sdk.chronos_client import types
 
 app = typer.Typer(
@@ -46,14 +42,7 @@ COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
     *("scheduled_time", "took", "attempts", "node_id"),
 )
-FOLLOW_OUTAGE_S: Final = 300.0
-"""How long `--follow` waits for a cluster that does not respond."""
-_NOT_SKIPPED: Final = (*OPEN, "success", "failed", "cancelled", "unknown")
 _SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
-
-Follow = Annotated[
-    bool, typer.Option("--follow", "-f", help="Keep printing output until the run ends.")
-]
 
 
 @app.command("list")
@@ -121,95 +110,6 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
         yield ""
         yield "output:" if runs_a_command(execution) else "response:"
         yield execution["response"]
-
-
-@app.command()
-def logs(
-    context: typer.Context,
-    run: Annotated[
-        str,
-        typer.Argument(
-            help=(
-                "ID of the run, or a job as name or namespace/name, for its latest run that was "
-                "not skipped."
-            )
-        ),
-    ],
-    follow: Follow = False,
-) -> None:
-    """Print the output of a run's command, or the response of its target.
-
-    With --follow, exits with code 1 if the run does not succeed.
-    """
-    with connected(context) as client:
-        identity = run if run.startswith("exe_") else _latest_run(client, run)
-        chunk = client.executions.read_output(identity)
-        attempt = 0  # the last one with live output
-        while True:
-            if chunk["text"]:
-                if attempt not in (0, chunk["attempt"]):
-                    print_notice(f"attempt {chunk['attempt']}:")
-                if chunk["missed"]:
-                    print_notice("some earlier output is no longer available")
-                typer.echo(chunk["text"], nl=False)
-                attempt = chunk["attempt"]
-            if not follow or chunk["status"] not in OPEN:
-                break
-            chunk = _next_output(client, identity, chunk["next"])
-        if chunk["status"] in OPEN:
-            if not attempt:
-                print_notice("no output yet; to wait for it, add --follow")
-            return
-        ended = client.executions.read(identity)
-    # Only the node that runs a command has its live output, but every node has the stored part.
-    if ended["response"] and (not attempt or attempt < ended["attempts"]):
-        if attempt:
-            print_notice(f"attempt {ended['attempts']}:")
-        write(ended["response"].removesuffix("\n"))
-    if ended["status"] != "success":
-        cause = ended["error"] or ended["reason"]
-        print_notice(f"{identity} {ended['status']}" + (f": {cause}" if cause else ""))
-        if follow:
-            raise typer.Exit(REFUSED)
-
-
-def _next_output(client: ApiClient, identity: str, after: str) -> types.Output:
-    read = partial(client.executions.read_output, identity, after=after, wait="20s")
-    return wait_until(read, outage_s=FOLLOW_OUTAGE_S)
-
-
-def _latest_run(client: ApiClient, ref: str) -> str:
-    """Return the ID of a job's latest run that was not skipped, or exit if there is none."""
-    ref = job_ref(ref)
-    job = client.jobs.read(ref)
-    page = client.executions.list(job_id=job["id"], status=list(_NOT_SKIPPED), limit=1).first()
-    if not page["executions"]:
-        refuse(f"{ref} has not run yet; to run it now: chronosctl job run {ref}")
-    return page["executions"][0]["id"]
-
-
-@execution_app.command()
-def output(context: typer.Context, identity: RunArgument, follow: Follow = False) -> None:
-    """Print the output of a command, even while it is still running.
-
-    With --follow, exits with code 1 if the run does not succeed.
-    """
-    with connected(context) as client:
-        written = client.executions.read_output(identity)
-        if written["status"] not in OPEN and not written["text"]:
-            typer.echo(client.executions.read(identity)["response"], nl=False)
-        while True:
-            typer.echo(written["text"], nl=False)
-            if not follow or written["status"] not in OPEN:
-                break
-            written = _next_output(client, identity, written["next"])
-    if written["status"] in OPEN and not written["text"]:
-        print_notice(
-            "no output yet; live output is only available from the node that runs it: "
-            f"{written['node_id'] or 'none so far'}"
-        )
-    if follow and written["status"] != "success":
-        raise typer.Exit(REFUSED)
 
 
 @app.command()

@@ -19,17 +19,21 @@ from app.features.workers.exchange import (
     REPORT_MAX,
     WAIT_S_MAX,
     Claim,
+    LogUpload,
     Register,
     Report,
 )
+from app.features.workers.log_uploads import accept_logs
 from app.features.workers.schemas import (
     ClaimDocument,
     Dismissed,
     HandedOver,
+    LogsTaken,
     MissingWorker,
     Registered,
     ReportTaken,
     WorkerDocument,
+    WorkerLogs,
     WorkerReport,
     WorkerRun,
     Workers,
@@ -165,6 +169,16 @@ async def report_runs(request: Request, name: str) -> Reply[ReportTaken]:
         raise invalid("ended", "has too many entries", f"send at most {REPORT_MAX} per report")
     late = await node_of(request).get(worker_service).report(name, report, actor_of(request))
     return answer({"late": late})
+
+
+@router.post("/{name}/logs", responses=errors(400, 503), openapi_extra=json_body(WorkerLogs))
+@accepts(limits.BULK_BODY)
+async def upload_logs(request: Request, name: str) -> Reply[LogsTaken]:
+    """Upload pieces of the logs of a worker's commands."""
+    pieces = (await _read(request, LogUpload)).pieces
+    if len(pieces) > REPORT_MAX:
+        raise invalid("pieces", "has too many entries", f"send at most {REPORT_MAX} at once")
+    return answer({"sizes": await accept_logs(node_of(request), name, pieces, actor_of(request))})
 
 
 @router.delete("/{name}", responses=errors(400, 404, 409, 503))

@@ -17,6 +17,7 @@ from app.api.middleware.authenticate import presented_credential
 from app.api.problems import Refusal, Reply, answer, invalid
 from app.api.routing import ApiRouter
 from app.features.executions.queries import catch_up, find_execution
+from app.features.logs.reported import ReportedLogs
 from app.features.workers.reports import TargetReports
 from app.features.workers.schemas import Completion, Noted, Words
 from app.node.callback_tokens import AttemptRef, attempt_of
@@ -81,10 +82,10 @@ async def note_heartbeat(request: Request, execution_id: str) -> Reply[Noted]:
 )
 @accepts(limits.WEBHOOK_BODY)
 async def log_execution(request: Request, execution_id: str) -> Reply[Noted]:
-    """Append text to the live log of a running attempt."""
+    """Append text to the log of a running attempt."""
     _authenticate_attempt(request, execution_id)  # authenticate before reading the body
     report = await _read_report(request, "text", ("text",))
-    return await _report_progress(request, execution_id, report.get("text", "")[-RUN_OUTPUT_MAX:])
+    return await _report_progress(request, execution_id, report.get("text", ""))
 
 
 async def _report_progress(request: Request, execution_id: str, text: str) -> Reply[Noted]:
@@ -172,4 +173,10 @@ async def _late_report_response(
 
 def target_reports(node: NodeContext) -> TargetReports:
     credentials = node.dispatch.opener
-    return TargetReports(node.gate.proposer, node.view, credentials.secret, credentials.connection)
+    return TargetReports(
+        node.gate.proposer,
+        node.view,
+        credentials.secret,
+        credentials.connection,
+        node.get(ReportedLogs),
+    )

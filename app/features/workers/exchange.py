@@ -8,6 +8,7 @@ import msgspec
 
 from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, Ran
+from engine.logs.store import Piece
 
 CLAIM_MAX: Final = 500
 REPORT_MAX: Final = 500
@@ -86,6 +87,18 @@ class Report(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
 
     ended: tuple[FinishedCommand, ...] = ()
     wrote: tuple[CommandOutput, ...] = ()
+
+
+class LogUpload(msgspec.Struct, frozen=True, forbid_unknown_fields=True):
+    """Pieces of the log files of a worker's commands."""
+
+    pieces: list[Piece]
+
+
+class LogUploadResponse(msgspec.Struct, frozen=True):
+    """For each piece, the size of the node's copy of its file, or -1 if it needs no more of it."""
+
+    sizes: list[int]
 
 
 class ReportResponse(msgspec.Struct, frozen=True):

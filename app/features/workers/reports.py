@@ -8,7 +8,9 @@ from __future__ import annotations
 from functools import partial
 
 import structlog
+from msgspec import structs
 
+from app.features.logs.reported import ReportedLogs
 from app.node.sensitive_requests import reported_result, request_to_send
 from app.writes.gathering import RequestBatcher
 from app.writes.proposer import Proposer
@@ -19,7 +21,9 @@ from engine.dispatch.response_capture import text_response, with_capture, with_r
 from engine.dispatch.secrets.redactor import credentials_of, redact, redact_result
 from engine.dispatch.secrets.substitution import OpenConnection, OpenSecret, await_secrets
 from engine.model.runs.execution import AttemptResult
+from engine.model.runs.report import NO_REPORT
 from engine.state.messages.workers import AttemptOutput, ReportAttempts
+from engine.state.rules.pings import RUN_OUTPUT_MAX
 from engine.state.view import View
 
 log = structlog.get_logger(__name__)
@@ -37,7 +41,9 @@ class TargetReports:
         view: View,
         open_secret: OpenSecret,
         open_connection: OpenConnection,
+        logs: ReportedLogs,
     ):
+        self._logs = logs
         self._proposer = proposer
         self._view = view
         self._open_secret = open_secret
@@ -59,8 +65,16 @@ class TargetReports:
         if request is None:
             return await self._batcher.take(redact_result(result, (token,)))
         result = with_response(request, result, text_response(output))
-        if result.error or output:
-            result = redact_result(result, (token, *await self._secrets(request)))
+        run = request.execution
+        if result.error or output or run.said or result.report:
+            secrets = (token, *await self._secrets(request))
+            result = redact_result(result, secrets)
+            if run.attempt == result.attempt and (run.said or len(output) > RUN_OUTPUT_MAX):
+                text = _as_lines(redact(output, (*secrets, *request.sensitive)))
+                report = structs.replace(
+                    result.report or NO_REPORT, log=await self._logs.finish(run, text)
+                )
+                result = structs.replace(result, report=report)
         return await self._batcher.take(await reported_result(self._view, request, result))
 
     async def log(self, report: AttemptOutput, token: str) -> bool:
@@ -68,7 +82,10 @@ class TargetReports:
         request = await self._request(report.execution_id) if report.text else None
         secrets = (*await self._secrets(request), *request.sensitive) if request else ()
         text = redact(report.text, (token, *secrets))
-        return await self._batcher.take(report._replace(text=text))
+        is_running = await self._batcher.take(report._replace(text=text[-RUN_OUTPUT_MAX:]))
+        if request and is_running:
+            await self._logs.append(request.execution, _as_lines(text))
+        return is_running
 
     async def _request(self, execution_id: ExecutionId) -> Request | None:
         """Return what an open run has sent to its target."""
@@ -117,3 +134,7 @@ class TargetReports:
         ]  # the command's order, which the indexes in its result refer to
         are_late = {indexes[number] for number in late}
         return [index not in are_late for index in range(len(reports))]
+
+
+def _as_lines(text: str) -> str:
+    return text if not text or text.endswith("\n") else f"{text}\n"

@@ -119,6 +119,18 @@ class WorkerReport(ApiModel):
     wrote: list[dict[str, Any]] = Field([])
 
 
+class WorkerLogs(ApiModel):
+    """Pieces of the log files of a worker's commands."""
+
+    pieces: list[dict[str, Any]] = Field([])
+
+
+class LogsTaken(ResponseModel):
+    """For each piece, the size of the node's copy of its file, or -1 if it needs no more of it."""
+
+    sizes: list[int]
+
+
 class ReportTaken(ResponseModel):
     """The number of entries in a worker's report that arrived too late to count."""
 

@@ -25,7 +25,7 @@ from engine.core.ids import ExecutionId
 from engine.dispatch.commands import Order, order_of
 from engine.dispatch.dispatcher import Unsendable
 from engine.dispatch.outbox import Batches, encoded_size_max
-from engine.dispatch.protocols.command import OnLive, result_of_run
+from engine.dispatch.protocols.command import result_of_run
 from engine.dispatch.response_capture import with_capture
 from engine.dispatch.secrets.substitution import (
     OpenSecret,
@@ -40,7 +40,6 @@ from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
 from engine.state.messages import Committed
 from engine.state.messages.executions import ExecutionAdded, ExecutionEnded, ExecutionQueued
-from engine.state.messages.pings import RunReported
 from engine.state.messages.workers import (
     AttemptLeased,
     AttemptOutput,
@@ -62,6 +61,7 @@ RUN_PERMISSION: Final = "worker:run"
 USE_SECRET_PERMISSION: Final = "secret:use"
 OUTDATED_VERSIONS: Final = ("", "0.1.0")
 """Worker versions that do not support the full syntax of references in job fields."""
+VERSIONS_WITHOUT_LOGS: Final = (*OUTDATED_VERSIONS, "0.1.2")
 
 
 class WorkerService:
@@ -74,7 +74,7 @@ class WorkerService:
         view: the committed cluster state.
         clock: the node's clock.
         open_secret: returns the secrets that commands refer to.
-        on_live: called with the output of running commands.
+        append_to_log: receives the output of workers that do not upload logs.
     """
 
     def __init__(
@@ -83,13 +83,13 @@ class WorkerService:
         view: View,
         clock: Clock,
         open_secret: OpenSecret,
-        on_live: OnLive = lambda _execution, _attempt, _text: None,
+        append_to_log: Callable[[Execution, str], Awaitable[None]] | None = None,
     ):
         self._proposer = proposer
         self._view = view
         self._clock = clock
         self._open_secret = open_secret
-        self._on_live = on_live
+        self._append_to_log = append_to_log
         self._followers: set[Follower] = set()
         self._seen_workers: set[str] = set()
         self._shared_claims: dict[str, int] = {}
@@ -105,12 +105,9 @@ class WorkerService:
             follower.wake()
 
     def on_committed(self, committed: Committed) -> None:
-        """Publish live output from a committed entry and wake waiting workers. Never blocks."""
+        """Wake the waiting workers that a committed entry concerns. Never blocks."""
         if not self._view.has_workers:
             return
-        for event in committed.events:
-            if type(event) is RunReported and (lease := event.execution.lease) and lease.worker:
-                self._on_live(event.execution.id, event.execution.attempt, event.text)
         if self._followers and any(map(_concerns_workers, committed.events)):
             for follower in tuple(self._followers):
                 follower.wake()
@@ -288,9 +285,20 @@ class WorkerService:
             batches.add([result], encoded_size_max(result))
         while batch := batches.pop():
             late += await self._propose(ReportAttempts(worker=name, results=tuple(batch)), actor)
-        if outputs:
-            late += await self._propose(ReportAttempts(worker=name, said=outputs), actor)
-        return late
+        return late + (await self._record_outputs(name, outputs, actor) if outputs else 0)
+
+    async def _record_outputs(
+        self, name: str, outputs: tuple[AttemptOutput, ...], actor: str
+    ) -> int:
+        """Record the latest output of commands, and return how many have ended meanwhile."""
+        runs = [self._view.execution(output.execution_id) for output in outputs]
+        late = await self._proposer.propose(ReportAttempts(worker=name, said=outputs), actor, "")
+        worker = self._view.worker(name)
+        if self._append_to_log and worker and worker.version in VERSIONS_WITHOUT_LOGS:
+            for position, (run, output) in enumerate(zip(runs, outputs, strict=True)):
+                if run and position not in late:
+                    await self._append_to_log(run, output.text)
+        return len(late)
 
     async def _propose(self, command: ReportAttempts, actor: str) -> int:
         return len(await self._proposer.propose(command, actor, ""))

@@ -1187,6 +1187,42 @@ class Exceptions(
 class Executions(Asking):
     """The methods of `client.executions`."""
 
+    def read_log_bytes(
+        self,
+        execution_id: str,
+        *,
+        attempt: int | None = None,
+        offset: int | None = None,
+        wait: str | timedelta | None = None,
+    ) -> types.LogBytes:
+        """Read up to 4 MiB of an attempt's log. To follow it, ask for the next offset with
+        `wait`.
+
+        Args:
+            attempt: The attempt. By default, the latest that has begun.
+            offset: The first byte, from 0.
+            wait: How long to wait for more output, at most 10m.
+        """
+        result: types.LogBytes = self._asks(
+            "GET",
+            f"/api/v1/executions/{execution_id}/logs/bytes",
+            {"attempt": attempt, "offset": offset, "wait": wait},
+        )
+        return result
+
+    def read_new_lines(self, execution_id: str, *, attempt: int | None = None) -> types.NewLines:
+        """List the lines of a log that the three successful runs before it did not have.
+
+        Lines that differ only in times, numbers, paths and IDs count as equal.
+
+        Args:
+            attempt: The attempt. By default, the latest that has begun.
+        """
+        result: types.NewLines = self._asks(
+            "GET", f"/api/v1/executions/{execution_id}/logs/new-lines", {"attempt": attempt}
+        )
+        return result
+
     def cancel(
         self, execution_id: str, *, idempotency_key: str | None = None
     ) -> types.CancelledExecution:
@@ -1197,6 +1233,33 @@ class Executions(Asking):
         """
         result: types.CancelledExecution = self._asks(
             "POST", f"/api/v1/executions/{execution_id}/cancel", key=idempotency_key
+        )
+        return result
+
+    def read_log_lines(
+        self,
+        execution_id: str,
+        *,
+        attempt: int | None = None,
+        start: int | None = None,
+        limit: int | None = None,
+        pattern: str | None = None,
+    ) -> types.LogLines:
+        """Read or search the lines of an attempt's log, with their times and streams.
+
+        A search returns after two seconds. Continue it from `next_start` until that is null.
+
+        Args:
+            attempt: The attempt. By default, the latest that has begun.
+            start: The first line, from 1. -10 means the last ten lines.
+            limit: The most lines to return.
+            pattern: Only matching lines. A regular expression (RE2). Begin it with `(?i)` to
+                ignore case.
+        """
+        result: types.LogLines = self._asks(
+            "GET",
+            f"/api/v1/executions/{execution_id}/logs",
+            {"attempt": attempt, "start": start, "limit": limit, "pattern": pattern},
         )
         return result
 
@@ -1222,10 +1285,7 @@ class Executions(Asking):
     def read_output(
         self, execution_id: str, *, after: str | None = None, wait: str | timedelta | None = None
     ) -> types.Output:
-        """Show a command's live output, while it runs and for a short time afterwards.
-
-        Only the node that runs the command has this output. The part that is stored permanently is
-        in the run's `response`.
+        """Show the latest 64 KiB of a command's output. `/logs` has all of it.
 
         Args:
             after: The `next` value from the previous response.
@@ -2097,6 +2157,28 @@ class Jobs(Asking):
             "GET", f"/api/v1/jobs/{job_ref(ref)}/forecast", {"horizon": horizon}
         )
         return result
+
+    def search_logs(
+        self,
+        ref: str,
+        *,
+        pattern: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+    ) -> Pages[types.LogMatch, types.LogMatches]:
+        """Search the logs of a job's runs, 20 runs at a time, for up to 100 lines of each log.
+
+        Args:
+            pattern: A regular expression (RE2). Begin it with `(?i)` to ignore case.
+            since: Only runs that ended or were due since this time (RFC 3339).
+            until: Only runs that ended or were due before this time (RFC 3339).
+        """
+        return Pages(
+            self._asks,
+            f"/api/v1/jobs/{job_ref(ref)}/logs",
+            {"pattern": pattern, "since": since, "until": until},
+            "matches",
+        )
 
     def next_fires(
         self, ref: str, *, count: int | None = None, past: int | None = None

@@ -222,6 +222,14 @@ class AttemptDetail(TypedDict):
     response: str
     steps: list[Step]
     injected: NotRequired[Injected | None]
+    log_bytes: NotRequired[int]
+    """The size of the attempt's log. 0 if it has none."""
+    log_missing_bytes: NotRequired[int]
+    """How much of the output could not be stored, because of a limit or a full disk."""
+    cause_line_number: NotRequired[int | None]
+    """The line of the log that explains a failure, from 1."""
+    outputs: NotRequired[dict[str, str]]
+    """The values that the attempt reported, by name."""
 
 
 class Attestation(TypedDict):
@@ -1386,6 +1394,14 @@ class CancelledExecution(TypedDict):
     """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
+    cause: NotRequired[str]
+    """Why the run failed, with what varies masked, so that equal failures have equal causes."""
+    cause_line: NotRequired[str]
+    """The original text of the cause, such as a line of the log."""
+    cpu_ms: NotRequired[float | None]
+    peak_memory_bytes: NotRequired[int | None]
+    warnings: NotRequired[list[str]]
+    """The warnings of the last attempt. They do not change the run's status."""
     attempts_detail: NotRequired[list[AttemptDetail]]
 
 
@@ -3262,6 +3278,14 @@ class Execution(TypedDict):
     """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
+    cause: NotRequired[str]
+    """Why the run failed, with what varies masked, so that equal failures have equal causes."""
+    cause_line: NotRequired[str]
+    """The original text of the cause, such as a line of the log."""
+    cpu_ms: NotRequired[float | None]
+    peak_memory_bytes: NotRequired[int | None]
+    warnings: NotRequired[list[str]]
+    """The warnings of the last attempt. They do not change the run's status."""
 
 
 class ExecutionCost(TypedDict):
@@ -3318,7 +3342,17 @@ class ExecutionDetail(TypedDict):
     """The changes to the request, if this run is a modified replay."""
     replay_count: int
     injected: NotRequired[Injected | None]
+    cause: NotRequired[str]
+    """Why the run failed, with what varies masked, so that equal failures have equal causes."""
+    cause_line: NotRequired[str]
+    """The original text of the cause, such as a line of the log."""
+    cpu_ms: NotRequired[float | None]
+    peak_memory_bytes: NotRequired[int | None]
+    warnings: NotRequired[list[str]]
+    """The warnings of the last attempt. They do not change the run's status."""
     attempts_detail: list[AttemptDetail]
+    metrics: NotRequired[dict[str, float]]
+    """The numbers that the last attempt of a finished run reported, by name."""
     context: NotRequired[RunContext | None]
     attempts_missing: NotRequired[str]
     """The reason why some of the run's attempts cannot be read, if any."""
@@ -5278,6 +5312,93 @@ class LoadForecast(TypedDict):
     measures: list[Load]
 
 
+class LogBytes(TypedDict):
+    """A range of a log, exactly as it was written, apart from redaction."""
+
+    attempt: int
+    """The attempt that wrote the log. 0 if none has begun."""
+    attempts: int
+    """The number of the run's attempts that have begun."""
+    status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+    """The status of the run."""
+    state: Literal["running", "copying", "complete", "incomplete", "excerpt"]
+    """The log can still grow while it is `running` or `copying`. An `excerpt` is the stored
+    response of an attempt that has no log.
+    """
+    notice: str
+    """What is missing and why, if anything."""
+    size_bytes: int
+    data: str
+    """The bytes in Base64."""
+    started_us: int
+    """The time of the log's first byte, or 0. If it changes, read the log again from its start."""
+
+
+class LogLine(TypedDict):
+    """One line of a log, with its ANSI colour codes."""
+
+    number: int
+    """The line's position in the log, from 1."""
+    offset: int
+    """The position of its first byte."""
+    at: str
+    stream: Literal["stdout", "stderr", "notice"]
+    """A notice is from Chronos."""
+    text: str
+    is_truncated: bool
+    """Whether the line is longer than `text`, which has at most 10,000 bytes."""
+
+
+class LogLines(TypedDict):
+    """Some lines of a log."""
+
+    attempt: int
+    """The attempt that wrote the log. 0 if none has begun."""
+    attempts: int
+    """The number of the run's attempts that have begun."""
+    status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+    """The status of the run."""
+    state: Literal["running", "copying", "complete", "incomplete", "excerpt"]
+    """The log can still grow while it is `running` or `copying`. An `excerpt` is the stored
+    response of an attempt that has no log.
+    """
+    notice: str
+    """What is missing and why, if anything."""
+    size_bytes: int
+    line_count: int
+    lines: list[LogLine]
+    next_start: int | None
+    """The `start` with which to continue. Null at the end of the log."""
+
+
+class LogMatch(TypedDict):
+    """A line that a search has found."""
+
+    number: int
+    """The line's position in the log, from 1."""
+    offset: int
+    """The position of its first byte."""
+    at: str
+    stream: Literal["stdout", "stderr", "notice"]
+    """A notice is from Chronos."""
+    text: str
+    is_truncated: bool
+    """Whether the line is longer than `text`, which has at most 10,000 bytes."""
+    execution_id: str
+    attempt: int
+    scheduled_time: str
+
+
+class LogMatches(TypedDict):
+    """The matching lines in the logs of some of a job's runs, newest run first."""
+
+    matches: list[LogMatch]
+    runs_searched: int
+    notices: list[str]
+    """The logs that were not searched to their end, each with the reason."""
+    next_cursor: str | None
+
+
 class LoggedEvent(TypedDict):
     """An event, and the trigger that accepted or ignored it."""
 
@@ -5677,6 +5798,49 @@ class NewComment(TypedDict):
     """
 
 
+class NewLine(TypedDict):
+    """A line that recent successful runs did not have."""
+
+    number: int
+    """The line's position in the log, from 1."""
+    offset: int
+    """The position of its first byte."""
+    at: str
+    stream: Literal["stdout", "stderr", "notice"]
+    """A notice is from Chronos."""
+    text: str
+    is_truncated: bool
+    """Whether the line is longer than `text`, which has at most 10,000 bytes."""
+    count: int
+    """How many lines differ from it only in times, numbers, paths and IDs, including itself."""
+
+
+class NewLines(TypedDict):
+    """What a log has that the job's recent successful runs did not."""
+
+    attempt: int
+    """The attempt that wrote the log. 0 if none has begun."""
+    attempts: int
+    """The number of the run's attempts that have begun."""
+    status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
+    """The status of the run."""
+    state: Literal["running", "copying", "complete", "incomplete", "excerpt"]
+    """The log can still grow while it is `running` or `copying`. An `excerpt` is the stored
+    response of an attempt that has no log.
+    """
+    notice: str
+    """What is missing and why, if anything."""
+    size_bytes: int
+    compared_with: list[str]
+    """The IDs of those runs. Without any, no line counts as new."""
+    lines: list[NewLine]
+    """The first and the last of the new lines, in order."""
+    total: int
+    """The number of distinct new lines."""
+    is_partial: bool
+    """Whether a log was too large to compare all of it."""
+
+
 class NewPassword(TypedDict):
     """A request to set a password, which must have at least 12 characters.
 
@@ -5801,18 +5965,18 @@ class Outlook(TypedDict):
 
 
 class Output(TypedDict):
-    """Live output of a running command, available on the node that runs it."""
+    """The latest output of a command."""
 
     attempt: int
-    """The attempt that wrote this output. 0 if this node has no output for the run."""
+    """The attempt that wrote this output. 0 if the run has none."""
     text: str
     next: str
     """Cursor to send as `after` to get the output that follows."""
     missed: bool
-    """Whether some earlier output has already been discarded."""
+    """Whether earlier output was left out, because there was more than 64 KiB."""
     status: Literal["pending", "running", "success", "failed", "skipped", "cancelled", "unknown"]
     node_id: str
-    """The node that runs or ran the command. Request the output from that node."""
+    """The node that runs or ran the command."""
 
 
 class Overview(TypedDict):

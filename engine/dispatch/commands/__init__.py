@@ -8,11 +8,10 @@ from __future__ import annotations
 
 from engine.dispatch.commands.order import (
     CommandSettings,
-    OnOutput,
     Order,
     Ran,
     RunOrder,
     order_of,
 )
 
-__all__ = ["CommandSettings", "OnOutput", "Order", "Ran", "RunOrder", "order_of"]
+__all__ = ["CommandSettings", "Order", "Ran", "RunOrder", "order_of"]

@@ -15,6 +15,7 @@ from typing import Final, NamedTuple
 from engine.core.system.files import anonymous_file
 from engine.dispatch.commands.order import CommandSettings, Order
 from engine.dispatch.commands.shim import FIRST_FILE
+from engine.model.runs.report import OUTPUT_VARIABLE
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 
@@ -64,7 +65,8 @@ class Launch(NamedTuple):
 
     `environment` is its complete environment, and it receives `files` from `FIRST_FILE` upwards.
     The process joins a control group by writing its ID to `cgroup_file`, if that is set.
-    `script_folder` is a temporary directory that is removed when the command ends.
+    `script_folder` is a temporary directory that is removed when the command ends, and
+    `output_file` is removed if Chronos has died by then.
     """
 
     arguments: list[str]
@@ -75,6 +77,7 @@ class Launch(NamedTuple):
     is_sandbox: bool = False
     cgroup_file: str = ""
     script_folder: str = ""
+    output_file: str = ""
 
 
 def own_account() -> Account:
@@ -110,16 +113,15 @@ def account_of(user: str, settings: CommandSettings) -> Account:
     return Account(entry.pw_name, entry.pw_uid, entry.pw_gid, entry.pw_dir)
 
 
-def host_launch(order: Order, command: Command, settings: CommandSettings) -> Launch:
+def host_launch(order: Order, command: Command, account: Account, output_file: str) -> Launch:
     """Prepare a command to run directly on the host, as cron would run it.
 
     Raises:
-        Refused: the user is not allowed, or the shell does not exist.
+        Refused: the shell does not exist.
     """
-    account = account_of(command.user, settings)
     if not os.access(command.shell, os.X_OK):
         raise Refused(f"the shell {command.shell} is missing or not executable on this machine")
-    environment = command_environment(order, command, account)
+    environment = command_environment(order, command, account, output_file)
     script = START_IN_DIRECTORY if command.directory else START_IN_HOME
     folder = command.directory or environment["HOME"]
     start = [SHELL, "-c", script, "chronos", folder]
@@ -138,13 +140,17 @@ def host_launch(order: Order, command: Command, settings: CommandSettings) -> La
     return launch._replace(arguments=[*start, *interpreter, f"/dev/fd/{FIRST_FILE}"], files=(file,))
 
 
+def temporary_folder(account: Account) -> str:
+    """Return a folder for temporary files that an account can reach. Our own may be private."""
+    return "/tmp" if account.is_other_user else tempfile.gettempdir()  # noqa: S108  # see above
+
+
 def _save_script(script: bytes, account: Account) -> Path:
     """Write a script to a file that only `account` can read.
 
     It gets its own directory, because interpreters import the modules that are next to a script.
     """
-    parent = "/tmp" if account.is_other_user else None  # noqa: S108  # our TMPDIR may be private
-    path = Path(tempfile.mkdtemp(prefix="chronos-script-", dir=parent), "script")
+    path = Path(tempfile.mkdtemp(prefix="chronos-script-", dir=temporary_folder(account)), "script")
     try:
         path.write_bytes(script)
         path.chmod(0o500)
@@ -163,12 +169,15 @@ def interpreter_of(command: Line) -> list[str]:
     return [*filter(None, shebang.groups())] if shebang else []
 
 
-def command_environment(order: Order, command: Command, account: Account) -> dict[str, str]:
+def command_environment(
+    order: Order, command: Command, account: Account, output_file: str
+) -> dict[str, str]:
     """Return the environment variables for a command whose secrets are already resolved."""
     usual = {"SHELL": command.shell, "PATH": PATH, "HOME": account.home}
     return {
         **_system_environment(),
         **usual,
+        OUTPUT_VARIABLE: output_file,
         **command.env,
         "LOGNAME": account.name,
         **order.variables(),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from typing import Any, TypeAlias
+from typing import TYPE_CHECKING, Any, TypeAlias
 
 import msgspec
 
@@ -11,15 +11,16 @@ from engine.core.clock import rfc3339
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.headers import traceparent
+from engine.logs.store import LogId
 from engine.model.jobs.grace_period import grace_us
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.targets import EVALUATED, PROTOCOLS
 from engine.model.targets.command import Command
+from engine.model.targets.shell_command import Line
 
-OnOutput: TypeAlias = Callable[[str], None]
-"""Callback that receives a command's new output, redacted, a few times per second.
+if TYPE_CHECKING:
+    from engine.logs.writer import LogWriter
 
-If the command writes a lot, only part is passed. It runs on the event loop and must not block.
-"""
 LeaseEnd: TypeAlias = Callable[[], float]
 """Returns the value of `time.monotonic()` until which a command may run."""
 
@@ -52,6 +53,10 @@ class Order(msgspec.Struct, frozen=True, kw_only=True):
     def redacted_texts(self) -> tuple[str, ...]:
         """The texts that must be kept out of logs."""
         return *self.secrets.values(), *self.sensitive
+
+    @property
+    def log_id(self) -> LogId:
+        return LogId(self.execution_id, self.attempt)
 
     @property
     def grace_s(self) -> float:
@@ -91,12 +96,13 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
         error: why the command did not start or was terminated.
         is_final: whether another attempt would fail in the same way.
         written: the total number of output bytes.
-        memory_bytes: the peak memory use. Only set for sandboxes.
+        memory_bytes: the peak memory use of a sandbox, or else of the largest process.
         limits: how a sandbox's limits were enforced: `cgroup` or `rlimits`.
         hint: a likely cause, which is added to the error if the command failed.
         is_lost: whether the command was terminated because its lease expired, which is not its
             failure.
         step_output: the encoded standard output, if the request asked for it.
+        report: the log's size, the cause of a failure, and the values in `CHRONOS_OUTPUT`.
     """
 
     began: bool
@@ -113,6 +119,12 @@ class Ran(msgspec.Struct, frozen=True, kw_only=True):
     hint: str = ""
     is_lost: bool = False
     step_output: str = ""
+    report: AttemptReport = NO_REPORT
+
+    def has_failed_by_itself(self, command: Line) -> bool:
+        """Return whether the command chose to fail, so that the cause is in its log."""
+        is_interrupted = self.error or self.timed_out or self.exit_status is None
+        return not is_interrupted and self.exit_status not in command.success_codes
 
 
 class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
@@ -130,11 +142,10 @@ class CommandSettings(msgspec.Struct, frozen=True, kw_only=True):
     lock_file: str = ""
 
 
-RunOrder: TypeAlias = Callable[[Order, OnOutput, LeaseEnd], Awaitable[Ran]]
+RunOrder: TypeAlias = Callable[[Order, "LogWriter", LeaseEnd], Awaitable[Ran]]
 """A function that runs a command order, and terminates the command if it is cancelled.
 
-It is either this machine's `CommandRunner.run`, or a function that forwards the order to a worker
-with matching labels.
+It writes the command's output to the log, and closes that.
 """
 
 

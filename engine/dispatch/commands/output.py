@@ -1,4 +1,4 @@
-"""Collects a command's output: streams it live, and stores its beginning and end."""
+"""Collects a command's output: redacts it, writes it to the log, and keeps an excerpt."""
 
 from __future__ import annotations
 
@@ -7,14 +7,16 @@ import codecs
 from collections.abc import Iterable
 from typing import Final, Protocol, cast
 
-from engine.dispatch.commands.order import OnOutput
+from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.secrets.redactor import StreamRedactor
+from engine.logs.frames import Stream
+from engine.logs.writer import LogWriter
 
-PUBLISH_INTERVAL_S: Final = 0.25
-PUBLISH_CHARS_MAX: Final = 16 * 1024
-"""Maximum characters in one live output update. Only the end of longer output is sent."""
-READ_BYTES_PER_SECOND: Final = 8 << 20
-"""Output rate limit. Faster writers are paused, so that reading does not occupy a CPU."""
+DISCARDED_BYTES_PER_SECOND: Final = 64 << 20
+"""Limits how fast output is read that is not stored, so that it does not occupy a CPU."""
+PARTIAL_LINE_S: Final = 0.2
+PARTIAL_LINE_BYTES_MAX: Final = 64 << 10
+"""An unfinished line waits within these limits, so that the other stream does not split it."""
 _OMISSION_MARKER: Final = "\n[{:>{width}} characters left out]\n"
 
 
@@ -28,99 +30,172 @@ class Source(Protocol):
         """Continue reading after a pause."""
 
 
-class Output(asyncio.Protocol):
-    """Reads, redacts and truncates a command's output.
+class Output:
+    """The standard output and standard error of one command.
 
     Args:
-        output_max: the maximum number of characters to store, including the omission marker.
-        on_output: receives the output as it arrives.
+        excerpt_max: the maximum number of characters in the excerpt, including its marker.
         secrets: the values to redact.
+        captured: also receives standard output, if a later step or a condition reads it.
+
+    Attributes:
+        written: the number of bytes that the command has written so far.
     """
 
-    def __init__(self, output_max: int, on_output: OnOutput, secrets: Iterable[str]):
-        self._output_max = output_max
-        self._on_output = on_output
-        self._redactor = StreamRedactor(secrets)
-        self._decode = codecs.getincrementaldecoder("utf-8")(errors="replace").decode
+    def __init__(
+        self,
+        excerpt_max: int,
+        log: LogWriter,
+        secrets: Iterable[str],
+        captured: StdoutBuffer | None = None,
+    ):
+        self.log = log
+        self.captured = captured
+        self.excerpt = Excerpt(excerpt_max)
+        secrets = tuple(filter(None, secrets))
+        self.stdout = StreamReader(self, Stream.STDOUT, secrets)
+        self.stderr = StreamReader(self, Stream.STDERR, secrets)
+        self.written = 0
+        self.is_over = False
+
+    def notice(self, text: str) -> None:
+        """Add a line from Chronos to the log and the excerpt."""
+        self._flush()
+        self.log.notice(text)
+        self.excerpt.add(f"\n{text}\n")
+
+    async def wait_closed(self) -> None:
+        """Read the rest of the output of a command that has ended, however slow the disk is."""
+        readers = self.stdout, self.stderr
+        for reader in readers:
+            reader.drain()
+        for reader in readers:
+            await reader.closed.wait()
+
+    def final_text(self) -> str:
+        """Return the excerpt after the command has ended.
+
+        Anything that its background processes write later is read and discarded.
+        """
+        if not self.is_over:
+            self._flush(is_end=True)
+            self.is_over = True
+        return self.excerpt.text()
+
+    def _flush(self, *, is_end: bool = False) -> None:
+        for reader in sorted((self.stdout, self.stderr), key=lambda reader: reader.held_since):
+            reader.flush(is_end=is_end)
+
+
+class StreamReader(asyncio.Protocol):
+    """Reads one stream. It is redacted on its own, because a secret can span two chunks.
+
+    Attributes:
+        closed: set when all writers have closed the stream.
+        held_since: the event loop's time since which an unfinished line has been waiting.
+    """
+
+    def __init__(self, output: Output, stream: Stream, secrets: tuple[str, ...]):
+        self._output = output
+        self._stream = stream
+        self._redactor = StreamRedactor(secrets) if secrets else None
+        decoder = codecs.getincrementaldecoder("utf-8")
+        self._decode_exactly = decoder(errors="surrogateescape").decode
+        self._decode = decoder(errors="replace").decode
         self._loop = asyncio.get_running_loop()
         self._source: Source | None = None
-        self._read, self._second = 0, 0.0
-        self._unpublished: list[str] = []
-        self._publish_timer: asyncio.TimerHandle | None = None
-        self._begin = self._end = ""
-        self._length = 0
-        self._is_over = False
-        self.written = 0
-        """The number of bytes that the command has written so far."""
+        self._partial_line = b""
+        self._timer: asyncio.TimerHandle | None = None
+        self._is_draining = self._is_paused = False
+        self.held_since = 0.0
         self.closed = asyncio.Event()
-        """Set when all writers have closed the output stream."""
-
-    # ---- reading from the source --------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport | Source) -> None:
         self._source = cast(Source, transport)
 
-    def data_received(self, data: bytes) -> None:
-        self.throttle(self._source, len(data))
-        if not self._is_over:  # background processes may still write, and their pipe must not break
-            self.append(self._redactor.feed(self._decode(data)), len(data))
-
     def connection_lost(self, exc: Exception | None) -> None:
         self.closed.set()
 
-    def throttle(self, source: Source | None, size: int) -> None:
-        """Count `size` bytes of command output, and pause reading above the per-second limit."""
-        now = self._loop.time()
-        if now - self._second >= 1:
-            self._read, self._second = 0, now
-        self._read += size
-        if self._read > READ_BYTES_PER_SECOND and source is not None:
-            source.pause_reading()
-            self._loop.call_at(self._second + 1, source.resume_reading)
-
-    # ---- collecting the text ------------------------------------------------------------------
-
-    def append(self, text: str, size: int) -> None:
-        """Append redacted command output that was decoded from `size` bytes."""
-        if not self._is_over:
-            self.written += size
-            self._add_text(text)
-
-    def _add_text(self, text: str) -> None:
-        text = text.replace("\x00", "\ufffd")
-        if not text:
+    def data_received(self, data: bytes) -> None:
+        output = self._output
+        if not output.is_over:  # background processes may still write, and must not get SIGPIPE
+            output.written += len(data)
+            if output.captured and self._stream is Stream.STDOUT:
+                output.captured.add(data)
+            self._add(self._redacted(data))
+        if self._source is None or self._is_paused or (self._is_draining and not output.is_over):
             return
+        if backlog := output.log.backlog:
+            backlog.add_done_callback(lambda _: self._resume())
+        elif not output.log.is_storing:
+            self._loop.call_later(len(data) / DISCARDED_BYTES_PER_SECOND, self._resume)
+        else:
+            return
+        self._is_paused = True
+        self._source.pause_reading()
+
+    def drain(self) -> None:
+        """Read without pauses from now on."""
+        self._is_draining = True
+        self._resume()
+
+    def _resume(self) -> None:
+        if self._is_paused and self._source is not None:
+            self._is_paused = False
+            self._source.resume_reading()
+
+    def _redacted(self, data: bytes, *, is_end: bool = False) -> bytes:
+        if self._redactor is None:
+            return data
+        text = self._redactor.feed(self._decode_exactly(data, is_end))
+        return (text + self._redactor.flush() if is_end else text).encode(errors="surrogateescape")
+
+    def _add(self, data: bytes) -> None:
+        if end := data.rfind(b"\n") + 1:
+            self._partial_line += data[:end]
+            self.flush()
+        self._partial_line += data[end:]
+        if len(self._partial_line) >= PARTIAL_LINE_BYTES_MAX:
+            self.flush()
+        elif self._partial_line and self._timer is None:
+            self.held_since = self._loop.time()
+            self._timer = self._loop.call_later(PARTIAL_LINE_S, self.flush)
+
+    def flush(self, *, is_end: bool = False) -> None:
+        """Pass on the unfinished line, and at the end also what might have begun a secret."""
+        if self._timer is not None:
+            self._timer.cancel()
+        data, self._partial_line, self._timer = self._partial_line, b"", None
+        if is_end:
+            data += self._redacted(b"", is_end=True)
+        self._output.log.write(self._stream, data)
+        self._output.excerpt.add(self._decode(data, is_end))
+
+
+class Excerpt:
+    """The beginning and the end of a text, which are stored with its run."""
+
+    def __init__(self, chars_max: int):
+        self._chars_max = chars_max
+        self._begin = self._end = ""
+        self._length = 0
+
+    def add(self, text: str) -> None:
         self._length += len(text)
-        capacity = self._output_max - len(self._begin)
+        capacity = self._chars_max - len(self._begin)
         self._begin += text[:capacity]
-        if len(text) > capacity:
-            end = self._end + text[capacity:]
-            self._end = end[max(0, len(end) - self._output_max) :]
-        self._unpublished.append(text[-PUBLISH_CHARS_MAX:])
-        if self._publish_timer is None:
-            self._publish_timer = self._loop.call_later(PUBLISH_INTERVAL_S, self._publish)
+        if len(text) > capacity and self._chars_max:
+            rest = text[max(capacity, len(text) - self._chars_max) :]
+            self._end = (self._end + rest)[-self._chars_max :]
 
-    def _publish(self) -> None:
-        self._publish_timer = None
-        text, self._unpublished = "".join(self._unpublished), []
-        if text:
-            self._on_output(text[-PUBLISH_CHARS_MAX:])
+    def text(self) -> str:
+        """Return the whole text if it fits, or else its beginning and end with a marker between."""
+        return self._shortened().replace("\x00", "\ufffd")
 
-    def final_text(self) -> str:
-        """Return the stored output after the command has ended.
-
-        Anything that its background processes write later is read and discarded.
-        """
-        self._add_text(self._redactor.feed(self._decode(b"", final=True)) + self._redactor.flush())
-        self._is_over = True
-        if self._publish_timer is not None:
-            self._publish_timer.cancel()
-            self._publish()
-        if self._length <= self._output_max:
-            return self._begin
+    def _shortened(self) -> str:
         width = len(str(self._length))
-        capacity = self._output_max - len(_OMISSION_MARKER.format(0, width=width))
-        if capacity <= 0:
+        capacity = self._chars_max - len(_OMISSION_MARKER.format(0, width=width))
+        if self._length <= self._chars_max or capacity <= 0:
             return self._begin
         end = capacity // 2
         last = (self._begin + self._end)[-end:] if end else ""

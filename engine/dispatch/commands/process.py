@@ -38,6 +38,7 @@ class Exit(NamedTuple):
 
     status: int | None = None
     cpu_s: float = 0.0
+    memory_bytes: int = 0
     reason: str = ""
     error: str = ""
     has_survivors: bool = False
@@ -75,15 +76,14 @@ class Process:
         timeout_s: seconds after which the command is terminated.
         lock_file: a file that stays locked until the command has ended. Empty for none.
         lease: the command is terminated when this expires, even if Chronos itself is suspended.
-        separate_stdout: whether standard output gets its own pipe.
 
     Raises:
         OSError: the command cannot be started.
 
     Attributes:
         id: the process ID of the shim, from which all of the command's processes descend.
-        reading: the read end of the command's output pipe. The caller closes it.
-        stdout: the read end of the standard output pipe, if that is separate.
+        stdout: the read end of the pipe for standard output. The caller closes it.
+        stderr: the same for standard error.
         exit: how the command ended, once it has.
     """
 
@@ -95,8 +95,6 @@ class Process:
         timeout_s: float,
         lock_file: str,
         lease: LeaseEnd,
-        *,
-        separate_stdout: bool = False,
     ):
         self._loop = asyncio.get_running_loop()
         self._ended = asyncio.Event()
@@ -107,7 +105,6 @@ class Process:
         self._report = b""
         self._renewal: asyncio.TimerHandle | None = None
         self.exit = Exit()
-        self.stdout: int | None
         with contextlib.ExitStack() as always, contextlib.ExitStack() as on_error:
             on_error.callback(self._remove_script)
             for file in launch.files:
@@ -124,9 +121,8 @@ class Process:
 
             stdin = _input_file(input_text)
             always.callback(os.close, stdin)
-            self.reading, stderr = pipe()
-            self.stdout, stdout = pipe() if separate_stdout else (None, stderr)
-            readers = [end for end in (self.reading, self.stdout) if end is not None]
+            self.stdout, stdout = pipe()
+            self.stderr, stderr = pipe()
             limits = {
                 "timeout_s": timeout_s,
                 "lock_file": lock_file,
@@ -135,7 +131,7 @@ class Process:
             spec = marshal.dumps(_spec(launch) | limits)
             spec_file = anonymous_file(spec)
             always.callback(os.close, spec_file)
-            files = [spec_file, stdin, stdout, stderr, *launch.files, *readers]
+            files = [spec_file, stdin, stdout, stderr, *launch.files, self.stderr, self.stdout]
             send_descriptors(self._control, len(spec), files)
             on_error.pop_all()
         self._loop.add_reader(self._control, self._receive)
@@ -234,6 +230,7 @@ def _spec(launch: Launch) -> dict[str, Any]:
         "user": user,
         "grace_s": launch.grace_s,
         "script_folder": launch.script_folder,
+        "output_file": launch.output_file,
         "is_sandbox": launch.is_sandbox,
         "cgroup_file": launch.cgroup_file,
     }

@@ -7,13 +7,18 @@ import contextlib
 import os
 from typing import Final
 
-from engine.dispatch.commands.launch import Launch, Refused, host_launch
-from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
+from msgspec import structs
+
+from engine.dispatch.commands.launch import Launch, Refused, account_of, host_launch
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, Order, Ran
 from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.output_file import OutputFile
 from engine.dispatch.commands.process import Process, no_lease
+from engine.dispatch.commands.sandbox import sandbox_account
 from engine.dispatch.commands.sandboxed import SandboxedCommand
 from engine.dispatch.commands.shim_pool import ShimPool
-from engine.dispatch.commands.stdout import StdoutReader
+from engine.dispatch.commands.stdout import StdoutBuffer
+from engine.logs.writer import LogWriter
 from engine.model.targets.command import Command
 
 OUTPUT_DRAIN_S: Final = 0.5
@@ -24,7 +29,7 @@ async def run(
     order: Order,
     settings: CommandSettings,
     shims: ShimPool,
-    on_output: OnOutput,
+    log: LogWriter,
     lease: LeaseEnd = no_lease,
 ) -> Ran:
     """Run a command and return its result. A failing command never raises an exception.
@@ -37,28 +42,37 @@ async def run(
         order: the command to run.
         settings: what this machine allows. A disallowed command returns a failed `Ran`.
         shims: provides the process that supervises the command.
-        on_output: receives the output as it arrives.
+        log: receives the output as it arrives. It is closed when the command has ended.
         lease: returns the time until which the command may run.
     """
     try:
         command = _check_mode(order, settings).filled(order.namespace, order.secrets)
+        is_sandbox = command.mode == "sandbox"
+        account = (sandbox_account if is_sandbox else account_of)(command.user, settings)
         async with shims.acquire() as shim:
+            with contextlib.closing(OutputFile(account, is_pipe=is_sandbox)) as file:
 
-            def start(launch: Launch) -> Process:
-                limits = order.timeout_us / 1e6, settings.lock_file, lease
-                return Process(
-                    shim, launch, command.input, *limits, separate_stdout=order.captures_output
-                )
+                def start(launch: Launch) -> Process:
+                    limits = order.timeout_us / 1e6, settings.lock_file, lease
+                    launch = launch._replace(output_file=file.own_path)
+                    return Process(shim, launch, command.input, *limits)
 
-            if command.mode == "sandbox":
-                box = SandboxedCommand(order, command, settings, start)
-                return await _wait_for_result(order, command, on_output, box.process, box)
-            process = start(host_launch(order, command, settings))
-            return await _wait_for_result(order, command, on_output, process)
+                if is_sandbox:
+                    box = SandboxedCommand(order, command, settings, file.path, start)
+                    ran = await _wait_for_result(order, command, log, box.process, box)
+                else:
+                    process = start(host_launch(order, command, account, file.path))
+                    ran = await _wait_for_result(order, command, log, process)
+                if not ran.began:
+                    return ran
+                report = await log.finish(finds_cause=ran.has_failed_by_itself(command))
+                return structs.replace(ran, report=file.add_to(report, order.redacted_texts))
     except (Refused, ValueError) as refusal:  # includes options from a newer release
         return Ran(began=False, error=str(refusal), is_final=True)
     except OSError as os_error:
         return Ran(began=False, error=f"the command could not be started: {os_error}")
+    finally:
+        log.close()
 
 
 def _check_mode(order: Order, settings: CommandSettings) -> Command:
@@ -74,17 +88,16 @@ def _check_mode(order: Order, settings: CommandSettings) -> Command:
 async def _wait_for_result(
     order: Order,
     command: Command,
-    on_output: OnOutput,
+    log: LogWriter,
     process: Process,
     box: SandboxedCommand | None = None,
 ) -> Ran:
-    output = Output(command.output, on_output, order.redacted_texts)
+    captured = StdoutBuffer(order.secrets.values()) if order.captures_output else None
+    output = Output(command.output, log, order.redacted_texts, captured)
     try:
-        transports = [await _connect(process.reading, output)]
-        stdout = None
-        if process.stdout is not None:
-            stdout = StdoutReader(output, order.secrets.values(), order.sensitive)
-            transports.append(await _connect(process.stdout, stdout))
+        transports = await asyncio.gather(
+            _connect(process.stdout, output.stdout), _connect(process.stderr, output.stderr)
+        )
         try:
             await (box or process).wait()
         except asyncio.CancelledError:
@@ -92,17 +105,14 @@ async def _wait_for_result(
                 process.terminate()
                 # Before Python 3.11.3, timeouts do not work in a task that is being cancelled.
                 await asyncio.create_task((box or process).wait())
-                output.final_text()  # publishes the last output of its cleanup
+                output.final_text()  # logs the last output of its cleanup
             finally:
                 for transport in transports:
                     transport.close()
             raise
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(OUTPUT_DRAIN_S):
-                await output.closed.wait()
-                if stdout:
-                    await stdout.closed.wait()
-        step_output = stdout.finish() if stdout else ""
+                await output.wait_closed()
         ended = process.exit
         if ended.error:
             error = f"the command could not be started: {ended.error}"
@@ -118,7 +128,8 @@ async def _wait_for_result(
             is_lost=ended.is_expired and not ended.has_survivors,
             written=output.written,
             cpu_us=round(ended.cpu_s * 1e6),
-            step_output=step_output,
+            memory_bytes=ended.memory_bytes,
+            step_output=captured.step_output() if captured else "",
         )
         return box.command_result(ran) if box else ran
     finally:

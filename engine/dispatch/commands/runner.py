@@ -12,10 +12,11 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Final, NamedTuple
 
-from engine.dispatch.commands.order import CommandSettings, LeaseEnd, OnOutput, Order, Ran
+from engine.dispatch.commands.order import CommandSettings, LeaseEnd, Order, Ran
 from engine.dispatch.commands.process import no_lease
 from engine.dispatch.commands.run import run
 from engine.dispatch.commands.shim_pool import SPARES_MAX, ShimPool
+from engine.logs.writer import LogWriter
 
 KILL_WAIT_S: Final = 7.0
 """Longest wait after an earlier command's grace period. It has had SIGKILL and cannot run code."""
@@ -82,7 +83,7 @@ class CommandRunner:
         """Stop the fork server. Running commands are not affected."""
         self._shims.close()
 
-    async def run(self, order: Order, on_output: OnOutput, lease: LeaseEnd = no_lease) -> Ran:
+    async def run(self, order: Order, log: LogWriter, lease: LeaseEnd = no_lease) -> Ran:
         """Run a command once its predecessors on this machine have ended."""
         async with self._commands.admit(order, lease):
-            return await run(order, self._settings, self._shims, on_output, lease)
+            return await run(order, self._settings, self._shims, log, lease)

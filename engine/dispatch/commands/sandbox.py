@@ -46,6 +46,7 @@ MIB: Final = 1 << 20
 _STACK_MIB: Final = 8
 """The address space that a thread reserves for its stack, and mostly leaves unused."""
 _SCRIPT: Final = "/run/chronos/script"
+_OUTPUT_FILE: Final = "/run/chronos/output"
 _STATUS_FD, _ARGUMENTS_FD, _SECCOMP_FD, _SCRIPT_FD = (str(FIRST_FILE + n) for n in range(4))
 """The numbers under which bubblewrap receives the launch's files."""
 
@@ -54,6 +55,7 @@ def sandbox_launch(
     order: Order,
     command: Command,
     settings: CommandSettings,
+    output_file: str,
     status: int,
     is_bounded: bool,
 ) -> Launch:
@@ -63,6 +65,7 @@ def sandbox_launch(
         order: the attempt to run.
         command: the command's options.
         settings: this machine's command settings.
+        output_file: what the sandbox sees as `CHRONOS_OUTPUT`.
         status: a descriptor to which bubblewrap writes the command's exit status.
         is_bounded: whether a control group already limits memory and CPU.
 
@@ -75,14 +78,15 @@ def sandbox_launch(
             "this machine has no bubblewrap, which sandboxed commands need; install the "
             "bubblewrap package"
         )
-    account = _account(command.user, settings)
-    environment = command_environment(order, command, account)
+    account = sandbox_account(command.user, settings)
+    environment = command_environment(order, command, account, _OUTPUT_FILE)
     if "HOME" not in command.env:
         environment["HOME"] = HOME
     options = [
         *("--unshare-user", "--disable-userns", "--unshare-ipc", "--unshare-pid", "--unshare-uts"),
         *("--unshare-cgroup-try", "--die-with-parent", "--cap-drop", "ALL"),
         *([] if command.network else ["--unshare-net"]),
+        *("--dev-bind" if output_file == os.devnull else "--bind", output_file, _OUTPUT_FILE),
         *_mount_options(command, settings),
         *("--chdir", command.directory or HOME),
         *(part for pair in environment.items() for part in ("--setenv", *pair)),
@@ -103,7 +107,8 @@ def sandbox_launch(
     return Launch(line, {"PATH": SYSTEM_PATH}, account, order.grace_s, files, is_sandbox=True)
 
 
-def _account(user: str, settings: CommandSettings) -> Account:
+def sandbox_account(user: str, settings: CommandSettings) -> Account:
+    """Return the account that a sandbox runs as, which is never root, or raise `Refused`."""
     account = account_of(user, settings)
     if account.uid:
         return account

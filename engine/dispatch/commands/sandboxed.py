@@ -34,7 +34,12 @@ class SandboxedCommand:
     """
 
     def __init__(
-        self, order: Order, command: Command, settings: CommandSettings, start: StartProcess
+        self,
+        order: Order,
+        command: Command,
+        settings: CommandSettings,
+        output_file: str,
+        start: StartProcess,
     ):
         self._command = command
         self._cpu_seconds_max = command.cpus * (order.timeout_us / 1e6 + order.grace_s)
@@ -45,7 +50,7 @@ class SandboxedCommand:
         os.set_blocking(self._status_pipe, False)
         try:
             launch = sandbox_launch(
-                order, command, settings, status_writer, self._group is not None
+                order, command, settings, output_file, status_writer, self._group is not None
             )
         except BaseException:
             os.close(status_writer)
@@ -90,7 +95,9 @@ class SandboxedCommand:
             if self._group.ran_out_of_memory:
                 self._reason = self._memory_error
         limits = "rlimits" if self._group is None else "cgroup"
-        ran = structs.replace(ran, memory_bytes=self._memory_bytes, limits=limits)
+        ran = structs.replace(
+            ran, memory_bytes=self._memory_bytes or ran.memory_bytes, limits=limits
+        )
         status = self._status()
         if status is None and not (ran.signal or ran.timed_out or ran.error or self._reason):
             return Ran(began=False, error=self._setup_error(ran), is_final=True, limits=limits)

@@ -44,7 +44,9 @@ Scripts rarely use these numbers for their own files, and the shim's descriptors
 TERMINATE = b"-1\n"
 """Message to stop the command. Any other line is the lease's `time.monotonic()` expiry."""
 TIMEOUT, EXPIRED, STOPPED = "timeout", "expired", "stopped"
-_IGNORED_BY_PYTHON = (signal.SIGPIPE, signal.SIGXFSZ)
+_RESET_SIGNALS = signal.valid_signals() - {signal.SIGKILL, signal.SIGSTOP}
+"""A command must not inherit what Python ignores, or what the shell that started Chronos did."""
+_RSS_UNIT = 1 if sys.platform == "darwin" else 1024
 
 
 class Shim:
@@ -64,6 +66,7 @@ class Shim:
         self._pid = 0
         self._status: int | None = None
         self._cpu_s = 0.0
+        self._memory_bytes = 0
         self._kill_at = 0.0
         self._is_subreaper = become_subreaper()
         self._wakeup, wakeup = os.pipe()
@@ -80,7 +83,9 @@ class Shim:
             import shutil
 
             shutil.rmtree(folder, ignore_errors=True)
-        return result
+        if os.path.exists(path := self._spec["output_file"]) and not self._is_owner_alive():
+            os.unlink(path)
+        return result | {"cpu_s": self._cpu_s, "memory_bytes": self._memory_bytes}
 
     def _supervise(self) -> dict[str, Any]:
         try:
@@ -100,11 +105,10 @@ class Shim:
                 reason = TIMEOUT
         if self._status is not None:
             if self._status >= 0:  # as with cron, its background processes keep running
-                return {"status": self._status, "cpu_s": self._cpu_s}
+                return {"status": self._status}
             reason = ""  # it was killed, so any remaining children are unintended
         has_survivors = not self._terminate()
-        result = {"status": self._status, "cpu_s": self._cpu_s, "reason": reason}
-        return result | {"has_survivors": has_survivors}
+        return {"status": self._status, "reason": reason, "has_survivors": has_survivors}
 
     def _start(self) -> None:
         """Start the command, or raise `OSError` or `ValueError`."""
@@ -152,6 +156,7 @@ class Shim:
             if not pid:
                 return True
             self._cpu_s += usage.ru_utime + usage.ru_stime
+            self._memory_bytes = max(self._memory_bytes, usage.ru_maxrss * _RSS_UNIT)
             if pid == self._pid and self._status is None:
                 self._status = os.waitstatus_to_exitcode(status)
 
@@ -229,7 +234,7 @@ def _spawn_command(spec: dict[str, Any]) -> int:
     """
     arguments, environment = spec["arguments"], spec["environment"]
     return os.posix_spawn(
-        arguments[0], arguments, environment, setpgroup=0, setsigdef=_IGNORED_BY_PYTHON
+        arguments[0], arguments, environment, setpgroup=0, setsigdef=_RESET_SIGNALS
     )
 
 
@@ -254,7 +259,7 @@ def _fork_command(spec: dict[str, Any]) -> int:
 def _execute(spec: dict[str, Any]) -> None:
     """Replace the forked child with the command."""
     os.setpgid(0, 0)
-    for number in _IGNORED_BY_PYTHON:
+    for number in _RESET_SIGNALS:
         signal.signal(number, signal.SIG_DFL)
     if spec["cgroup_file"]:
         with open(spec["cgroup_file"], "wb") as members:

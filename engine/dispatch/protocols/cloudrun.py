@@ -17,7 +17,7 @@ import msgspec
 from engine.core.clock import SECOND_US, Clock
 from engine.core.errors import ChronosError
 from engine.dispatch.api import Api, ApiDispatcher
-from engine.dispatch.commands.order import OnOutput, order_of
+from engine.dispatch.commands.order import order_of
 from engine.dispatch.credentials.tokens import TokenCache
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
 from engine.dispatch.http.outbound import HttpSettings
@@ -34,6 +34,7 @@ from engine.dispatch.remote.work import (
 )
 from engine.dispatch.replies import NotSent, Refusal, Reply
 from engine.dispatch.secrets.substitution import renewed
+from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
 from engine.model.egress import EgressPolicy
 from engine.model.targets.cloudrun import CloudRun as Options
@@ -268,7 +269,7 @@ class CloudRunDispatcher(ApiDispatcher[CloudRunClient], RemoteDispatcher[CloudRu
         api = self.api(server, RESPONSE_TIMEOUT_S)
         return CloudRunClient(api, self._tokens, self.clock)
 
-    def work(self, client: CloudRunClient, request: Request, show: OnOutput) -> Execution:
+    def work(self, client: CloudRunClient, request: Request, log: LogWriter) -> Execution:
         return Execution(client, request, self._may_send)
 
     async def leave(self) -> None:

@@ -6,13 +6,13 @@ Commands that specify labels wait for a matching worker instead.
 from __future__ import annotations
 
 import signal
-from collections.abc import Callable, Collection
-from typing import Any, Final, TypeAlias
+from collections.abc import Collection
+from typing import Any, Final
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core.clock import Clock
-from engine.core.ids import ExecutionId, Instant
+from engine.core.ids import Instant
 from engine.dispatch.commands import CommandSettings, Order, Ran, order_of
 from engine.dispatch.commands.leases import CommandLeases
 from engine.dispatch.commands.runner import CommandRunner
@@ -22,17 +22,17 @@ from engine.dispatch.looped import AsyncDispatcher
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.response_capture import text_response, with_response
 from engine.dispatch.target_names import job_target_name
+from engine.logs.writer import LogWriter
 from engine.model.credentials.redaction import redacted_body
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.jobs.job import Job
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import NO_REPORT
 from engine.model.targets.command import Command
 from engine.model.targets.shell_command import Line
 from engine.model.workflows.step_output import unavailable
 
-OnLive: TypeAlias = Callable[[ExecutionId, int, str], None]
-"""Callback that receives an attempt's output while it runs."""
 _NO_COMMANDS: Final = CommandSettings()
 _TRUNCATED_BY_WORKER: Final = unavailable("was truncated by an outdated worker; upgrade the worker")
 
@@ -43,7 +43,6 @@ class CommandDispatcher(AsyncDispatcher):
 
     Args:
         settings: the commands that this node allows. By default, none.
-        on_live: receives the output of running commands.
         leases: determines how long running commands may continue.
     """
 
@@ -54,14 +53,13 @@ class CommandDispatcher(AsyncDispatcher):
         clock: Clock,
         _may_send: MaySend,
         settings: CommandSettings = _NO_COMMANDS,
-        on_live: OnLive = lambda _execution, _attempt, _text: None,
         *,
         leases: CommandLeases | None = None,
     ):
         self._clock = clock
         self._runner = CommandRunner(settings, limits.at_once_max)
         self._leases = leases or CommandLeases()
-        self._on_live = on_live
+        self._logs = limits.logs
         super().__init__(reactor)
 
     def target(self, request: Request) -> str:
@@ -86,13 +84,9 @@ class CommandDispatcher(AsyncDispatcher):
         """Run an attempt's command and return its result."""
         order, started_us = order_of(request), self._clock.now_us()
         begun_us = self._clock.monotonic_us()
-
-        def show(text: str) -> None:
-            self._on_live(order.execution_id, order.attempt, text)
-
-        command = order.command
+        command, log = order.command, LogWriter(self._logs, order.log_id)
         with self._leases.hold(order.execution_id, order.attempt, order.grace_s) as lease:
-            ran = await self._runner.run(order, show, lease.end)
+            ran = await self._runner.run(order, log, lease.end)
         if ran.is_lost and lease.revoked_for:
             ran = structs.replace(ran, error=lease.revoked_for)
         return result_of_run(
@@ -109,6 +103,11 @@ def result_of_run(
     outcome = AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS
     if ran.is_lost:
         outcome = AttemptOutcome.LOST
+    report = ran.report
+    if ran.cpu_us or ran.memory_bytes:
+        report = structs.replace(
+            report, cpu_us=ran.cpu_us, peak_memory_bytes=ran.memory_bytes or None
+        )
     result = AttemptResult(
         execution_id=order.execution_id,
         attempt=order.attempt,
@@ -122,6 +121,7 @@ def result_of_run(
         trace=_trace(request, command, ran, status, error, took_us),
         reached=ran.began,
         retry_after_us=None if ran.is_final else 0,
+        report=UNSET if report == NO_REPORT else report,
     )
     if not order.captures_output:
         return result

@@ -9,19 +9,22 @@ from contextlib import AsyncExitStack
 from functools import partial
 from typing import Final
 
+from msgspec import structs
+
 from engine.core.clock import Clock
 from engine.core.containment import contained
 from engine.dispatch.carrier import K, PooledDispatcher
-from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits
-from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.remote.reconciler import Reconciler
 from engine.dispatch.remote.work import RemoteWork
 from engine.dispatch.result_buffer import AttemptKey
 from engine.dispatch.secrets.redactor import redact
+from engine.logs.store import LogId
+from engine.logs.writer import LogWriter
 from engine.model.jobs.job import Concurrency
-from engine.model.runs.execution import AttemptResult
+from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import NO_REPORT
 
 CLEANUP_S: Final = 24 * 3600.0
 """How long stopping is still tried after an attempt has ended without confirmation."""
@@ -31,30 +34,18 @@ LEAVE_S: Final = 3.0
 
 
 class RemoteDispatcher(PooledDispatcher[K]):
-    """Runs a `Reconciler` for each attempt.
-
-    Args:
-        on_live: receives the output of running work.
-    """
+    """Runs a `Reconciler` for each attempt."""
 
     EXPIRES = False
 
-    def __init__(
-        self,
-        reactor: Reactor,
-        limits: WorkerLimits,
-        clock: Clock,
-        may_send: MaySend,
-        on_live: OnLive = lambda _execution, _attempt, _text: None,
-    ):
-        self._on_live = on_live
+    def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
         self._tracked: dict[AttemptKey, Reconciler] = {}
         self._stopping: dict[Reconciler, asyncio.Task[None]] = {}
         """Work that has yet to be stopped, although its attempt has ended."""
         super().__init__(reactor, limits, clock, may_send)
 
     @abstractmethod
-    def work(self, client: K, request: Request, show: OnOutput) -> RemoteWork:
+    def work(self, client: K, request: Request, log: LogWriter) -> RemoteWork:
         """Return an attempt's work, without calling the server."""
 
     def is_shared(self, request: Request) -> bool:
@@ -101,15 +92,16 @@ class RemoteDispatcher(PooledDispatcher[K]):
         """Track an attempt's work, and return its result."""
         key, resources = _key(request), AsyncExitStack()
         secrets = (*request.secrets.values(), *request.sensitive)
+        log = LogWriter(self.limits.logs, LogId(*key))
 
         def show(text: str) -> None:
-            self._on_live(*key, redact(text, secrets))
+            log.notice(redact(text, secrets))
 
-        connect = partial(self._connect_work, request, show, resources)
+        connect = partial(self._connect_work, request, log, resources)
         reconciler = self._tracked[key] = Reconciler(request, self._clock, connect, show)
         task = asyncio.create_task(_run(reconciler, resources))
         try:
-            return await asyncio.shield(reconciler.result)
+            return await _with_log(await asyncio.shield(reconciler.result), reconciler, log)
         except asyncio.CancelledError:
             if reconciler.is_cancelled or not self.is_shared(request):
                 reconciler.cancel()
@@ -117,15 +109,16 @@ class RemoteDispatcher(PooledDispatcher[K]):
                 task.cancel()
             raise
         finally:
+            log.close(is_finished=False)
             if self._tracked.get(key) is reconciler:
                 del self._tracked[key]
             self._finish_in_background(reconciler, task)
 
     async def _connect_work(
-        self, request: Request, show: OnOutput, resources: AsyncExitStack
+        self, request: Request, log: LogWriter, resources: AsyncExitStack
     ) -> RemoteWork:
         await self._wait_for_predecessors(request)
-        work = self.work(await resources.enter_async_context(self.client(request)), request, show)
+        work = self.work(await resources.enter_async_context(self.client(request)), request, log)
         resources.push_async_callback(work.close)
         return work
 
@@ -154,6 +147,17 @@ class RemoteDispatcher(PooledDispatcher[K]):
         if self._stopping:
             await asyncio.wait(self._stopping.values(), timeout=LEAVE_S)
         await super().leave()
+
+
+async def _with_log(result: AttemptResult, reconciler: Reconciler, log: LogWriter) -> AttemptResult:
+    """Close an attempt's log, and add it and what its work has reported to its result."""
+    if result.outcome is AttemptOutcome.LOST:  # the work may be tracked again
+        return result
+    work = reconciler.work
+    has_failed_by_itself = work and work.has_failed_by_itself and bool(result.status_code)
+    report = await log.finish(finds_cause=bool(has_failed_by_itself))
+    report = work.add_to_report(report) if work else report
+    return result if report == NO_REPORT else structs.replace(result, report=report)
 
 
 async def _run(reconciler: Reconciler, resources: AsyncExitStack) -> None:

@@ -10,17 +10,19 @@ from datetime import datetime
 from functools import lru_cache
 from typing import Final, TypeAlias
 
-from engine.dispatch.commands.output import READ_BYTES_PER_SECOND
+from engine.dispatch.commands.output import Output
+from engine.dispatch.commands.stdout import StdoutBuffer
+from engine.logs.frames import Stream
 
-GAP_MARKER: Final = b"\n[the log was rotated; some output may be missing]\n"
-CUT_MARKER: Final = b"\n[the rest of the log could not be read]\n"
+GAP_NOTICE: Final = "[the log was rotated; some output may be missing]"
+CUT_NOTICE: Final = "[the rest of the log could not be read]"
 SILENCE_S: Final = 30.0
 """How long a log stream may be silent before it is reopened, in case its connection is dead."""
 _TIMESTAMP: Final = re.compile(rb"(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d)(?:\.(\d+))?(Z|[+-]\d\d:\d\d) ")
 
 Timestamp: TypeAlias = tuple[int, bytes]
 """Unix seconds, and nine decimal places."""
-Entries: TypeAlias = list[tuple[Timestamp | None, bytes]]
+Entries: TypeAlias = list[tuple[Timestamp | None, bytes, Stream]]
 """Pieces of a log. One without a timestamp continues the piece before it."""
 
 
@@ -41,14 +43,20 @@ def _seconds(time: bytes) -> int:
 
 
 class RemoteLog:
-    """Passes each byte of one log to `write` once, however often the log is opened.
+    """Passes each byte of one log to `output` once, however often the log is opened.
+
+    Args:
+        captured: also receives the log.
 
     Attributes:
         has_gap: whether the log was rotated while it was not being read.
     """
 
-    def __init__(self, write: Callable[[bytes], None]):
-        self._write = write
+    def __init__(self, output: Output, captured: StdoutBuffer | None = None):
+        self._output = output
+        self.captured = captured
+        self._parts: list[bytes] = []
+        self._stream = Stream.STDOUT
         self._lock = asyncio.Lock()
         self._first: Timestamp | None = None
         self._newest: Timestamp | None = None
@@ -59,9 +67,7 @@ class RemoteLog:
         """Whether the open stream has yet to reach the newest timestamp."""
         self.has_gap = False
 
-    async def read(
-        self, open_log: Callable[[int], AsyncGenerator[Entries, None]], *, is_live: bool = False
-    ) -> None:
+    async def read(self, open_log: Callable[[int], AsyncGenerator[Entries, None]]) -> None:
         """Read on from the last position. `open_log` takes the Unix time to start at, or 0."""
         async with self._lock:
             # Standard output and standard error are stamped separately, so order is not strict.
@@ -69,9 +75,23 @@ class RemoteLog:
             self._to_skip, self._is_seeking = self._offset, self._newest is not None
             async with aclosing(open_log(since)) as stream:
                 async for entries in stream:
-                    data = b"".join([self._unread(*entry) for entry in entries])
-                    self._write(data)
-                    await asyncio.sleep(len(data) / READ_BYTES_PER_SECOND if is_live else 0)
+                    for timestamp, data, source in entries:
+                        self._add(self._unread(timestamp, data), source)
+                    self._flush()
+                    await asyncio.shield(self._output.log.backlog or asyncio.sleep(0))
+
+    def _add(self, data: bytes, stream: Stream) -> None:
+        if stream is not self._stream:
+            self._flush()
+            self._stream = stream
+        self._parts.append(data)
+
+    def _flush(self) -> None:
+        data, self._parts = b"".join(self._parts), []
+        is_stderr = self._stream is Stream.STDERR
+        (self._output.stderr if is_stderr else self._output.stdout).data_received(data)
+        if self.captured:
+            self.captured.add(data)
 
     async def is_rotated(self, whole: AsyncGenerator[Entries, None]) -> bool:
         """Return whether a stream of the whole log no longer begins as the log once did."""
@@ -87,7 +107,10 @@ class RemoteLog:
             is_gap, self._is_seeking = self._is_seeking or self._to_skip > 0, False
             self.has_gap |= is_gap
             self._newest, self._offset, self._to_skip = timestamp, len(data), 0
-            return GAP_MARKER + data if is_gap else data
+            if is_gap:
+                self._flush()
+                self._output.notice(GAP_NOTICE)
+            return data
         self._is_seeking &= timestamp != self._newest
         if self._is_seeking:
             return b""

@@ -24,7 +24,6 @@ from engine.core import limits
 from engine.core.clock import SECOND_US, Clock, from_datetime
 from engine.core.containment import contained
 from engine.dispatch.carrier import failure_result
-from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import Request, TargetRejection
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import EMPTY_REPLY, AttemptProgress, NotSent, Refusal, describe_error
@@ -53,7 +52,7 @@ class Reconciler:
     Args:
         request: the attempt. If it has a lease, its work is only looked for and never started.
         connect: connects to the server, and returns the work.
-        show: receives notices for the run's live output.
+        show: receives notices for the attempt's log.
 
     Attributes:
         result: the attempt's result. If that is in doubt, `run` goes on trying to stop the work.
@@ -64,7 +63,7 @@ class Reconciler:
         request: Request,
         clock: Clock,
         connect: Callable[[], Awaitable[RemoteWork]],
-        show: OnOutput,
+        show: Callable[[str], None],
     ):
         self.request = request
         self._clock = clock
@@ -251,7 +250,7 @@ class Reconciler:
 
     def _note(self, error: str) -> None:
         if not self._error:
-            self._show(f"waiting for the server: {error}\n")
+            self._show(f"waiting for the server: {error}")
         self._error = error
 
     # ---- results ---------------------------------------------------------------------------------

@@ -18,6 +18,7 @@ from engine.dispatch.remote import reconciler
 from engine.model.connection import Connection
 from tests.contract.targets import LARGE, RESPONSE_LIMIT, SECRET, ReceivedIds
 from tests.kit.cluster import ROOT, free_ports, wait_for
+from tests.kit.logs import TemporaryLogs
 from tests.kit.servers.kubernetes import CRONJOBS, JOBS, Cluster
 
 MANUAL = ROOT / "docs/targets/kubernetes.md"
@@ -32,8 +33,7 @@ class KubernetesTarget:
         self.cluster = Cluster(folder, SECRET).start()
         self._give_access()
         self.own = {"kubernetes": self._dispatcher}
-        self.live: list[str] = []
-        """The live output reported while runs were in progress."""
+        self.logs = TemporaryLogs()
         container = {"name": "it", "image": "any", "command": ["sh", "-c", "echo weekly"]}
         pod = {"restartPolicy": "OnFailure", "containers": [container]}
         spec = {"schedule": "@weekly", "suspend": True}
@@ -50,10 +50,8 @@ class KubernetesTarget:
 
     def _dispatcher(self, reactor: Any, limits: WorkerLimits, *args: Any) -> Dispatcher:
         """Create a dispatcher that trusts the cluster's certificate authority."""
-        limits = replace(limits, ca_file=self.cluster.authority.file)
-        return KubernetesDispatcher(
-            reactor, limits, *args, on_live=lambda _run, _attempt, text: self.live.append(text)
-        )
+        limits = replace(limits, ca_file=self.cluster.authority.file, logs=self.logs)
+        return KubernetesDispatcher(reactor, limits, *args)
 
     @property
     def seen(self) -> ReceivedIds:

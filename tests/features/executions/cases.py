@@ -7,7 +7,6 @@ CASES = {
     "list_job_executions": Case("jobs/$job/executions"),
     "read_execution": Case("executions/$run"),
     "read_job_execution": Case("jobs/$job/executions/$run"),
-    "read_output": Case("executions/$run/output"),
     "cancel_execution": Case("executions/$new_open_run/cancel"),
     "mark_execution_done": Case("executions/$new_failed_run/mark-done", {"note": "by hand"}),
     "replay_execution": Case("executions/$run/replay", {}),

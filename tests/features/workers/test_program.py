@@ -19,9 +19,10 @@ from app.features.workers.agent.link import ClusterClient, Denied, NoNodeAvailab
 from app.features.workers.agent.program import NameTaken, Settings, WorkerProgram
 from engine.core.clock import SystemClock
 from engine.core.supervisor import Supervisor
-from engine.dispatch.commands import OnOutput, Order, Ran, RunOrder
+from engine.dispatch.commands import Order, Ran, RunOrder
 from engine.dispatch.commands.runner import CommandRunner
 from engine.dispatch.commands.shim import GRACE_S
+from engine.logs.frames import Stream
 from engine.state.worker_registry import SILENCE_US
 from tests.features.workers.test_api import join, pending_run
 from tests.kit.commands import ALL
@@ -67,8 +68,8 @@ def cluster_client(*edges: httpx.AsyncBaseTransport) -> ClusterClient:
     return link
 
 
-async def run_successfully(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
-    on_output("so far")
+async def run_successfully(_order: Order, log, _lease: Any) -> Ran:
+    log.write(Stream.STDOUT, b"so far")
     return Ran(began=True, exit_status=0, output="done")
 
 
@@ -221,12 +222,12 @@ async def test_a_cancelled_command_is_terminated_and_reported(
     run = await pending_run(door, client)
     started, stop = asyncio.Event(), asyncio.Event()
 
-    async def sleep(_order: Order, on_output: OnOutput, _lease: Any) -> Ran:
+    async def sleep(_order: Order, log, _lease: Any) -> Ran:
         started.set()
         try:
             await asyncio.sleep(3600)
         finally:
-            on_output("cleaned up")
+            log.write(Stream.STDOUT, b"cleaned up")
         raise AssertionError
 
     worker = new_worker(cluster_client(Edge(door.app)), tmp_path / "w", sleep)
@@ -275,7 +276,7 @@ class PendingCommand:
     def __init__(self):
         self.started, self.finish = asyncio.Event(), asyncio.Event()
 
-    async def run(self, _order, _on_output, lease):
+    async def run(self, _order, _log, lease):
         self.lease = lease
         self.started.set()
         await self.finish.wait()
@@ -299,8 +300,8 @@ async def test_a_cut_off_worker_terminates_a_command_that_another_could_repeat(
     edge, events, runner = Edge(door.app), tmp_path / "events", CommandRunner(ALL)
     skipped_s = 0.0
 
-    async def run_later(order, on_output, lease):
-        return await runner.run(order, on_output, lambda: lease() - skipped_s)
+    async def run_later(order, log, lease):
+        return await runner.run(order, log, lambda: lease() - skipped_s)
 
     async with running(new_worker(cluster_client(edge), tmp_path / "w", run_later)):
         await wait_until(events.exists)

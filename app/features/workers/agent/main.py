@@ -23,6 +23,7 @@ from engine.core.clock import SystemClock
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.orphans import lock_file_in, wait_for_orphans
 from engine.dispatch.commands.runner import CommandRunner
+from engine.logs.store import FOLDER, LogStore
 
 log = structlog.get_logger(__name__)
 
@@ -75,7 +76,9 @@ async def _serve(options: WorkerOptions, journal: Journal) -> int:
     link = ClusterClient(
         options.urls, options.api_key, members_file, options.data_dir / CA_CERTIFICATE
     )
-    program = WorkerProgram(settings, link, journal, SystemClock(), runner.run)
+    clock = SystemClock()
+    logs = LogStore(options.data_dir / FOLDER, clock, options.config.history.logs.size_max)
+    program = WorkerProgram(settings, link, journal, clock, runner.run, logs)
     loop, stop = asyncio.get_running_loop(), asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, stop.set)

@@ -9,8 +9,8 @@ from __future__ import annotations
 import asyncio
 import math
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass
-from functools import partial
 from typing import Final
 
 import structlog
@@ -26,6 +26,8 @@ from app.features.workers.exchange import (
     CommandOutput,
     FinishedCommand,
     HeldAttempt,
+    LogUpload,
+    LogUploadResponse,
     Register,
     Report,
     ReportResponse,
@@ -38,6 +40,10 @@ from engine.core.version import VERSION
 from engine.dispatch.commands import Order, Ran, RunOrder
 from engine.dispatch.commands.shim import GRACE_S
 from engine.dispatch.secrets.redactor import log_exception, redact
+from engine.logs.rewriting import finish_abandoned
+from engine.logs.store import LogId, LogStore, Piece
+from engine.logs.uploader import LogUploader
+from engine.logs.writer import LogWriter
 
 log = structlog.get_logger(__name__)
 
@@ -56,7 +62,8 @@ FENCE_MARGIN_S: Final = GRACE_S + 2.0
 
 The cluster postpones the reassignment of a command that has a longer grace period.
 """
-OUTPUT_CHARS_MAX: Final = 4_096
+LAST_UPLOAD_S: Final = 10.0
+"""How long a stopping worker uploads logs. It sends the rest after its next start."""
 _NAME_CONFLICT_FIELDS: Final = ("session", "name")
 """The fields that a rejection names when another process has the worker's name."""
 BACK_OFF_S: Final = (0.2, 0.5, 1.0, 2.0, 5.0)
@@ -68,12 +75,12 @@ class NameTaken(ChronosError):
 
 @dataclass
 class _RunningCommand:
-    """A running command, and its output since the last report."""
+    """A running command and its log."""
 
+    log: LogWriter
     task: asyncio.Task[None] | None = None
-    new_output: str = ""
-    end: str = ""
-    """The tail of the command's complete output."""
+    reported_bytes: int = 0
+    """How much output the command had written at the last report."""
     is_ending: bool = False
     """Whether the command has been cancelled. It may take a few seconds to exit."""
     lease_end: float = math.inf
@@ -103,16 +110,25 @@ class WorkerProgram:
         journal: stores results until they are delivered.
         clock: measures how long commands take.
         run: executes a command on this machine.
+        logs: stores logs until a node has all of them.
     """
 
     def __init__(
-        self, settings: Settings, link: ClusterClient, journal: Journal, clock: Clock, run: RunOrder
+        self,
+        settings: Settings,
+        link: ClusterClient,
+        journal: Journal,
+        clock: Clock,
+        run: RunOrder,
+        logs: LogStore | None = None,
     ):
         self._settings = settings
         self._link = link
         self._journal = journal
         self._clock = clock
         self._run = run
+        self._logs = logs
+        self._uploader = LogUploader(logs, self._upload, logs.delete) if logs else None
         self._session = new_request_id()
         self._running: dict[HeldAttempt, _RunningCommand] = {}
         self._turn = 1
@@ -133,6 +149,7 @@ class WorkerProgram:
         reporting = self._spawn("worker-reports", self._report_forever)
         claiming = self._spawn("worker-claims", self._claim_forever)
         renewing = self._spawn("worker-leases", self._renew_forever)
+        uploading = self._spawn("worker-logs", self._upload_forever)
         stopping = asyncio.create_task(stop.wait())
         try:
             await asyncio.wait({claiming, stopping, reporting}, return_when="FIRST_COMPLETED")
@@ -147,8 +164,11 @@ class WorkerProgram:
             await self._drain()
             claiming.cancel()
             await self._deregister()
+            uploading.cancel()
+            await asyncio.wait({uploading})
+            await self._upload_rest()
         finally:
-            tasks = claiming, stopping, reporting, renewing
+            tasks = claiming, stopping, reporting, renewing, uploading
             for task in tasks:
                 task.cancel()
             self._cancel_all()
@@ -311,21 +331,19 @@ class WorkerProgram:
         attempt = HeldAttempt(order.execution_id, order.attempt)
         if attempt in self._running:  # the assignment was delivered twice
             return
-        running = self._running[attempt] = _RunningCommand()
+        running = self._running[attempt] = _RunningCommand(LogWriter(self._logs, order.log_id))
         running.task = asyncio.create_task(self._execute(order, attempt, running))
 
     async def _execute(self, order: Order, attempt: HeldAttempt, running: _RunningCommand) -> None:
         began_us = self._clock.monotonic_us()
         try:
-            ran = await self._run(
-                order, partial(_append_output, running), lambda: running.lease_end
-            )
+            ran = await self._run(order, running.log, lambda: running.lease_end)
         except asyncio.CancelledError:
             log.info("command terminated", run=attempt.execution_id)
             if running.is_ending:  # a cancelled run stays open until this is reported
-                self._record_result(
-                    attempt, began_us, Ran(began=True, error="terminated", output=running.end)
-                )
+                ran = Ran(began=True, error="terminated", output=_text(running.log.tail))
+                report = await running.log.finish(finds_cause=False)
+                self._record_result(attempt, began_us, structs.replace(ran, report=report))
         except Exception as error:
             secrets = order.redacted_texts
             log_exception("failed to run a command", error, secrets, run=attempt.execution_id)
@@ -380,17 +398,49 @@ class WorkerProgram:
         self._journal.mark_delivered(results)
 
     async def _send_output(self) -> None:
+        """Report the latest output, which the state keeps for progress and for a lost attempt."""
         wrote = []
         for attempt, running in list(self._running.items())[:REPORT_MAX]:
-            if running.new_output:
-                wrote.append(
-                    CommandOutput(attempt.execution_id, attempt.attempt, running.new_output)
-                )
-                running.new_output = ""
+            if new_bytes := running.log.written - running.reported_bytes:
+                text = _text(running.log.tail[-new_bytes:])
+                wrote.append(CommandOutput(attempt.execution_id, attempt.attempt, text))
+                running.reported_bytes += new_bytes
         if wrote:
             await self._link.call(
                 "POST", f"{self._path}/report", Report(wrote=tuple(wrote)), ReportResponse
             )
+
+    # ---- logs --------------------------------------------------------------------------------
+
+    async def _upload_forever(self) -> None:
+        """Upload logs as they grow, beginning with those that an earlier process left."""
+        logs, uploader, loop = self._logs, self._uploader, asyncio.get_running_loop()
+        if logs is None or uploader is None:
+            return
+
+        def on_change(log_id: LogId) -> None:
+            with suppress(RuntimeError):  # the worker has stopped
+                loop.call_soon_threadsafe(uploader.offer, log_id)
+
+        logs.on_change = on_change
+        for file in await asyncio.to_thread(list, logs.files()):
+            if HeldAttempt(*file.id) not in self._running:
+                notice = "the worker stopped here, and any later output is missing"
+                with suppress(OSError):  # it is then uploaded as it is
+                    await loop.run_in_executor(
+                        logs.executor, finish_abandoned, logs, file.id, notice
+                    )
+            uploader.offer(file.id)
+        await uploader.run()
+
+    async def _upload(self, pieces: list[Piece]) -> list[int]:
+        path = f"{self._path}/logs"
+        return (await self._link.call("POST", path, LogUpload(pieces), LogUploadResponse)).sizes
+
+    async def _upload_rest(self) -> None:
+        if self._uploader and self._uploader.pending:
+            with suppress(ChronosError, TimeoutError):
+                await asyncio.wait_for(self._uploader.flush(), LAST_UPLOAD_S)
 
 
 def _cancel_once(task: asyncio.Task[None]) -> None:
@@ -399,6 +449,5 @@ def _cancel_once(task: asyncio.Task[None]) -> None:
         task.cancel()
 
 
-def _append_output(running: _RunningCommand, text: str) -> None:
-    running.new_output = (running.new_output + text)[-OUTPUT_CHARS_MAX:]
-    running.end = (running.end + text)[-OUTPUT_CHARS_MAX:]
+def _text(output: bytes) -> str:
+    return output.decode(errors="replace").replace("\x00", "\ufffd")

@@ -13,7 +13,6 @@ from msgspec import structs
 
 from engine.core.clock import Clock
 from engine.core.supervisor import spawn
-from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import (
     MaySend,
     Request,
@@ -21,12 +20,12 @@ from engine.dispatch.dispatcher import (
     WorkerLimits,
     dispatchers,
 )
-from engine.dispatch.protocols.command import OnLive
 from engine.dispatch.protocols.container.engine import SOCKET, Engine
 from engine.dispatch.protocols.container.run import ContainerRun, remove_finished_containers
 from engine.dispatch.reactor import Reactor
 from engine.dispatch.remote.dispatcher import RemoteDispatcher
 from engine.dispatch.replies import Refusal
+from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
 from engine.model.targets.container import Container as Options
 
@@ -49,7 +48,6 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         socket: the socket of this node's own engine, if jobs may use it.
         is_alone: returns whether this is the only node, so that no leader with a different engine
             can take over.
-        on_live: receives the output of running containers.
     """
 
     def __init__(
@@ -60,11 +58,10 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
         may_send: MaySend,
         socket: Path | None = None,
         is_alone: Callable[[], bool] = lambda: True,
-        on_live: OnLive = lambda _execution, _attempt, _text: None,
     ):
         self._socket = socket
         self._is_alone = is_alone
-        super().__init__(reactor, limits, clock, may_send, on_live)
+        super().__init__(reactor, limits, clock, may_send)
 
     def begin(self, request: Request) -> None:
         """Start an attempt, using this node's engine if the job specifies no connection."""
@@ -85,8 +82,8 @@ class ContainerDispatcher(RemoteDispatcher["_Client"]):
             raise
         return _Client(engine, self._is_tracked)
 
-    def work(self, client: _Client, request: Request, show: OnOutput) -> ContainerRun:
-        return ContainerRun(client.engine, request, self._may_send, show)
+    def work(self, client: _Client, request: Request, log: LogWriter) -> ContainerRun:
+        return ContainerRun(client.engine, request, self._may_send, log)
 
     def is_shared(self, request: Request) -> bool:
         assert isinstance(request.options, Options)

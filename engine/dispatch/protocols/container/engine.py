@@ -20,6 +20,7 @@ from engine.dispatch.pooling import KEEPALIVE_OPTIONS
 from engine.dispatch.remote.log import SILENCE_S, Entries, split_timestamp
 from engine.dispatch.remote.work import connection_error
 from engine.dispatch.replies import Refusal
+from engine.logs.frames import Stream
 from engine.model.connection import Connection
 from engine.model.targets.server import hosts_of
 
@@ -257,7 +258,7 @@ class Engine:
         frames, timeout = LogDemultiplexer(), _timeout(SILENCE_S if follows else CALL_S)
         async with self._request("GET", path, params=query, timeout=timeout) as response:
             async for data in response.aiter_raw():
-                yield [*map(split_timestamp, frames.take(data))]
+                yield [(*split_timestamp(text), stream) for stream, text in frames.take(data)]
 
     async def close(self) -> None:
         """Close the connections to the engine."""
@@ -293,17 +294,20 @@ class LogDemultiplexer:
     def __init__(self) -> None:
         self._buffer = bytearray()
 
-    def take(self, data: bytes) -> Iterator[bytes]:
-        r"""Yield the contents of the frames that the next bytes complete.
+    def take(self, data: bytes) -> Iterator[tuple[Stream, bytes]]:
+        r"""Yield the stream and the contents of each frame that the next bytes complete.
 
         >>> frames = LogDemultiplexer()
         >>> [*frames.take(b"\x01\0\0\0\0\0\0\x03on")], [*frames.take(b"e\x02\0\0\0\0\0\0\x01!")]
-        ([], [b'one', b'!'])
+        ([], [(<Stream.STDOUT: 1>, b'one'), (<Stream.STDERR: 2>, b'!')])
         """
         buffer, header = self._buffer, _FRAME_HEADER_BYTES
         buffer += data
         while len(buffer) >= (end := header + int.from_bytes(buffer[4:header])):
-            yield bytes(buffer[header:end])
+            yield (
+                Stream.STDERR if buffer[0] == Stream.STDERR else Stream.STDOUT,
+                bytes(buffer[header:end]),
+            )
             del buffer[:end]
 
 

@@ -10,16 +10,21 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, Final
 
+from msgspec import structs
+
 from engine.core.durations import parse_duration
-from engine.dispatch.commands import OnOutput, Ran, order_of
+from engine.dispatch.commands import Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.command import error_of
 from engine.dispatch.protocols.container.engine import NOT_FOUND, Container, Engine, Refused
-from engine.dispatch.remote.log import CUT_MARKER, RemoteLog
+from engine.dispatch.remote.log import CUT_NOTICE, RemoteLog
 from engine.dispatch.remote.work import RETRY_DELAY_S, RemoteWork, Vanished
 from engine.dispatch.replies import Refusal, Reply
+from engine.dispatch.secrets.redactor import redact, secrets_of
+from engine.logs.writer import LogWriter
+from engine.model.runs.report import AttemptReport
 from engine.model.targets.container import Container as Options
 from engine.model.targets.container import arguments_of
 from engine.model.workflows.step_output import unavailable
@@ -35,16 +40,16 @@ class ContainerRun(RemoteWork):
     """The container of one attempt.
 
     Args:
-        show: receives the progress of pulling the image, then the output as it arrives.
+        log: receives the progress of pulling the image, then the output as it arrives.
     """
 
-    def __init__(self, engine: Engine, request: Request, may_send: MaySend, show: OnOutput):
+    def __init__(self, engine: Engine, request: Request, may_send: MaySend, log: LogWriter):
         super().__init__(request, may_send)
         assert isinstance(request.options, Options)
         self._options = options = request.options
         self.grace_s = parse_duration(options.grace_period) / 1e6
         self._engine = engine
-        self._show = show
+        self._log_writer = log
         self._open_log(())
         self._log_error = self._step_output = ""
         self._is_read = False
@@ -54,8 +59,8 @@ class ContainerRun(RemoteWork):
 
     def _open_log(self, env: tuple[str, ...]) -> None:
         secrets = self.secrets(self._options.env, dict(entry.partition("=")[::2] for entry in env))
-        self._output = Output(self._options.output, self._show, [*secrets])
-        self._log = RemoteLog(self._output.data_received)
+        self._output = Output(self._options.output, self._log_writer, secrets)
+        self._log = RemoteLog(self._output)
 
     async def find(self) -> bool:
         for container in await self._engine.list_by_label(f"{LABEL}={self.request.execution.id}"):
@@ -118,7 +123,7 @@ class ContainerRun(RemoteWork):
         with suppress(Refused):
             while True:
                 with suppress(OSError):
-                    await self._log.read(open_log, is_live=True)
+                    await self._log.read(open_log)
                 await asyncio.sleep(RETRY_DELAY_S)
 
     async def read_output(self) -> None:
@@ -137,7 +142,7 @@ class ContainerRun(RemoteWork):
         stdout = StdoutBuffer(self.request.secrets.values())
         async with aclosing(self._engine.log(self.name, stderr=False)) as stream:
             async for entries in stream:
-                stdout.add(b"".join(data for _, data in entries))
+                stdout.add(b"".join(data for _, data, _ in entries))
                 if stdout.is_overflowing:
                     break
         return stdout.step_output()
@@ -146,9 +151,10 @@ class ContainerRun(RemoteWork):
         if (container := self._container) is None:
             raise Vanished("the container was removed before its result could be read")
         if not self._is_read:
-            self._output.data_received(CUT_MARKER)
+            self._output.notice(CUT_NOTICE)
         reply = self.current_reply()._replace(status_code=container.exit_status)
         if not self._is_success(container):
+            self.has_failed_by_itself = not (container.error or container.is_out_of_memory)
             raise Refusal(self._error_of(container), reply, is_doubtful=True)
         output = self._step_output or unavailable("could not be read from the container's log")
         return reply._replace(output=output)
@@ -173,6 +179,9 @@ class ContainerRun(RemoteWork):
         present: dict[str, Any] = {name: value for name, value in detail.items() if value}
         return Reply(self._output.final_text(), detail=present | {"bytes": self._output.written})
 
+    def add_to_report(self, report: AttemptReport) -> AttemptReport:
+        return structs.replace(report, peak_memory_bytes=self._memory << 20 or None)
+
     def _is_success(self, container: Container) -> bool:
         return container.exit_status in self._options.success_codes
 
@@ -189,7 +198,7 @@ class ContainerRun(RemoteWork):
         user, password = options.registry_user, options.registry_password
         try:
             async for progress in self._engine.pull(options.image, user, password):
-                self._show(f"{progress}\n")
+                self._log_writer.notice(redact(progress, secrets_of(self.request)))
         except Refused as refusal:
             raise Refusal(f"the image {options.image} could not be pulled: {refusal}") from None
         self.waits_for = ""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.dispatcher import Request, dispatchers
 from engine.dispatch.egress import Route
 from engine.dispatch.protocols.kubernetes.api import Api
@@ -13,6 +12,7 @@ from engine.dispatch.protocols.kubernetes.run import KubernetesRun
 from engine.dispatch.remote.dispatcher import RemoteDispatcher
 from engine.dispatch.remote.work import Throttled
 from engine.dispatch.replies import Refusal
+from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
 
 
@@ -31,5 +31,5 @@ class KubernetesDispatcher(RemoteDispatcher[Cluster]):
             raise
         return Cluster(api)
 
-    def work(self, client: Cluster, request: Request, show: OnOutput) -> KubernetesRun:
-        return KubernetesRun(client, request, self._may_send, show)
+    def work(self, client: Cluster, request: Request, log: LogWriter) -> KubernetesRun:
+        return KubernetesRun(client, request, self._may_send, log)

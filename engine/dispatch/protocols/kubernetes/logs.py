@@ -17,6 +17,7 @@ from engine.dispatch.protocols.kubernetes.pods import Log, Pod
 from engine.dispatch.remote.log import Entries, RemoteLog, split_timestamp
 from engine.dispatch.remote.work import RETRY_DELAY_S
 from engine.dispatch.replies import Refusal
+from engine.logs.frames import Stream
 from engine.model.workflows.step_output import unavailable
 
 POLL_INTERVAL_S: Final = 30.0
@@ -38,7 +39,6 @@ class PodLogs:
         self._request = request
         self._output = output
         self._logs: dict[Log, RemoteLog] = {}
-        self._values: dict[Log, StdoutBuffer] = {}
         self._complete: set[Log] = set()
         self.changed = asyncio.Event()
         self.streamed_pod = self.error = ""
@@ -68,11 +68,11 @@ class PodLogs:
         """Read the pods' logs. A broken stream can look finished, so only a plain read is final."""
         self.error = ""
         for pod, log in self._unread(pods):
-            reader = self._logs.setdefault(log, RemoteLog(partial(self._write, log)))
+            reader = self._logs.setdefault(log, RemoteLog(self._output, self._new_buffer()))
             follows = is_live and pod.is_active
             self.streamed_pod = pod.name if follows else ""
             try:
-                await reader.read(partial(self._open, log, follows=follows), is_live=follows)
+                await reader.read(partial(self._open, log, follows=follows))
                 if not pod.is_active:
                     self._complete.add(log)
             except Refusal as refusal:
@@ -86,12 +86,11 @@ class PodLogs:
             return unavailable("could not be read from the log of its pod")
         if self._logs[log].has_gap:
             return unavailable("is incomplete, because the log of its pod was rotated")
-        return self._values.get(log, StdoutBuffer(())).step_output()
+        return (self._logs[log].captured or StdoutBuffer(())).step_output()
 
-    def _write(self, log: Log, data: bytes) -> None:
-        self._output.data_received(data)
-        if self._request.execution.captures_output:
-            self._values.setdefault(log, StdoutBuffer(self._request.secrets.values())).add(data)
+    def _new_buffer(self) -> StdoutBuffer | None:
+        request = self._request
+        return StdoutBuffer(request.secrets.values()) if request.execution.captures_output else None
 
     async def _open(self, log: Log, since: int, *, follows: bool) -> AsyncGenerator[Entries, None]:
         query = {"container": log.container, "timestamps": "true"}
@@ -122,6 +121,7 @@ class LineSplitter:
             pieces.append(last)
         entries: Entries = []
         for piece in pieces:
-            entries.append((None, piece) if self._is_within_line else split_timestamp(piece))
+            timestamp, text = (None, piece) if self._is_within_line else split_timestamp(piece)
+            entries.append((timestamp, text, Stream.STDOUT))  # Kubernetes merges the streams
             self._is_within_line = not piece.endswith(b"\n")
         return entries

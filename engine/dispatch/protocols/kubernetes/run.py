@@ -8,7 +8,6 @@ from contextlib import ExitStack, suppress
 from typing import Final
 
 from engine.core.clock import SECOND_US
-from engine.dispatch.commands.order import OnOutput
 from engine.dispatch.commands.output import Output
 from engine.dispatch.dispatcher import MaySend, Request
 from engine.dispatch.protocols.kubernetes.api import AlreadyExists, NotFound
@@ -22,9 +21,11 @@ from engine.dispatch.protocols.kubernetes.job import (
 )
 from engine.dispatch.protocols.kubernetes.logs import PodLogs
 from engine.dispatch.protocols.kubernetes.pods import Pod, describe_condition, pod_of
-from engine.dispatch.remote.log import CUT_MARKER
+from engine.dispatch.remote.log import CUT_NOTICE
 from engine.dispatch.remote.work import RemoteWork, Throttled, Vanished
 from engine.dispatch.replies import Refusal, Reply
+from engine.dispatch.secrets.redactor import redact, secrets_of
+from engine.logs.writer import LogWriter
 from engine.model.targets.kubernetes import Json, Kubernetes, containers_of, template_in
 
 DIAGNOSIS_S: Final = 5.0
@@ -38,10 +39,10 @@ class KubernetesRun(RemoteWork):
     """The Kubernetes Job of one attempt. It remembers the last state of deleted objects.
 
     Args:
-        show: receives the pods' output as it arrives, and the reasons why they are pending.
+        log: receives the pods' output as it arrives, and the reasons why they are pending.
     """
 
-    def __init__(self, cluster: Cluster, request: Request, may_send: MaySend, show: OnOutput):
+    def __init__(self, cluster: Cluster, request: Request, may_send: MaySend, log: LogWriter):
         super().__init__(request, may_send)
         assert isinstance(request.options, Kubernetes)
         self._options = options = request.options
@@ -49,7 +50,7 @@ class KubernetesRun(RemoteWork):
         if not options.has_valid_namespace:  # it becomes part of the API's paths
             reason = f"the manifest's namespace {namespace[:60]!r} is not a valid name"
             raise Refusal(reason, is_final=True)
-        self._cluster, self._api, self._show = cluster, cluster.api, show
+        self._cluster, self._api, self._log = cluster, cluster.api, log
         self._core = f"api/v1/namespaces/{namespace}"
         self._batch = f"apis/batch/v1/namespaces/{namespace}"
         self._job_informer = cluster.informer(f"{self._batch}/jobs")
@@ -65,7 +66,7 @@ class KubernetesRun(RemoteWork):
         options = self._options
         written = environment_of(options.manifest and template_in(options.manifest), options.env)
         self._output = Output(
-            options.output, self._show, [*self.secrets(written, environment_of(job, {}))]
+            options.output, self._log, [*self.secrets(written, environment_of(job, {}))]
         )
         self._logs = PodLogs(self._cluster, f"{self._core}/pods", self.request, self._output)
 
@@ -151,7 +152,7 @@ class KubernetesRun(RemoteWork):
 
     def _note_wait(self, reason: str) -> None:
         if reason and reason != self.waits_for:
-            self._show(f"{reason}\n")
+            self._log.notice(redact(reason, (*secrets_of(self.request), *self.request.sensitive)))
         self.waits_for = reason
 
     def _sorted_pods(self) -> list[Pod]:
@@ -265,7 +266,7 @@ class KubernetesRun(RemoteWork):
         if not (end or self._saw_deletion):
             raise Vanished("the Kubernetes Job was deleted before its result could be read")
         if not self._is_read:
-            self._output.data_received(CUT_MARKER)
+            self._output.notice(CUT_NOTICE)
         reply = self.current_reply()
         if end == "Complete" and not self._was_interrupted:
             succeeded = min(pods, key=lambda pod: bool(pod.error), default=None)
@@ -279,6 +280,7 @@ class KubernetesRun(RemoteWork):
             reason = "; ".join(filter(None, (reason, self.waits_for)))
         else:
             reason, reply = failed.error, reply._replace(status_code=failed.exit_status)
+            self.has_failed_by_itself = 0 < failed.exit_status < 128 and not failed.is_evicted
         raise Refusal(reason, reply, is_doubtful=True)
 
     def current_reply(self) -> Reply:

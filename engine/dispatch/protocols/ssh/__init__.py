@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import closing
 from functools import partial
 
 from msgspec import structs
@@ -12,9 +13,9 @@ from engine.dispatch.carrier import connect_to_first_host
 from engine.dispatch.commands import Order, Ran, order_of
 from engine.dispatch.commands.output import Output
 from engine.dispatch.commands.runner import RunningCommands
-from engine.dispatch.commands.stdout import StdoutReader
+from engine.dispatch.commands.stdout import StdoutBuffer
 from engine.dispatch.dispatcher import MaySend, Request, WorkerLimits, dispatchers
-from engine.dispatch.protocols.command import OnLive, result_of_run
+from engine.dispatch.protocols.command import result_of_run
 from engine.dispatch.protocols.ssh.login import log_in
 from engine.dispatch.protocols.ssh.script import build_ssh_script
 from engine.dispatch.protocols.ssh.sessions import KILL_WAIT_S, Session, SshClient
@@ -22,6 +23,7 @@ from engine.dispatch.reactor import Reactor
 from engine.dispatch.replies import NotSent, Refusal, describe_error
 from engine.dispatch.secrets.redactor import secrets_of
 from engine.dispatch.stoppable import StoppableDispatcher
+from engine.logs.writer import LogWriter
 from engine.model.connection import Connection
 from engine.model.jobs.grace_period import extra_grace_us
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
@@ -33,21 +35,9 @@ logging.getLogger("asyncssh").setLevel(logging.CRITICAL)  # attempts already rep
 
 @dispatchers.register("ssh")
 class SshDispatcher(StoppableDispatcher[SshClient]):
-    """Dispatcher for jobs that run a command over SSH.
+    """Dispatcher for jobs that run a command over SSH."""
 
-    Args:
-        on_live: callback that receives a command's output while it runs.
-    """
-
-    def __init__(
-        self,
-        reactor: Reactor,
-        limits: WorkerLimits,
-        clock: Clock,
-        may_send: MaySend,
-        on_live: OnLive = lambda _execution, _attempt, _text: None,
-    ):
-        self._on_live = on_live
+    def __init__(self, reactor: Reactor, limits: WorkerLimits, clock: Clock, may_send: MaySend):
         self._commands = RunningCommands()
         super().__init__(reactor, limits, clock, may_send)
 
@@ -66,22 +56,25 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
         order, options = order_of(request), request.options
         assert isinstance(options, Options)
         started_us, begun_us = self._clock.now_us(), self._clock.monotonic_us()
-        async with self._commands.admit(order):
-            ran = await self._run_command(request, order, options)
-        took_us = self._clock.monotonic_us() - begun_us
+        with closing(LogWriter(self.limits.logs, order.log_id)) as log:
+            async with self._commands.admit(order):
+                ran = await self._run_command(request, order, options, log)
+            took_us = self._clock.monotonic_us() - begun_us
+            report = await log.finish(finds_cause=ran.has_failed_by_itself(options))
+        ran = structs.replace(ran, report=report)
         if is_cancelled := ran.timed_out and self.is_stopped:
             error = ran.error if ran.began and ran.error else "the command was cancelled"
             ran = structs.replace(ran, timed_out=False, error=error)
         result = result_of_run(request, order, options, ran, started_us, took_us)
         return structs.replace(result, outcome=AttemptOutcome.CANCELLED) if is_cancelled else result
 
-    async def _run_command(self, request: Request, order: Order, options: Options) -> Ran:
+    async def _run_command(
+        self, request: Request, order: Order, options: Options, log: LogWriter
+    ) -> Ran:
         assert request.server is not None
         secrets = secrets_of(request)
-        show = partial(self._on_live, order.execution_id, order.attempt)
-        output = Output(options.output, show, (*secrets, *order.sensitive))
-        stdout = StdoutReader(output, secrets, order.sensitive) if order.captures_output else None
-        session = Session(output, stdout)
+        captured = StdoutBuffer(secrets) if order.captures_output else None
+        session = Session(Output(options.output, log, (*secrets, *order.sensitive), captured))
         try:
             async with (
                 self.deadline(request),
@@ -89,9 +82,7 @@ class SshDispatcher(StoppableDispatcher[SshClient]):
                 client.open_session(session),
             ):
                 self.check_lease()  # opening another connection may have taken a while
-                script = build_ssh_script(
-                    options, order.variables(), separate_stdout=order.captures_output
-                )
+                script = build_ssh_script(options, order.variables())
                 await session.run(script, order.grace_s)
         except TimeoutError:
             if not session.has_begun:

@@ -85,7 +85,7 @@ _SAVE: Final = (
     '[ -n "$3" ] && printf %s "$1" >"$3" || exit 126'
 )
 """Shell code that saves a script to the private file `$3` for its shebang interpreter."""
-_RUN: Final = "(exec {} 3<&- 2>&{} 4>&-)"
+_RUN: Final = "(exec {} 3<&- 2>&4 4>&-)"
 """Template that runs the command. Descriptor 4 is the session's standard error."""
 _CLEAN_UP_AND_EXIT: Final = (
     'set -- "$?" "$3"; [ -z "$2" ] || PATH="$PATH:/usr/bin:/bin" rm -f -- "$2"; '
@@ -98,21 +98,18 @@ keep running.
 """
 
 
-def build_ssh_script(
-    command: Line, variables: Mapping[str, str], *, separate_stdout: bool = False
-) -> str:
+def build_ssh_script(command: Line, variables: Mapping[str, str]) -> str:
     """Build the shell script for an SSH command, as one line that ends with a newline.
 
     Args:
         command: the command, with its secrets already resolved.
         variables: environment variables that identify the run.
-        separate_stdout: whether standard error stays separate from standard output.
     """
     environment = {**command.env, **variables, TREE_ID: secrets.token_hex(16)}
     exported = " ".join(f"{name}={_quoted(value)}" for name, value in environment.items())
     interpreter = " ".join(map(_quoted, interpreter_of(command)))
     program = f'{interpreter} "$3"' if interpreter else f'{_quoted(command.shell)} -c "$1"'
-    run = _RUN.format(program, 4 if separate_stdout else 1)
+    run = _RUN.format(program)
     steps = [
         _DEFINE_NEWLINE,
         f"export {exported}",

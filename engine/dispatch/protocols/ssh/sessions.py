@@ -12,7 +12,6 @@ from asyncssh import Error, SSHClientChannel, SSHClientConnection, SSHClientSess
 
 from engine.dispatch.commands import Ran
 from engine.dispatch.commands.output import Output
-from engine.dispatch.commands.stdout import StdoutReader
 from engine.dispatch.protocols.ssh.script import START
 from engine.dispatch.replies import NotSent, describe_error
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
@@ -39,12 +38,10 @@ class Session(SSHClientSession[bytes]):
 
     Args:
         output: receives the command's output.
-        stdout: receives standard output instead, if a workflow step refers to it.
     """
 
-    def __init__(self, output: Output, stdout: StdoutReader | None = None):
+    def __init__(self, output: Output):
         self._output = output
-        self._stdout = stdout
         self._is_drained = False
         self._channel: SSHClientChannel[bytes]
         self._finished = asyncio.Event()
@@ -65,7 +62,7 @@ class Session(SSHClientSession[bytes]):
             await self._finished.wait()
             with suppress(TimeoutError):
                 async with asyncio.timeout(OUTPUT_DRAIN_TIMEOUT_S):
-                    await self._output.closed.wait()
+                    await self._output.wait_closed()
         except asyncio.CancelledError:
             if not self._finished.is_set():
                 self._timed_out = True
@@ -79,9 +76,8 @@ class Session(SSHClientSession[bytes]):
     def command_result(self) -> Ran:
         """Return the result of the SSH command after it has finished."""
         step_output = ""
-        if self._stdout is not None:
-            received = self._stdout.finish()
-            step_output = received if self._is_drained else _INCOMPLETE
+        if captured := self._output.captured:
+            step_output = captured.step_output() if self._is_drained else _INCOMPLETE
         return Ran(
             began=True,
             exit_status=self._status,
@@ -102,14 +98,12 @@ class Session(SSHClientSession[bytes]):
     def connection_made(self, chan: SSHClientChannel[bytes]) -> None:
         """Attach the output readers to the newly opened SSH channel."""
         self._channel = chan
-        self._output.connection_made(chan)
-        if self._stdout is not None:
-            self._stdout.connection_made(chan)
+        self._output.stdout.connection_made(chan)
+        self._output.stderr.connection_made(chan)
 
     def data_received(self, data: bytes, datatype: Any) -> None:
         """Pass a chunk of the command's output to the matching reader."""
-        is_stdout = datatype is None
-        (self._stdout if self._stdout and is_stdout else self._output).data_received(data)
+        (self._output.stdout if datatype is None else self._output.stderr).data_received(data)
 
     def eof_received(self) -> bool:
         """Record the end of the command's output, and keep its standard input open."""
@@ -131,7 +125,8 @@ class Session(SSHClientSession[bytes]):
         if not self._finished.is_set() and not self._timed_out:
             reason = _reason(exc) if exc else "the host sent no status"
             self._error = f"was still running when the connection closed: {reason}"
-        self._output.connection_lost(exc)
+        self._output.stdout.connection_lost(exc)
+        self._output.stderr.connection_lost(exc)
         self._finished.set()
 
 

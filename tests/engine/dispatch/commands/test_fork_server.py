@@ -221,12 +221,13 @@ OWNER = """
 import asyncio, os, shutil, time, psutil
 from engine.dispatch.commands import shim, shim_pool
 from engine.dispatch.commands.runner import CommandRunner
-from tests.kit.commands import ALL, fork_servers, unrelated_order
+from tests.kit.commands import ALL, WatchedLog, fork_servers, unrelated_order
 
 async def main():
     runner = CommandRunner(ALL)
     def start(line):
-        return asyncio.create_task(runner.run(unrelated_order(line, directory=os.getcwd()), len))
+        order = unrelated_order(line, directory=os.getcwd())
+        return asyncio.create_task(runner.run(order, WatchedLog()))
     async def start_and_kill_server():
         running = start({until_finish!r})
         while not os.path.exists("pid"):

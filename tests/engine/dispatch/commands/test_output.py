@@ -1,4 +1,4 @@
-"""Redaction, truncation and live reading of command output."""
+"""Redaction and truncation of command output."""
 
 from __future__ import annotations
 
@@ -8,9 +8,9 @@ from itertools import pairwise
 from hypothesis import given
 from hypothesis import strategies as st
 
-from engine.dispatch.commands.live import BUFFER_CHARS_MAX, LiveOutput
 from engine.dispatch.commands.output import Output
 from engine.dispatch.secrets.redactor import StreamRedactor
+from tests.kit.commands import WatchedLog
 
 SECRETS = ("abab", "ababab-key", "line one\nline two", 'qu"ote')
 PIECES = st.lists(st.sampled_from([*SECRETS, "a", "ab", "line one\n", "x", " ", "\n"]), max_size=12)
@@ -35,9 +35,9 @@ def test_output_is_stored_whole_or_as_head_and_tail(sizes: list[int], most: int)
     text = "".join(chr(97 + index % 26) for index in range(sum(sizes)))
 
     async def kept() -> str:
-        output, offset = Output(most, lambda _: None, ()), 0
+        output, offset = Output(most, WatchedLog(), ()), 0
         for size in sizes:
-            output.data_received(text[offset : offset + size].encode())
+            output.stdout.data_received(text[offset : offset + size].encode())
             offset += size
         return output.final_text()
 
@@ -53,24 +53,15 @@ def test_output_is_stored_whole_or_as_head_and_tail(sizes: list[int], most: int)
 
 
 async def test_a_character_split_across_chunks_is_decoded() -> None:
-    output = Output(100, lambda _: None, ())
+    output = Output(100, WatchedLog(), ())
     for byte in "Köln\0".encode():
-        output.data_received(bytes([byte]))
+        output.stdout.data_received(bytes([byte]))
     assert output.final_text() == "Köln\ufffd"
 
 
-def test_a_live_reader_resumes_and_learns_of_missed_output() -> None:
-    live = LiveOutput()
-    assert live.after("exe_1").text == ""
-    live.put("exe_1", 1, "one\n")
-    first = live.after("exe_1")
-    assert (first.attempt, first.text, first.missed) == (1, "one\n", False)
-    live.put("exe_1", 1, "two\n")
-    second = live.after("exe_1", first.cursor)
-    assert (second.text, second.missed) == ("two\n", False)
-    assert live.after("exe_1", second.cursor).text == ""
-    live.put("exe_1", 1, "x" * (BUFFER_CHARS_MAX + 5))
-    third = live.after("exe_1", second.cursor)
-    assert (len(third.text), third.missed) == (BUFFER_CHARS_MAX, True)
-    live.put("exe_1", 2, "again")
-    assert live.after("exe_1", third.cursor).text == "again"
+async def test_the_other_stream_does_not_split_a_line() -> None:
+    output = Output(100, WatchedLog(), ())
+    output.stdout.data_received(b"one\nrow 1")
+    output.stderr.data_received(b"error\n")
+    output.stdout.data_received(b"2\nend")
+    assert output.final_text() == "one\nerror\nrow 12\nend"

@@ -16,7 +16,7 @@ from msgspec import structs
 
 from engine.dispatch.commands import CommandSettings
 from engine.dispatch.commands.runner import CommandRunner
-from tests.kit.commands import ALL, order, run, run_line, run_sandboxed
+from tests.kit.commands import ALL, WatchedLog, order, run, run_line, run_sandboxed
 from tests.kit.programs import require_program, require_root
 
 CURRENT_USER = pwd.getpwuid(os.geteuid())
@@ -144,7 +144,9 @@ async def test_a_command_that_ignores_sigterm_is_killed(tmp_path: Path) -> None:
 async def test_a_cancelled_run_leaves_nothing_behind(tmp_path: Path) -> None:
     file = tmp_path / "child"
     running = asyncio.create_task(
-        run(order(f"sleep 60 & echo $! > {file}.new; mv {file}.new {file}; wait"), ALL, print)
+        run(
+            order(f"sleep 60 & echo $! > {file}.new; mv {file}.new {file}; wait"), ALL, WatchedLog()
+        )
     )
     await wait_for_file(file)
     running.cancel()
@@ -168,7 +170,7 @@ async def test_cancelling_terminates_children_outside_the_process_group(
 ) -> None:
     file = tmp_path / "child"
     child = shlex.quote(f"echo $$ > {file}.new; mv {file}.new {file}; exec sleep 60")
-    running = asyncio.create_task(run(order(line.format(child=child)), ALL, print))
+    running = asyncio.create_task(run(order(line.format(child=child)), ALL, WatchedLog()))
     await wait_for_file(file)
     running.cancel()
     await asyncio.gather(running, return_exceptions=True)
@@ -254,12 +256,12 @@ async def test_a_command_waits_for_a_terminating_one_of_its_job_or_semaphore(
     semaphores = () if job == "job_a" else ("default/mutex",)
     line = "trap 'sleep 0.3; echo ended > file; exit' TERM; : > file; while :; do sleep 0.1; done"
     old = structs.replace(order(line, directory=folder), semaphores=semaphores)
-    running = asyncio.create_task(runner.run(old, print))
+    running = asyncio.create_task(runner.run(old, WatchedLog()))
     await wait_for_file(tmp_path / "file")
     running.cancel()
     new = order("cat file", directory=folder)
     new = structs.replace(new, execution_id="exe_2", job_id=job, semaphores=semaphores)
-    assert (await runner.run(new, print)).output == "ended\n"
+    assert (await runner.run(new, WatchedLog())).output == "ended\n"
     await asyncio.gather(running, return_exceptions=True)
     runner.close()
 

@@ -1,0 +1,30 @@
+"""The logs of runs: reading and searching them, copying them between nodes, and deleting them."""
+
+from app.feature import Command, Feature, Routes, Service
+
+FEATURE = Feature(
+    requires=("executions",),
+    routes=(
+        Routes(
+            "api:router",
+            under=(
+                "/api/v1/executions/*/logs",
+                "/api/v1/executions/*/output",
+                "/api/v1/jobs/*/logs",
+            ),
+        ),
+        Routes("internal_api:router", under=("/internal/logs",)),
+    ),
+    public_paths=("/internal/logs", "/internal/logs/piece"),
+    commands=(
+        Command("run logs", "cli:logs"),
+        Command("execution output", "cli:logs", hidden=True),
+    ),
+    services=tuple(
+        Service(name, ref, on="every node", when=lambda node: node.dispatch.logs.is_in_use)
+        for name, ref in (
+            ("log-copies", "copier:LogCopier"),
+            ("log-maintenance", "maintenance:LogMaintenance"),
+        )
+    ),
+)

@@ -1,0 +1,1 @@
+"""The logs of attempts: compressed files outside Raft, which are copied between machines."""

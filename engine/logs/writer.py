@@ -1,0 +1,226 @@
+"""Writes the log of one attempt, without blocking its event loop or failing its command."""
+
+from __future__ import annotations
+
+import asyncio
+from collections import deque
+from concurrent.futures import Future
+from contextlib import suppress
+from typing import Final
+
+from msgspec import structs
+
+from engine.logs.frames import END, Mark, Stream, encode_frame, encode_text
+from engine.logs.store import LogId, LogStore
+from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary
+
+FRAME_BYTES: Final = 1 << 20
+FLUSH_S, FLUSH_S_MAX = 0.2, 10.0
+FRAMES_PER_SECOND_OF_DELAY: Final = 10_000
+"""A log with many frames is flushed less often, because opening it reads all their headers."""
+QUEUED_FRAMES_MAX: Final = 4
+MARK_US: Final = 10_000
+"""Output within this time shares one timestamp."""
+END_BYTES: Final = 2 << 20
+"""How much of the latest output waits in memory while it cannot be stored."""
+TAIL_BYTES: Final = 4096
+
+
+class LogWriter:
+    """Collects an attempt's redacted output on an event loop, and has it written in a thread.
+
+    It replaces an earlier log of the same attempt. Without a store, it only keeps the tail.
+
+    Attributes:
+        written: the bytes received so far.
+        tail: the latest of them.
+    """
+
+    def __init__(self, store: LogStore | None, log: LogId):
+        self._file = _FrameSink(store, log) if store else None
+        self._closing: Future[None] | None = None
+        self._loop = asyncio.get_running_loop()
+        self._parts: list[bytes] = []
+        self._marks: list[Mark] = []
+        self._timer: asyncio.TimerHandle | None = None
+        self._frames = 0
+        self._queued: deque[asyncio.Future[None]] = deque()
+        self._is_closed = False
+        self.written = 0
+        self.tail = b""
+
+    @property
+    def backlog(self) -> asyncio.Future[None] | None:
+        """What a source should wait for before it reads on, if the disk is behind."""
+        while self._queued and self._queued[0].done():
+            self._queued.popleft()
+        return self._queued[0] if len(self._queued) >= QUEUED_FRAMES_MAX else None
+
+    @property
+    def is_storing(self) -> bool:
+        """Whether further output would be stored."""
+        return not (self._is_closed or (self._file and self._file.is_at_limit))
+
+    def write(self, stream: Stream, data: bytes) -> None:
+        """Append output. Anything after `close` is discarded."""
+        if self._is_closed:
+            return
+        for start in range(0, len(data), FRAME_BYTES) if self._file else ():
+            self._add(stream, data[start : start + FRAME_BYTES])
+        self.written += len(data)
+        self.tail = (self.tail + data[-TAIL_BYTES:])[-TAIL_BYTES:]
+
+    def notice(self, text: str) -> None:
+        """Append a line from Chronos."""
+        newline = "\n" if self.tail and not self.tail.endswith(b"\n") else ""
+        self.write(Stream.NOTICE, f"{newline}{text}\n".encode(errors="replace"))
+
+    def _add(self, stream: Stream, data: bytes) -> None:
+        assert self._file is not None
+        now, last = self._file.store.clock.now_us(), self._marks[-1] if self._marks else None
+        end = len(data) + (last.end if last else 0)
+        self._parts.append(data)
+        if last and last.stream is stream and now - last.at_us < MARK_US:
+            self._marks[-1] = Mark(end, last.at_us, stream)
+        else:
+            self._marks.append(Mark(end, now, stream))
+        if end >= FRAME_BYTES:
+            self._flush()
+        elif self._timer is None:
+            delay_s = min(FLUSH_S + self._frames / FRAMES_PER_SECOND_OF_DELAY, FLUSH_S_MAX)
+            self._timer = self._loop.call_later(delay_s, self._flush)
+
+    def _flush(self) -> None:
+        assert self._file is not None
+        self._frames += 1
+        self._queued.append(
+            self._loop.run_in_executor(self._file.store.executor, self._file.add, *self._take())
+        )
+
+    def _take(self) -> tuple[bytes, list[Mark]]:
+        if self._timer is not None:
+            self._timer.cancel()
+        text, marks = b"".join(self._parts), self._marks
+        self._parts, self._marks, self._timer = [], [], None
+        return text, marks
+
+    def close(self, *, is_finished: bool = True) -> None:
+        """Have the rest written in the background. Another node may replace an unfinished log."""
+        if self._file and self.written and not self._is_closed:
+            self._closing = self._file.store.executor.submit(
+                self._file.close, *self._take(), is_finished
+            )
+        self._is_closed = True
+
+    async def finish(self, *, finds_cause: bool) -> AttemptReport:
+        """Close the log, and return its size and, if asked, the line that explains the failure."""
+        self.close()
+        if self._file is None or self._closing is None:
+            return NO_REPORT
+        await asyncio.shield(asyncio.wrap_future(self._closing))
+        report = self._file.report()
+        return await asyncio.to_thread(self._file.with_cause, report) if finds_cause else report
+
+
+class _FrameSink:
+    """The part of a `LogWriter` that runs in the store's thread.
+
+    While output cannot be stored, it holds the latest part, because that often has the error.
+    """
+
+    def __init__(self, store: LogStore, log: LogId):
+        self.store = store
+        self._log = log
+        self._is_open = False
+        self._held: deque[tuple[bytes, list[Mark]]] = deque()
+        self._held_bytes = self._size = self._missing = self._gap = 0
+        self._ends_line = True
+        self._obstacle = ""
+        self.is_at_limit = False
+
+    def add(self, text: bytes, marks: list[Mark]) -> None:
+        """Store a frame, or hold it if that is not possible now."""
+        self._hold(text, marks)
+        with suppress(OSError):
+            if self.is_at_limit:
+                pass
+            elif self._size + self._held_bytes > self.store.log_bytes_max:
+                self.is_at_limit, self._obstacle = True, "the log has reached its size limit"
+                self._write_notice(f"{self._obstacle}; its end follows when the attempt ends")
+            elif self.store.has_space():
+                self._write_held()
+            else:
+                self._obstacle = "the disk is almost full"
+        while self._held and self._held_bytes - len(self._held[0][0]) >= END_BYTES:
+            self._drop_oldest()
+
+    def close(self, text: bytes, marks: list[Mark], is_finished: bool) -> None:
+        """Store all that is held, even in the disk's reserve."""
+        self._hold(text, marks)
+        with suppress(OSError):
+            self._write_held()
+            if is_finished:
+                self._write(END)
+        while self._held:
+            self._drop_oldest()
+        self.store.writing.discard(self._log)
+
+    def _hold(self, text: bytes, marks: list[Mark]) -> None:
+        if text:
+            self._held.append((text, marks))
+            self._held_bytes += len(text)
+
+    def _drop_oldest(self) -> None:
+        size = len(self._held.popleft()[0])
+        self._held_bytes -= size
+        self._gap += size
+        self._missing += size
+
+    def _write_held(self) -> None:
+        if self._gap:
+            self._write_notice(f"{self._gap:,} bytes are missing here, because {self._obstacle}")
+            self._gap = 0
+        while self._held:
+            text, marks = self._held[0]
+            self._write(encode_frame(text, marks))
+            self._held.popleft()
+            self._held_bytes -= len(text)
+            self._size, self._ends_line = self._size + len(text), text.endswith(b"\n")
+
+    def _write_notice(self, notice: str) -> None:
+        text = (b"" if self._ends_line else b"\n") + f"[{notice}]\n".encode()
+        self._write(encode_text(text, self.store.clock.now_us(), Stream.NOTICE))
+        self._size, self._ends_line = self._size + len(text), True
+
+    def _write(self, frames: bytes) -> None:
+        try:
+            if not self._is_open:
+                self.store.writing.add(self._log)
+                self.store.delete(self._log)
+                self._is_open = True
+            self.store.append(self._log, frames)
+        except OSError as error:
+            self._obstacle = f"the disk could not be written ({error.strerror or error})"
+            raise
+
+    def report(self) -> AttemptReport:
+        """Return the size of the closed log, with a warning if output is missing."""
+        report = AttemptReport(log=LogSummary(size_bytes=self._size, missing_bytes=self._missing))
+        if not self._missing:
+            return report
+        reason = self._obstacle or "the disk could not be written"
+        return report.with_warnings(f"{self._missing:,} bytes of the log are missing: {reason}")
+
+    def with_cause(self, report: AttemptReport) -> AttemptReport:
+        """Add the line that explains the failure, unless the log's end could not be stored."""
+        from engine.logs.cause_scan import find_cause_line  # only failures need it
+
+        with suppress(OSError):
+            if not self._gap and (reader := self.store.open(self._log)):
+                with reader:
+                    line = find_cause_line(reader)
+                if line:
+                    return structs.replace(
+                        report, cause_line=line.text, cause_line_number=line.number
+                    )
+        return report
