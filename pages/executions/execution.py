@@ -18,9 +18,8 @@ from app.console.widgets.differences import differences_table
 from app.console.widgets.format import localize_timestamps, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, empty_state, header
 from app.console.widgets.reasons import link_reason
-from app.features.executions.output import LOG_METHODS, error_line
-from pages.executions.run_output import method_of, run_output
-from pages.executions.run_table import FAILED, OPEN
+from pages.executions.run_output import run_output
+from pages.executions.run_table import FAILED, OPEN, failure_line
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -199,12 +198,8 @@ def _outcome(console: Console, execution: types.ExecutionDetail) -> None:
                 console.link(
                     "Show suggested fixes", "job", id=execution["job_id"], job_tab="Troubleshoot"
                 )
-        method = method_of(execution)
-        # A response is not repeated here, because its beginning is visible below.
-        if has_failed and method in LOG_METHODS:
-            line = error_line(execution["response"], method)
-            if line:
-                st.markdown(f":red[**{plain(line)}**]")
+        if line := failure_line(execution):
+            st.markdown(f":red[**{plain(line)}**]")
 
 
 def _details(console: Console, execution: types.ExecutionDetail) -> None:

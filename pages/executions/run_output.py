@@ -11,8 +11,9 @@ from app.client.errors import ApiError, Unreachable
 from app.client.run_summary import answer_words, is_call, runs_a_command
 from app.console.session import Console
 from app.console.widgets.format import injected, plain
-from app.features.executions.output import LOG_METHODS, output_lines
 from engine.core.english import counted
+from engine.model.runs.cause import LOG_METHODS
+from engine.model.runs.log_text import plain_lines
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -51,7 +52,7 @@ def _card(console: Console, execution: types.ExecutionDetail) -> None:
             text = _live_output(console, execution)
         else:  # imported, or its attempts are not available
             text = execution["response"]
-        if lines := output_lines(text):
+        if lines := plain_lines(text):
             with toolbar:
                 query = _search_and_download(identity, number, text)
             show_lines(lines, query, key=f"output_{identity}_{number}", at_end=is_log)

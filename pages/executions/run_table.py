@@ -29,7 +29,6 @@ from app.console.table import (
 from app.console.widgets.format import cause, clock
 from app.console.widgets.live import PACE_S, live
 from app.console.widgets.run_filter import RunFilter
-from app.features.executions.output import error_line
 from pages.executions.rerun import rerun_dialog, rerun_obstacle
 
 if TYPE_CHECKING:
@@ -75,10 +74,11 @@ def run_table(console: Console, runs: RunFilter, *, of_one_job: bool = False) ->
 
 
 def failure_line(run: types.Execution) -> str:
-    """Return the line of a failed run's output that most likely explains the failure."""
-    if run["status"] not in FAILED:
+    """Return what a failed run's cause adds to its error, such as a line of its log."""
+    line, error = run.get("cause_line", ""), " ".join(run["error"].split())
+    if run["status"] not in FAILED or line.removesuffix("…") in error:
         return ""
-    return error_line(run["response"], run["request"]["method"] if run["request"] else "")
+    return line.removeprefix(f"{error}: ")
 
 
 def duration_ns(run: types.Execution) -> int | None:

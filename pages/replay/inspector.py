@@ -12,7 +12,8 @@ from analytics.charts.units import milliseconds
 from app.console.session import Console
 from app.console.widgets.format import plain
 from app.console.widgets.layout import card
-from app.features.executions.output import LOG_METHODS, error_line, output_lines
+from engine.model.runs.cause import LOG_METHODS, cause_in_response
+from engine.model.runs.log_text import plain_lines
 from pages.executions.run_output import show_lines
 from pages.replay.replay_session import ReplaySession
 
@@ -46,9 +47,11 @@ def step_details(console: Console, session: ReplaySession, position: types.Repla
     with card(plain(entry.get("name", step["kind"])), caption, key="replay_step"):
         _breakpoint_hits(position)
         if error := detail.get("error"):
-            output = str((detail if is_workflow else state["response"] or {}).get("body", ""))
-            line = error_line(output, request["method"]) if is_command else ""
-            st.markdown(f":red[**{plain(': '.join(filter(None, (str(error), line))))}**]")
+            # The run's cause is at the top of the page. A workflow's steps have their own.
+            output = str(detail.get("body", "")) if is_workflow and is_command else ""
+            line = cause_in_response(str(error), output, request["method"]).line if output else ""
+            text = ": ".join(dict.fromkeys(filter(None, (str(error), line))))
+            st.markdown(f":red[**{plain(text)}**]")
         _recorded_fields(detail, key="step")
         if session.run_id and (step_run := detail.get("execution_id")):
             console.link("Replay this step", "replay", id=step_run)
@@ -77,7 +80,7 @@ def _recorded_fields(detail: Mapping[str, Any], *, key: str) -> None:
     ]
     if facts:
         st.markdown(" &nbsp; &nbsp; ".join(facts))
-    if lines := output_lines(str(detail.get("body") or "")):
+    if lines := plain_lines(str(detail.get("body") or "")):
         show_lines(lines, "", key=f"replay_body_{key}", at_end="exit_status" in detail)
     for name in ("inputs", "headers"):
         if detail.get(name):

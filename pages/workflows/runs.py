@@ -15,7 +15,7 @@ from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain, status_badge
 from app.console.widgets.layout import card, confirm_button, header
 from app.console.widgets.run_inputs import changed_inputs
-from app.features.executions.output import output_lines
+from engine.model.runs.log_text import plain_lines
 from engine.model.workflows.workflow_document import as_workflow
 from pages.workflows.canvas.component import canvas
 from pages.workflows.canvas.graph import DETAIL_MAX, detail_of, graph_of
@@ -204,7 +204,7 @@ def _step(console: Console, workflow: types.Workflow, run: types.WorkflowRun, na
 def _end_of_output(console: Console, identity: str) -> None:
     """Show the last lines of the log or response of a step's run."""
     try:
-        lines = output_lines(console.client.executions.read(identity)["response"])
+        lines = plain_lines(console.client.executions.read(identity)["response"])
     except ApiError as error:
         st.caption(f"The output cannot be read: {plain(error.message)}")
         return
