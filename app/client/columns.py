@@ -6,6 +6,7 @@ can override it.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
@@ -24,6 +25,7 @@ from app.client.titles import (
 )
 from app.formats.spelled import Spelling, Unreadable, date_of, is_time_of_day, number_of
 from engine.core.errors import InvalidDocument, Problem
+from engine.model.runs.report import BUILT_IN_METRICS, NAME
 
 IGNORED: Final = "-"
 DURATIONS: Final = {
@@ -42,6 +44,20 @@ DATES: Final = {
     "scheduled_time": "scheduled_date",
 }
 """For a field that may contain only a time of day, the field that then contains its date."""
+METRIC: Final = "metric"
+"""Maps a column to a metric with the column's name. `metric:NAME` chooses another name."""
+USAGE: Final = {
+    "cpu_ms": ("cpu_ms", 1),
+    "cpu_s": ("cpu_ms", 1000),
+    "peak_memory_bytes": ("peak_memory_bytes", 1),
+    "peak_memory_kb": ("peak_memory_bytes", 1 << 10),
+    "peak_memory_mb": ("peak_memory_bytes", 1 << 20),
+}
+"""For each field of resource usage, the field in a run's document and the factor to its unit."""
+_COUNT_NAME: Final = re.compile(
+    r"metrics?_.+|count|(?:.+_)?(?:rows|records|files|items|bytes|(?:row|record|file|item)_?count)"
+    r"|(?:rows|records|files|items|bytes)_.+"
+)
 
 _DURATION_NAMES: Final = (
     *("duration", "elapsed", "runtime", "run_time", "total_run_time", "took", "run_duration"),
@@ -118,6 +134,11 @@ GUESSES: Final[Mapping[str, tuple[str, ...]]] = {
         *("run_id", "runid", "dag_run_id", "execution_id", "build_number", "build_id"),
         *("run_number", "number", "metadata_uid"),
     ),
+    "cpu_ms": ("cpu_ms", "cpu_time_ms"),
+    "cpu_s": ("cpu_s", "cpu_time_s", "cpu_seconds", "cpu_time_seconds"),
+    "peak_memory_bytes": ("peak_memory_bytes", "max_rss_bytes", "memory_bytes"),
+    "peak_memory_kb": ("peak_memory_kb", "max_rss_kb", "memory_kb"),
+    "peak_memory_mb": ("peak_memory_mb", "max_rss_mb", "memory_mb"),
 }
 """For each run field, the column names that are recognized as it, best match first."""
 
@@ -139,6 +160,11 @@ class Plan:
     def duration_field(self) -> str:
         """The duration field that has a column, or ""."""
         return next((target for target in DURATIONS if target in self.columns), "")
+
+    @cached_property
+    def metrics(self) -> dict[str, str]:
+        """The field of each metric that has a column, by the metric's name."""
+        return {target.partition(":")[2]: target for target in self.columns if ":" in target}
 
     @cached_property
     def duration_unit(self) -> str:
@@ -211,8 +237,9 @@ def make_plan(
             for name in GUESSES["timezone"]
             if name in free
         ]
+    notes += _add_metrics(chosen, [*reversed(free.values())], sample)
     used = set(chosen.values())
-    ordered = {target: chosen[target] for target in GUESSES if target in chosen}
+    ordered = {target: chosen[target] for target in GUESSES if target in chosen} | chosen
     unused = tuple(name for name in columns if name not in used)
     for target, column in _times_with_zones(chosen, unused).items():
         notes.append(
@@ -220,6 +247,43 @@ def make_plan(
             f"it to {target}"
         )
     return Plan(ordered, unused, (*notes, *_assumptions(chosen), *_unit_warnings(chosen)))
+
+
+def _metric_field(column: str) -> str:
+    """Return the field of the metric that is named after a column."""
+    return f"{METRIC}:{re.sub(r'^metrics?_', '', plain(column))}"
+
+
+def _add_metrics(
+    chosen: dict[str, str], columns: Sequence[str], sample: Sequence[Mapping[str, Any]]
+) -> list[str]:
+    """Map the numeric columns that are named like counts, and return a note on the other ones.
+
+    Those are left to the user, because most are IDs or settings, which would raise anomalies.
+    """
+    others = []
+    for column in columns:
+        values, target = _values(sample, column), _metric_field(column)
+        if not values or 2 * sum(map(_is_number, values)) <= len(values):
+            continue
+        if _COUNT_NAME.fullmatch(plain(column)) and _is_metric(target) and target not in chosen:
+            chosen[target] = column
+        else:
+            others.append(repr(column))
+    listed = ", ".join(others[:10])
+    return [f"to import the numbers in {listed}, map each column to {METRIC}"] if others else []
+
+
+def _is_metric(target: str) -> bool:
+    kind, _, name = target.partition(":")
+    return kind == METRIC and bool(NAME.fullmatch(name)) and name not in BUILT_IN_METRICS
+
+
+def _is_number(value: Any) -> bool:
+    try:
+        return number_of(value, Spelling()) is not None
+    except Unreadable:  # its separator is ambiguous
+        return True
 
 
 def _times_with_zones(chosen: Mapping[str, str], columns: Sequence[str]) -> dict[str, str]:
@@ -384,14 +448,16 @@ def _tell_codes_apart(
 def _said(columns: Sequence[str], said: Mapping[str, str]) -> dict[str, str]:
     problems = []
     chosen: dict[str, str] = {}
-    for column, target in said.items():
+    for column, written in said.items():
+        target = _metric_field(column) if written == METRIC else written
         if column not in columns:
             hint = "one of " + ", ".join(columns)
             problems.append(Problem("map", f"the file has no column {column!r}", hint))
         elif target == IGNORED:
             continue
-        elif target not in GUESSES:
-            hint = f"use one of {', '.join(GUESSES)}, or {IGNORED} to ignore the column"
+        elif target not in GUESSES and not _is_metric(target):
+            fields = ", ".join((*GUESSES, METRIC, f"{METRIC}:NAME"))
+            hint = f"use one of {fields}, or {IGNORED} to ignore the column"
             problems.append(Problem("map", f"there is no field {target!r}", hint))
         elif target in chosen:
             problems.append(

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 BATCH_ROWS: Final = 2_000
-BATCH_TEXT: Final = 1 << 20  # characters of error text; batches are also limited in bytes
+BATCH_TEXT: Final = 1 << 20  # characters of errors and metrics; batches are also limited in bytes
 REFUSALS_MAX: Final = 1_000
 NAMES_SHOWN: Final = 10
 _NOT_IN_LABELS: Final = re.compile(r"[^A-Za-z0-9._-]+")
@@ -212,7 +212,7 @@ def _batches(
             continue
         numbers.append(line.number)
         documents.append(document)
-        text += len(document.get("error", ""))
+        text += len(document.get("error", "")) + 3 * len(str(document.get("metrics", "")))
         if len(documents) >= BATCH_ROWS or text >= BATCH_TEXT:
             yield numbers, documents
             numbers, documents, text = [], [], 0

@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import Any, Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from app.client.columns import DATES, DURATIONS, GUESSES, IGNORED, Plan, make_plan
+from app.client.columns import DATES, DURATIONS, GUESSES, IGNORED, USAGE, Plan, make_plan
 from app.client.outcomes import GOING_ON, OVER, STATUS_WORDS, STATUSES, plain, status_of
 from app.client.row_values import RowValues
 from app.client.run_times import TIMES, RunTimes
@@ -60,6 +60,7 @@ _ROUNDED: Final = re.compile(r"\d(?:[.,]\d+)?E\+\d+")
 _WHOLE: Final = re.compile(r"\d+\.0")
 _FLAGS: Final = frozenset({"success", "succeeded", "successful", "is_success"})
 _HTTP: Final = range(100, 600)
+_AMOUNT_MAX: Final = 1 << 63
 
 
 @dataclass(frozen=True, slots=True)
@@ -191,6 +192,8 @@ def to_document(values: Mapping[str, Any], plan: Plan, reading: Reading) -> dict
         "error": row.text("error") or (row.exit_error() if status == "failed" else ""),
         "trigger": _TRIGGER_WORDS.get(plain(row.text("trigger")), "schedule"),
         "run_id": row.run_id(),
+        "metrics": row.metrics(plan) or None,
+        **row.usage(),
     }
     if row.problems:
         raise InvalidDocument(row.problems)
@@ -291,6 +294,29 @@ class _Row(RowValues):
         if _ROUNDED.fullmatch(text):
             return ""
         return text.removesuffix(".0") if _WHOLE.fullmatch(text) else text
+
+    def metrics(self, plan: Plan) -> dict[str, float | str]:
+        """Return the run's metrics. The node turns one that is not a number into a warning."""
+        amounts = {name: self._amount(target) for name, target in plan.metrics.items()}
+        return {name: amount for name, amount in amounts.items() if amount is not None}
+
+    def usage(self) -> dict[str, float]:
+        """Return the run's CPU time and peak memory, where its cells have valid amounts."""
+        return {
+            name: amount * factor
+            for target, (name, factor) in USAGE.items()
+            if isinstance(amount := self._amount(target), int | float) and amount >= 0
+        }
+
+    def _amount(self, target: str) -> float | str | None:
+        """Return a field's number, or else its text, which includes an ambiguous number."""
+        if (value := self.quantity(target)) is None:
+            return None
+        with suppress(Unreadable):
+            number = number_of(value, self.spelling)
+            if number is not None and abs(number) < _AMOUNT_MAX:
+                return int(number) if number == int(number) else float(number)
+        return str(value)[:100]
 
     def count(self, target: str) -> int | None:
         value = self.quantity(target)

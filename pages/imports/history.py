@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final
 import pandas as pd
 import streamlit as st
 
-from app.client.columns import IGNORED, Plan, make_plan
+from app.client.columns import IGNORED, METRIC, Plan, make_plan
 from app.client.errors import ApiError, Unreachable
 from app.client.history_import import Account, import_lines, job_mapping_of, label_of, plan_import
 from app.client.past_runs import Reading, own_words, to_document, zone_note, zone_of
@@ -55,6 +55,12 @@ FIELDS: Final = {
     "job_group": "Job group",
     "job_id": "Job ID",
     "run_id": "Run ID",
+    METRIC: "Metric",
+    "cpu_ms": "CPU time, ms",
+    "cpu_s": "CPU time, s",
+    "peak_memory_bytes": "Peak memory, bytes",
+    "peak_memory_kb": "Peak memory, KiB",
+    "peak_memory_mb": "Peak memory, MiB",
 }
 """The labels of the fields that a column can map to, in the order users expect them."""
 MATCHES: Final = {
@@ -204,7 +210,7 @@ def _mapping(sheet: Sheet, identity: str) -> dict[str, str]:
     except InvalidDocument:
         guessed = {}  # the column names are not enough; the user must map them
     fields = [NOT_READ, *FIELDS]
-    by_column = {column: target for target, column in guessed.items()}
+    by_column = {column: target.partition(":")[0] for target, column in guessed.items()}
     first = next(sheet.lines(), None)
     mapping = {}
     with card("Columns", "the field that each column is imported as", key="import_columns"):
@@ -249,6 +255,10 @@ def _preview(console: Console, chosen: ImportSelection) -> None:
                 "ended": _format_time(document.get("completed_at"), console.zone),
                 "status": document.get("status", ""),
                 "error": document.get("error", ""),
+                **{
+                    f"metric {name}": str(document.get("metrics", {}).get(name, ""))
+                    for name in chosen.plan.metrics
+                },
             }
         )
     table = pd.DataFrame(rows)

@@ -34,6 +34,9 @@ class FinishedExecution(ApiModel):
     run_id: str = Field(
         "", max_length=500, description="Distinguishes runs of the same job at the same time."
     )
+    metrics: dict[str, float] = Field({}, description="The numbers that the run reported, by name.")
+    cpu_ms: float | None = Field(None, description="The run's CPU time, in milliseconds.")
+    peak_memory_bytes: int | None = Field(None, description="The most memory that the run used.")
 
 
 class HistoryImport(ApiModel):

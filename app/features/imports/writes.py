@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Final
 
+import msgspec
+
 from app.writes.gate import Gate
 from app.writes.refused import Refused, refused
 from engine.core import limits
@@ -126,7 +128,14 @@ def _command(
         )
         for identity, run, owner in chosen
     )
-    return ImportExecutions(label=label, known_upto=upto, jobs=tuple(jobs.values()), runs=rows)
+    reports = {identity: run.report for identity, run, _ in chosen if run.report}
+    return ImportExecutions(
+        label=label,
+        known_upto=upto,
+        jobs=tuple(jobs.values()),
+        runs=rows,
+        reports=reports or msgspec.UNSET,
+    )
 
 
 def _check(label: str, runs: Sequence[FinishedRun]) -> None:
@@ -147,6 +156,7 @@ def _check(label: str, runs: Sequence[FinishedRun]) -> None:
             ]
         )
     size = sum(len(run.error.encode("utf-8", "replace")) + ROW_BYTES for run in runs)
+    size += sum(len(msgspec.json.encode(run.report)) for run in runs if run.report)
     if size > limits.IMPORT_RUNS_SIZE.maximum:
         hint = f"the limit is {limits.IMPORT_RUNS_SIZE.amount} per request: send several batches"
         raise InvalidDocument(

@@ -32,6 +32,7 @@ from engine.history.storage.run_rows import (
     context_part_rows,
     context_row,
     execution_row,
+    imported_report_rows,
     imported_rows,
     metric_rows,
     replay_change_row,
@@ -239,9 +240,11 @@ def _project_rare(
 ) -> int:
     """Append the rows of an event that does not occur with every run, and return the count."""
     if isinstance(event, ExecutionsImported):
-        imported = imported_rows(head, position, event)
-        rows["executions"] += imported
-        return len(imported)
+        count = _add(rows, "executions", imported_rows(head, position, event))
+        if event.reports:
+            attempts, metrics = imported_report_rows(head, position + count, event)
+            count += _add(rows, "attempt_reports", attempts) + _add(rows, "run_metrics", metrics)
+        return count
     if isinstance(event, IncidentChanged):
         changes = incident_changes(event, head[1])
         rows["incidents"] += [

@@ -19,7 +19,7 @@ from engine.model.jobs.job import JobSpec
 from engine.model.runs.cause import Cause, cause_in_response, cause_of
 from engine.model.runs.change import change_document, job_with_change
 from engine.model.runs.execution import AttemptResult, Execution, Status
-from engine.model.runs.report import NO_REPORT
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.state.messages import Event
 from engine.state.messages.executions import (
     AttemptEnded,
@@ -87,9 +87,12 @@ def _report_columns(event: ExecutionEnded, method: str) -> Row:
     result, cause = event.result, None
     if event.status in _HAS_CAUSE:
         cause = cause_of(result, method) if result and result.error else Cause.of_line(event.reason)
-    report = (result and result.report) or NO_REPORT
+    return *(cause or (None, None)), *_usage_columns((result and result.report) or NO_REPORT)
+
+
+def _usage_columns(report: AttemptReport) -> Row:
+    """Return a run's CPU time, peak memory and warnings."""
     return (
-        *(cause or (None, None)),
         None if report.cpu_us is None else report.cpu_us / 1000,
         report.peak_memory_bytes,
         to_json(report.warnings) if report.warnings else None,
@@ -99,10 +102,16 @@ def _report_columns(event: ExecutionEnded, method: str) -> Row:
 def report_rows(head: tuple[int, Instant], position: int, event: AttemptEnded) -> list[Row]:
     """Return the row with an attempt's log size and outputs, if it has either."""
     run, report = event.execution, event.result.report or NO_REPORT
+    attempt = run.id, run.job_id, event.job.namespace, event.result.attempt
+    return _report_rows(head, position, attempt, report)
+
+
+def _report_rows(
+    head: tuple[int, Instant], position: int, attempt: Row, report: AttemptReport
+) -> list[Row]:
     if not (report.log or report.outputs):
         return []
     sizes = (report.log.size_bytes, report.log.missing_bytes) if report.log else (0, 0)
-    attempt = run.id, run.job_id, event.job.namespace, event.result.attempt
     details = report.cause_line_number or None, to_json(report.outputs)
     return [make_row(head, position, (*attempt, *sizes, *details))]
 
@@ -207,12 +216,15 @@ def skipped_row(head: tuple[int, Instant], position: int, event: FiresSkipped) -
 def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImported) -> list[Row]:
     """Return the rows of imported runs with their original data; `node_id` names the import."""
     jobs = [(job.id, job.name, job.namespace, to_json(job.tags)) for job in event.jobs]
-    source = imported_by(event.label)
+    source, reports = imported_by(event.label), event.reports or {}
     rows = []
     for row_position, run in enumerate(event.runs, position):
         identity, name, namespace, tags = jobs[run.job]
         started, completed = run.started_us, run.completed_us
         cause = cause_in_response(run.error, "", "") if run.status in _HAS_CAUSE else (None, None)
+        report = reports.get(run.id, NO_REPORT)
+        if report.cause_line and run.status in _HAS_CAUSE:
+            cause = Cause.of_line(report.cause_line)
         rows.append(
             (
                 head[0],
@@ -243,10 +255,28 @@ def imported_rows(head: tuple[int, Instant], position: int, event: ExecutionsImp
                 tags,
                 1,
                 *cause,
-                *(None, None, None),
+                *_usage_columns(report),
             )
         )
     return rows
+
+
+def imported_report_rows(
+    head: tuple[int, Instant], position: int, event: ExecutionsImported
+) -> tuple[list[Row], list[Row]]:
+    """Return the rows of imported runs for `attempt_reports` and for `run_metrics`."""
+    reports, attempts, metrics = event.reports or {}, list[Row](), list[Row]()
+    for run in event.runs:
+        if (report := reports.get(run.id)) is None:
+            continue
+        job = event.jobs[run.job]
+        attempt = run.id, job.id, job.namespace, max(run.attempts, 1)
+        attempts += _report_rows(head, position + len(attempts) + len(metrics), attempt, report)
+        owner = run.id, job.id, job.name, job.namespace, run.status.value, run.scheduled_us
+        first = position + len(attempts) + len(metrics)
+        for number, metric in enumerate(report.metrics.items(), first):
+            metrics.append(make_row(head, number, (*owner, *metric)))
+    return attempts, metrics
 
 
 def imported_by(label: str) -> str:

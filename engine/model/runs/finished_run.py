@@ -14,6 +14,7 @@ from engine.core.clock import SECOND_US, from_datetime, rfc3339
 from engine.core.errors import InvalidDocument, Problem
 from engine.core.ids import Instant
 from engine.model.runs.execution import Status, Trigger
+from engine.model.runs.report import AttemptReport
 from engine.model.validation.reader import shown
 
 FIELDS: Final = (
@@ -30,6 +31,9 @@ FIELDS: Final = (
     "error",
     "trigger",
     "run_id",
+    "metrics",
+    "cpu_ms",
+    "peak_memory_bytes",
 )
 STATUSES: Final = tuple(s.value for s in Status if s not in (Status.PENDING, Status.RUNNING))
 TRIGGERS: Final = tuple(trigger.value for trigger in Trigger)
@@ -37,6 +41,7 @@ NAME_MAX: Final = 128
 ERROR_MAX: Final = 2_000
 RUN_ID_MAX: Final = 500
 NUMBER_MAX: Final = 1_000_000
+USAGE_MAX: Final = 10**15
 CLOCK_SKEW_MAX_US: Final = 60 * SECOND_US
 _JOINERS: Final = dict.fromkeys((0x200C, 0x200D))
 """Zero-width joiners and non-joiners, which occur in Persian and Hindi words and in emoji."""
@@ -53,6 +58,7 @@ class FinishedRun:
         is_fire_time: whether `scheduled_us` was given explicitly. A job has only one run per fire
             time.
         due_us: the fire time to store instead of `scheduled_us`, which still identifies the run.
+        report: the run's metrics, resource usage and cause, if any are known.
     """
 
     namespace: str
@@ -69,6 +75,7 @@ class FinishedRun:
     run_id: str = ""
     is_fire_time: bool = False
     due_us: Instant | None = None
+    report: AttemptReport | None = None
 
 
 def parse_finished(document: object, now_us: Instant) -> FinishedRun:
@@ -113,6 +120,7 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
         reader.add_problem(
             "run_id", f"is longer than {RUN_ID_MAX} characters", "use a short name or number"
         )
+    report = reader.report()
     if completed is not None:
         reader.check_time_order(scheduled, started, completed, now_us)
     if reader.problems or completed is None:
@@ -131,6 +139,7 @@ def parse_finished(document: object, now_us: Instant) -> FinishedRun:
         run_id=run_id,
         is_fire_time=scheduled is not None,
         due_us=due,
+        report=report,
         error=error if len(error) <= ERROR_MAX else error[: ERROR_MAX - 1] + "…",
     )
 
@@ -211,6 +220,27 @@ class _Reader:
             self.add_problem(field, f"{shown(value)} is not a count", f"0 to {NUMBER_MAX}")
             return default
         return value
+
+    def report(self) -> AttemptReport | None:
+        """Return the run's numbers. A metric that is not a number becomes a warning."""
+        metrics = self.document.get("metrics") or {}
+        if not isinstance(metrics, Mapping):
+            self.add_problem("metrics", "is not an object", 'such as {"rows": 120}')
+            return None
+        cpu_ms, memory = self._usage("cpu_ms"), self._usage("peak_memory_bytes")
+        if not metrics and cpu_ms is None and memory is None:
+            return None
+        return AttemptReport(
+            cpu_us=None if cpu_ms is None else round(cpu_ms * 1000),
+            peak_memory_bytes=None if memory is None else round(memory),
+        ).with_metrics((str(name), str(value)) for name, value in metrics.items())
+
+    def _usage(self, field: str) -> float | None:
+        value = self.document.get(field)
+        if value is None or (type(value) in (int, float) and 0 <= value <= USAGE_MAX):
+            return value
+        self.add_problem(field, f"{shown(value)} is not an amount", "a number of at least 0")
+        return None
 
     def check_time_order(
         self, scheduled: Instant | None, started: Instant | None, completed: Instant, now: Instant

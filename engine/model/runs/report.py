@@ -18,6 +18,7 @@ WARNING: Final = "warning"
 """The name under which a run reports a warning instead of an output."""
 WARNINGS_MAX: Final = 20
 WARNING_CHARS_MAX: Final = 500
+NUMBER_CHARS_MAX: Final = 100
 BUILT_IN_METRICS: Final = ("duration_ms", "cpu_ms", "peak_memory_bytes")
 NAME: Final = re.compile(r"[A-Za-z_][A-Za-z0-9_.-]{0,63}")
 _NUMBER: Final = re.compile(r"[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?", re.ASCII)
@@ -78,6 +79,23 @@ class AttemptReport(Value, frozen=True, kw_only=True):
                 elif _FORMATTED_NUMBER.fullmatch(text):
                     warnings.append(f"{source} is no metric; write the number without commas")
         return structs.replace(self, outputs=outputs, metrics=metrics).with_warnings(*warnings)
+
+    def with_metrics(self, values: Iterable[tuple[str, str]]) -> AttemptReport:
+        """Return a copy with outputs that must be numbers, each given as its name and its text.
+
+        >>> AttemptReport().with_metrics([("rows", "many")]).warnings
+        ("the metric 'rows' was ignored, because 'many' is not a number",)
+        """
+        numbers, warnings = [], []
+        for name, text in values:
+            source = f"the metric {name[:70]!r}"
+            if name.lower() == WARNING:
+                warnings.append(f"{source} was ignored, because that name is reserved")
+            elif _NUMBER.fullmatch(text) and len(text) <= NUMBER_CHARS_MAX:
+                numbers.append((name, text, source))
+            else:
+                warnings.append(f"{source} was ignored, because {text[:60]!r} is not a number")
+        return self.with_warnings(*warnings).with_values(numbers)
 
     def with_output_file(self, text: str) -> AttemptReport:
         r"""Return a copy with the `name=value` lines of a `CHRONOS_OUTPUT` file.

@@ -5,10 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.guard.need import Need, StateLookup
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import Status, Trigger
+from engine.model.runs.report import AttemptReport
 from engine.state.event_documents import EventContext
 from engine.state.messages import Command, Event
 
@@ -42,7 +45,7 @@ class ImportExecutions(Command, frozen=True, kw_only=True):
 
     The proposer has left out the runs that its history already holds for the label, up to log index
     `known_upto`. The command is refused if a later entry imported more, so that no run is imported
-    twice.
+    twice. `reports` is separate from `runs`, because older nodes cannot decode a longer tuple.
     """
 
     ABOUT = "label"
@@ -51,6 +54,10 @@ class ImportExecutions(Command, frozen=True, kw_only=True):
     known_upto: int
     jobs: tuple[ImportedJob, ...]
     runs: tuple[ImportedRun, ...]
+    reports: dict[ExecutionId, AttemptReport] | UnsetType = UNSET
+
+    def required_level(self) -> tuple[int, str]:
+        return (6, "importing the metrics of runs") if self.reports else (self.LEVEL, self.FEATURE)
 
     def required_permissions(self, known: StateLookup) -> Iterable[Need]:
         """Require `execution:create` in the namespace of each imported job."""
@@ -69,6 +76,7 @@ class ExecutionsImported(Event, frozen=True, kw_only=True):
     index: int
     jobs: tuple[ImportedJob, ...]
     runs: tuple[ImportedRun, ...]
+    reports: dict[ExecutionId, AttemptReport] | UnsetType = UNSET
 
     def to_document(self, reading: EventContext) -> Document:
         description = f"{len(self.runs)} executions under {self.label}"

@@ -46,7 +46,11 @@ def import_runs(state: State, command: ImportExecutions, context: Context) -> De
         hint = "check again which runs have already been imported"
         return Rejected(code="CONFLICT", message=message, field="label", hint=hint)
     yield ExecutionsImported(
-        label=command.label, index=context.index, jobs=command.jobs, runs=command.runs
+        label=command.label,
+        index=context.index,
+        jobs=command.jobs,
+        runs=command.runs,
+        reports=command.reports,
     )
     return Accepted(value=len(command.runs))
 

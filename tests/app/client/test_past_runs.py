@@ -273,3 +273,12 @@ def test_note_states_the_zone_assumed_for_naive_times() -> None:
     assert "Europe/Berlin" in zone_note([{"end": "18.12.2026 03:00"}], FULL, reading)
     assert zone_note([{"end": "2026-12-18T03:00:00Z"}, {"end": 1793714706}], FULL, reading) == ""
     assert "Europe/Berlin" in zone_note([{"end": "03:00"}], FULL, reading)
+
+
+def test_counts_become_metrics_and_other_numbers_only_if_they_are_mapped() -> None:
+    row = {"job": "a", "end": START, "state": "ok", "rows": "0", "pid": "7", "n": "x", "cpu_s": 1.5}
+    found = make_plan([*row], {"n": "metric:orders"}, sample=[row])
+    assert found.unused == ("pid",)
+    assert "'pid', map each column to metric" in found.notes[0]
+    run = to_document(row, found, Reading())
+    assert (run["metrics"], run["cpu_ms"]) == ({"rows": 0, "orders": "x"}, 1500)

@@ -259,3 +259,23 @@ async def test_a_reused_idempotency_key_does_not_drop_different_rows(
         counts.append(response.json()["data"]["imported"])
     assert counts == [1, 0, 1]
     assert (await list_runs(door, client))["total"] == 2
+
+
+async def test_metrics_are_imported_and_deleted_with_their_runs(
+    door: Door, client: httpx.AsyncClient
+) -> None:
+    def stored(query: str) -> list[Any]:
+        assert door.history.wait_for(door.store.index, 120)
+        with door.history.cursor() as db:
+            return db.execute(query).fetchall()
+
+    numbers = {"metrics": {"rows": 0, "size": "big"}, "cpu_ms": 1.5, "peak_memory_bytes": 9}
+    await send(client, past_run(1, **numbers), past_run(2), past_run(3, metrics={"rows": 7}))
+    assert stored("SELECT name, value FROM run_metrics ORDER BY 2") == [("rows", 0), ("rows", 7)]
+    [(cpu_ms, memory, warnings)] = stored(
+        "SELECT cpu_ms, peak_memory_bytes, warnings FROM executions WHERE cpu_ms > 0"
+    )
+    assert (cpu_ms, memory) == (1.5, 9)
+    assert "'big' is not a number" in warnings
+    (await client.delete("/api/v1/retention/imports/old")).raise_for_status()
+    assert stored("FROM run_metrics") == stored("FROM attempt_reports") == []
