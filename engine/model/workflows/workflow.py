@@ -14,7 +14,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import StrEnum
 from typing import Final, NamedTuple
 
-from msgspec import structs
+from msgspec import UNSET, UnsetType, structs
 
 from engine.core.ids import Instant, JobId
 from engine.core.value import Record
@@ -54,7 +54,7 @@ class Step(Record, frozen=True, kw_only=True):
 
     A step that was skipped because others failed has an `error` that says so. `output` is its
     result, as JSON or plain text, and is stored only if another step reads it. `due_us` is when a
-    waiting step continues automatically.
+    waiting step continues automatically. `cause_line` is that of its first failed run.
     """
 
     status: StepStatus
@@ -64,6 +64,7 @@ class Step(Record, frozen=True, kw_only=True):
     due_us: Instant = 0
     output: str = ""
     error: str = ""
+    cause_line: str | UnsetType = UNSET
 
 
 class AdjacentStep(NamedTuple):

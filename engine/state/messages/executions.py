@@ -13,6 +13,7 @@ from engine.guard.delegation import input_needs
 from engine.guard.need import Need, StateLookup, needs_on_job, target_needs
 from engine.model.credentials.references import change_has_escapes
 from engine.model.jobs.job import Document, Job
+from engine.model.runs.cause import Cause, cause_of
 from engine.model.runs.change import job_with_change
 from engine.model.runs.context import RunContext
 from engine.model.runs.execution import AttemptResult, Change, Execution, Status, Trigger
@@ -360,6 +361,13 @@ class ExecutionEnded(Event, frozen=True, kw_only=True):
     reason: str
     completed_us: Instant
     result: AttemptResult | None
+
+    @property
+    def cause(self) -> Cause:
+        """Why the run did not succeed."""
+        if self.result and self.result.error:
+            return cause_of(self.result, self.job.spec.method)
+        return Cause.of_line(self.reason)
 
     def to_document(self, reading: EventContext) -> Document:
         execution, result = self.execution, self.result

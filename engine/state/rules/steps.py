@@ -192,6 +192,8 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
             flow.unconfirmed = part.node
         if event.execution.failed_by:
             flow.injected[part.node] = flow.injected.get(part.node, 0) + 1
+    if status is StepStatus.FAILED and state.rules.records_causes_of_steps:
+        _record_cause(flow, part.node, event, state.dispatched_version(run))
     result = event.result
     output = result.response if result and status is StepStatus.SUCCESS else ""
     if event.execution.captures_output and result and status is StepStatus.SUCCESS:
@@ -226,6 +228,12 @@ def finish_step(state: State, event: ExecutionEnded) -> None:
             part.node,
             _finish_fan_out(flow.steps[part.node], items, event.completed_us),
         )
+
+
+def _record_cause(flow: Flow, name: str, event: ExecutionEnded, workflow: Job) -> None:
+    """Store the cause of a step's first failed run, unless it is another namespace's log text."""
+    if not flow.steps[name].cause_line and event.job.namespace == workflow.namespace:
+        flow.steps[name] = structs.replace(flow.steps[name], cause_line=event.cause.line)
 
 
 def _finish_fan_out(step: Step, items: Items, at: Instant) -> Step:

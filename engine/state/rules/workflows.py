@@ -19,6 +19,7 @@ from engine.model.runs.execution import (
     Trigger,
 )
 from engine.model.runs.outcome import UNCONFIRMED_SUFFIX
+from engine.model.runs.report import AttemptReport
 from engine.model.workflows.checkpoint import entry_keys
 from engine.model.workflows.workflow import Step, StepStatus, graph_of, is_step, step_job
 from engine.state.flows import Flow, Items
@@ -224,8 +225,10 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
     if may_still_run and _ends_in_doubt(state, execution):
         result = structs.replace(result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}")
         yield from end_as_unknown(state, execution, result, context)
-    else:
-        yield from finish_attempt(state, execution, result, context)
+        return
+    if failed and not flow.abort and (line := flow.steps[failed[0]].cause_line):
+        result = structs.replace(result, report=AttemptReport(cause_line=line))
+    yield from finish_attempt(state, execution, result, context)
 
 
 def _ends_in_doubt(state: State, run: Execution) -> bool:
