@@ -28,16 +28,8 @@ CHANCE_MAX: Final = 1e-9
 RATE_MIN: Final = 0.005
 """Minimum assumed failure rate of a job: one in 200 runs."""
 
-_WORD: Final = re.compile(r"[a-z][a-z_]{4,}")
-_HOST: Final = re.compile(r"[a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*\.[a-z][a-z0-9-]+")
-_GENERIC_ERROR_WORDS: Final = frozenset(
-    (
-        *("after", "answer", "attempt", "before", "closed", "code", "connect", "connection"),
-        *("error", "errors", "exceeded", "expected", "failed", "failure", "gateway"),
-        *("internal", "invalid", "message", "network", "reached", "refused", "remote"),
-        *("request", "reset", "response", "server", "service", "status", "there", "timed"),
-        *("timeout", "unavailable", "unexpected", "unknown", "unreachable", "while", "within"),
-    )
+_HOST: Final = re.compile(
+    r"(?<![\w.>-])[a-z0-9][a-z0-9-]*(?:\.[a-z0-9-]+)*\.[a-z][a-z0-9-]+\b(?![.<]\w)"
 )
 
 
@@ -47,7 +39,7 @@ class Failure(NamedTuple):
     job_id: JobId
     execution_id: ExecutionId
     at_us: Instant
-    error: str
+    cause: str
     host: str = ""
 
 
@@ -58,6 +50,10 @@ class _Episode:
     jobs: frozenset[JobId]
     failures: tuple[Failure, ...]
     log_chance: float
+
+    @property
+    def is_cause(self) -> bool:
+        return self.key == self.failures[0].cause
 
     @property
     def first_us(self) -> Instant:
@@ -82,7 +78,7 @@ def shared_failures(
         rates: each job's overall failure rate.
         names: job names by ID. Jobs that are not listed are ignored.
         now_us: the current time. An episode is over one hour after its last failure.
-        namespaces: the namespace of each named job. An anomaly names its jobs and their errors, so
+        namespaces: the namespace of each named job. An anomaly names its jobs and their causes, so
             it never spans namespaces.
     """
     groups: dict[tuple[str, str], list[Failure]] = defaultdict(list)
@@ -95,9 +91,8 @@ def shared_failures(
         for (_, key), members in groups.items()
         for episode in _episodes(key, members, rates)
     ]
-    # Prefer the most specific key: a word in two jobs' errors explains more than a host that all
-    # use.
-    episodes.sort(key=lambda item: (item.group, item.log_chance, item.key))
+    # Prefer the most specific key: the cause of two jobs explains more than a host that all use.
+    episodes.sort(key=lambda item: (item.group, item.log_chance, item.is_cause, item.key))
     reported: list[_Episode] = []
     for episode in episodes:
         if not any(_is_same_episode(episode, other) for other in reported):
@@ -107,8 +102,8 @@ def shared_failures(
 
 
 def _grouping_keys(failure: Failure) -> set[str]:
-    keywords = set(_WORD.findall(failure.error.lower())) - _GENERIC_ERROR_WORDS
-    return keywords | ({failure.host} if failure.host else set())
+    """Return what a failure can share with others: its cause, its target and the hosts it names."""
+    return {failure.cause, failure.host, *_HOST.findall(failure.cause)} - {""}
 
 
 def _episodes(
@@ -175,17 +170,8 @@ def _finding(
         high=1.0,
         unit="jobs",
         execution_id=first.execution_id,
-        evidence=f"{_dependency(episode)}: {named} failed together, {runs} runs in {lasted}",
+        evidence=f"{episode.key}: {named} failed together, {runs} runs in {lasted}",
         state=FindingState.RESOLVED if over else FindingState.OPEN,
         by="analyst" if over else "",
         note="no shared failures for an hour" if over else "",
     )
-
-
-def _dependency(episode: _Episode) -> str:
-    """Return the dependency that failing jobs share, as a host name if an error has one."""
-    for failure in episode.failures:
-        for host in _HOST.findall(failure.error.lower()):
-            if episode.key in host:
-                return str(host)
-    return episode.key

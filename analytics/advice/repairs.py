@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
@@ -11,7 +12,7 @@ from typing import Any, Final, Literal, NamedTuple
 
 import numpy as np
 
-from analytics.advice.causes import cause_of, count_causes
+from analytics.advice.causes import rule_for
 from analytics.advice.limits import longer_timeout
 from analytics.advice.retry import suggest_retry
 from analytics.models.baseline import Baseline, find_baseline
@@ -193,21 +194,19 @@ def _suggest_longer_timeout(case: FailingJob) -> Iterator[Repair]:
 
 
 def _is_timeout(failure: FailureRecovery) -> bool:
-    cause = cause_of(failure.status_code, failure.error)
-    return cause is not None and cause.category == "time"
+    """Return whether the attempt timed out. A timeout in its log is not that of the job."""
+    rule = rule_for(failure.status_code, failure.error)
+    return rule is not None and rule.category == "time"
 
 
 def _suggest_by_cause(case: FailingJob) -> Iterator[Repair]:
-    """Suggest fixes based on the status codes and error messages of the failures."""
-    failure_count = len(case.failures)
-    for cause, count in count_causes(
-        (failure.status_code, failure.error) for failure in case.failures
-    ):
-        description = (
-            f"{cause.description} {count} of {failure_count} failures point to this cause."
-        )
-        priority: Priority = "medium" if 2 * count >= failure_count else "low"
-        yield Repair(cause.title, description, cause.category, priority, count, failure_count)
+    """Suggest fixes based on the status codes and causes of the failures."""
+    total = len(case.failures)
+    rules = (rule_for(run.status_code, run.error, run.cause_line) for run in case.failures)
+    for rule, count in Counter(filter(None, rules)).most_common():
+        description = f"{rule.description} {count} of {total} failures point to this cause."
+        priority: Priority = "medium" if 2 * count >= total else "low"
+        yield Repair(rule.title, description, rule.category, priority, count, total)
 
 
 _PRIORITIES: Final = ("high", "medium", "low")

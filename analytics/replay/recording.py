@@ -31,7 +31,7 @@ KINDS: Final = (
 
 FACTS: Final = (
     *("id", "job_id", "job_name", "namespace", "status", "reason", "trigger", "scheduled_time"),
-    *("started_at", "completed_at", "duration", "node_id", "replay_of"),
+    *("started_at", "completed_at", "duration", "node_id", "replay_of", "cause_line"),
 )
 """The fields of a run that its recording includes."""
 
@@ -197,7 +197,9 @@ def assemble(
                 detail=redact_detail(row.get("detail") or {}),
             )
         )
-    return Recording({name: facts.get(name) for name in FACTS}, all_attempts, tuple(steps))
+    execution = {name: facts.get(name) for name in FACTS}
+    execution["cause_line"] = redact_recorded_text(str(facts.get("cause_line") or ""))
+    return Recording(execution, all_attempts, tuple(steps))
 
 
 def redact_detail(detail: Mapping[str, Any]) -> dict[str, Any]:

@@ -31,6 +31,7 @@ from engine.model.pause_document import describe_pause
 from engine.model.resource import SEMAPHORE
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Status, Trigger
+from engine.model.runs.failure_text import with_cause
 from engine.model.runs.outcome import Outcome
 from engine.model.runs.reason import Reason
 from engine.scheduler.backlog import runs_backlog_serially
@@ -219,7 +220,7 @@ def _explain_recorded(case: _Evidence) -> FireTimeExplanation | None:
         return case.explanation(verdict, message, decision.id)
     late = "" if decision.started_us is None else _describe_delay(decision.started_us - case.at_us)
     attempts = counted(decision.attempts, "attempt")
-    why_ended = decision.reason or decision.error
+    why_ended = with_cause(decision.reason or decision.error, decision.cause_line)
     message = f"Ran{late}, {attempts} on {decision.node or 'no node'}: {decision.status}"
     return case.explanation(
         Verdict.RAN, f"{message}: {why_ended}" if why_ended else message, decision.id

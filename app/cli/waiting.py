@@ -11,6 +11,7 @@ from app.sdk.chronos_client.errors import ApiError, WaitTimeout
 from app.sdk.chronos_client.waiting import has_finished
 from engine.core.durations import parse_duration
 from engine.core.errors import InvalidDocument
+from engine.model.runs.failure_text import failure_text
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -54,4 +55,4 @@ def exit_unless_successful(context: typer.Context, run: Mapping[str, Any]) -> No
             exit_code(context, TIMED_OUT),
         )
     if run["status"] != "success":
-        refuse(f"the run is {run['status']}: {run['error'] or run.get('reason', '')}")
+        refuse(f"the run is {run['status']}: {failure_text(run)}")

@@ -1,11 +1,11 @@
 title: "Failures by cause"
-description: "The failed runs of a period by cause. Long numbers and durations in errors become N."
+description: "The failed runs of a period by cause. Numbers, times, paths, URLs and IDs in a cause are masked."
 sql: |
-  SELECT left(regexp_replace(coalesce(nullif(error, ''), nullif(reason, ''), 'no reason was recorded'),
-      '\d{4,}|\d+(?:\.\d+)?( ?m?s)\b', 'N\1', 'g'), 160) AS cause,
+  SELECT coalesce(nullif(cause, ''), 'no reason was recorded') AS cause,
     count(*) AS failures, count(DISTINCT job) AS jobs, min(completed_at) AS first_seen, max(completed_at) AS last_seen,
     arg_max(job, completed_at) AS latest_job,
-    format('The most common cause, “{}”, accounts for {:.0f} %.', cause, 100 * failures / sum(failures) OVER ()) AS summary
+    format('The most common cause, “{}”, accounts for {:.0f} %.', any_value(coalesce(nullif(cause, ''), 'no reason was recorded')),
+      100 * failures / sum(failures) OVER ()) AS summary
   FROM named_runs WHERE is_failure AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
   GROUP BY 1 ORDER BY failures DESC, 1
 columns:

@@ -3,8 +3,7 @@ description: "The jobs with failures in a period, and the most common cause of e
 sql: |
   SELECT job, count(*) FILTER (is_failure) AS failures, count(*) AS judged, failures / judged AS share,
     min(completed_at) FILTER (is_failure) AS first_seen, max(completed_at) FILTER (is_failure) AS last_seen,
-    mode(CASE WHEN is_failure THEN left(regexp_replace(coalesce(nullif(error, ''), nullif(reason, ''), 'no reason was recorded'),
-      '\d{4,}|\d+(?:\.\d+)?( ?m?s)\b', 'N\1', 'g'), 160) END) AS commonest_cause
+    mode(CASE WHEN is_failure THEN coalesce(nullif(cause, ''), 'no reason was recorded') END) AS commonest_cause
   FROM named_runs WHERE (is_success OR is_failure) AND d >= $since::DATE - 1 AND completed_at >= $since AND completed_at < $until
   GROUP BY job HAVING failures > 0 ORDER BY failures DESC, job
 columns:

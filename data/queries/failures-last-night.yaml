@@ -1,7 +1,7 @@
 title: "Failures last night"
 description: "Runs that failed in recent hours, newest first."
 sql: |
-  SELECT scheduled_time, namespace, job_name, status_code, attempts, coalesce(nullif(error, ''), reason) AS why
+  SELECT scheduled_time, namespace, job_name, status_code, attempts, cause_line AS why
   FROM named_runs
   WHERE is_failure AND d >= (now() - to_hours($hours))::DATE
     AND completed_at > now() - to_hours($hours)

@@ -2,7 +2,7 @@ title: "Jobs that need action"
 description: "The jobs that were still failing or missing runs at the end of a period, and open anomalies."
 sql: |
   WITH losses AS (
-    SELECT job_id, job, completed_at, is_failure, missed, coalesce(nullif(error, ''), reason) AS why
+    SELECT job_id, job, completed_at, is_failure, missed, coalesce(cause_line, nullif(error, ''), reason) AS why
     FROM named_runs WHERE (is_failure OR missed > 0) AND d >= $previous::DATE - 1 AND completed_at >= $previous AND completed_at < $until
   ),
   successes AS (

@@ -1,7 +1,7 @@
 title: "Reasons for failure"
-description: "The errors of failed runs, most frequent first."
+description: "The causes of failed runs, most frequent first."
 sql: |
-  SELECT coalesce(nullif(error, ''), reason) AS why, status_code, count(*) AS runs,
+  SELECT cause AS why, status_code, count(*) AS runs,
     count(DISTINCT job_id) AS jobs, max(scheduled_time) AS latest
   FROM runs WHERE is_failure
     AND d >= current_date - $days AND completed_at >= current_date - $days

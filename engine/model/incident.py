@@ -35,6 +35,7 @@ class AlertKind(StrEnum):
     EXPERIMENT = "experiment"
     SUCCEEDED = "succeeded"
     APPROVAL = "approval"
+    WARNING = "warning"
 
 
 class NotificationReason(StrEnum):

@@ -30,6 +30,7 @@ from app.console.widgets.layout import header
 from app.console.widgets.live import live, showing_errors
 from app.console.widgets.time_range import TimeRange, time_range_control
 from engine.core.english import counted
+from engine.model.runs.failure_text import failure_text
 from pages.executions.rerun import redrive_options, rerun_dialog
 
 if TYPE_CHECKING:
@@ -101,7 +102,9 @@ def _targets(console: Console, targets: list[types.DeadTarget]) -> None:
         Column("Jobs", itemgetter("jobs"), style="number"),
         Column("First", lambda row: when(row["first"], zone), is_minor=True),
         Column("Last", lambda row: when(row["last"], zone), is_minor=True),
-        Column("Latest error", lambda row: localize_timestamps(row["error"], zone), style="prose"),
+        Column(
+            "Latest error", lambda row: localize_timestamps(failure_text(row), zone), style="prose"
+        ),
     ]
     identify = itemgetter("target", "target")
     table(console, targets, columns, key="dead_targets", noun="target", identify=identify)
@@ -128,7 +131,7 @@ def _runs(console: Console, letters: list[types.DeadLetter], filters: object) ->
             "Ended", lambda row: when(row["completed_at"], zone), order=itemgetter("completed_at")
         ),
         Column("Target", itemgetter("target"), order=itemgetter("target"), is_minor=True),
-        Column("Error", lambda row: localize_timestamps(row["error"], zone), style="prose"),
+        Column("Error", lambda row: localize_timestamps(failure_text(row), zone), style="prose"),
         Column(
             "Job now",
             lambda row: badge("recovered", "green") if row["recovered"] else badge("failing"),

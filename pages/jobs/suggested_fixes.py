@@ -13,6 +13,7 @@ from app.console.widgets.button_keys import subject_key
 from app.console.widgets.format import clock, plain
 from app.console.widgets.layout import card
 from engine.core.english import counted
+from engine.model.runs.failure_text import failure_text
 from pages.jobs.plans import confirm_plan
 
 if TYPE_CHECKING:
@@ -35,10 +36,8 @@ def suggested_fixes(console: Console, job: types.Job) -> None:
         st.caption(f"None of this job's runs failed in the last {advice['days']} days.")
         return
     count = counted(advice["failures"], "failure")
-    ended = clock(latest["ended_at"], console.zone_of(job))
-    st.markdown(
-        f"**{count}** in {advice['days']} days, the latest at {ended}: {plain(latest['error'])}"
-    )
+    ended, why = clock(latest["ended_at"], console.zone_of(job)), plain(failure_text(latest))
+    st.markdown(f"**{count}** in {advice['days']} days, the latest at {ended}: {why}")
     console.link("Open the failed run", "execution", id=latest["execution_id"])
     if since := advice.get("succeeded_since"):
         runs = f"{counted(since['count'], 'run')} {'has' if since['count'] == 1 else 'have'}"
@@ -74,7 +73,7 @@ def _errors(advice: types.Repairs) -> None:
     groups = advice.get("errors", [])  # nodes of earlier releases do not report them
     if len(groups) > 1:
         for group in groups:
-            error = group["error"] or f"status {group['status_code']}"
+            error = failure_text(group) or f"status {group['status_code']}"
             note = "" if group["has_rule"] else " :gray-badge[no rule matches]"
             st.markdown(f"**{counted(group['count'], 'failure')}:** {plain(error)}{note}")
     elif groups and not groups[0]["has_rule"]:

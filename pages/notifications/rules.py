@@ -35,6 +35,7 @@ ALERT_TYPES: Final = {
     "alarm": "Cluster alarms",
     "experiment": "Chaos experiments",
     "succeeded": "Successful runs",
+    "warning": "Runs with warnings",
     "approval": "Waiting approvals",
 }
 _FIELDS: Final[dict[str, dict[str, Any]]] = {

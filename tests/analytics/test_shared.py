@@ -76,3 +76,14 @@ def test_each_namespace_gets_its_own_shared_failure() -> None:
     found = list(shared_failures(failures, dict.fromkeys(names, 0.01), names, END, namespaces))
     assert sorted(sorted(jobs) for _, jobs in found) == [["blue1", "blue2"], ["red1", "red2"]]
     assert len({finding.id for finding, _ in found}) == 2
+
+
+def test_jobs_with_different_targets_are_grouped_by_their_cause() -> None:
+    names = {"job_a": "a", "job_b": "b", "job_c": "c"}
+    failures = [
+        Failure(job, f"exe_{job}_{index}", index * BIN_US, "cannot write <path>: disk full", job)
+        for job in names
+        for index in range(100, 104)
+    ]
+    ((finding, _),) = shared_failures(failures, dict.fromkeys(names, 0.01), names, END, shop(names))
+    assert finding.evidence.startswith("cannot write <path>: disk full: a, b and c failed together")

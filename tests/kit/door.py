@@ -277,6 +277,7 @@ class Door:
         outcome: AttemptOutcome = AttemptOutcome.SUCCESS,
         response: str = "",
         took_us: int = 1500,
+        error: str = "",
     ) -> None:
         """Report the running attempt of an execution."""
         execution = self.store.view.execution(execution_id)
@@ -288,6 +289,7 @@ class Door:
             started_us=execution.attempt_started_us,
             finished_us=execution.attempt_started_us + took_us,
             status_code=200 if outcome is AttemptOutcome.SUCCESS else 500,
+            error=error,
             response=response,
             trace='[["request",10,{"url":"http://x"}],["complete",1400,{}]]',
         )

@@ -114,7 +114,7 @@ class RunFilter:
 
 
 def _search_condition(word: str) -> str:
-    text = f"lower(concat_ws(' ', id, job_name, reason, error, {FAILED_OUTPUT_SQL}))"
+    text = f"lower(concat_ws(' ', id, job_name, reason, error, cause_line, {FAILED_OUTPUT_SQL}))"
     return f"id IN (SELECT id FROM executions WHERE contains({text}, {quote_literal(word)}))"  # noqa: S608  # quoted
 
 

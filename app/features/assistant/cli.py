@@ -17,6 +17,7 @@ from app.features.sql.calls import MODEL_TIMEOUT_S, translate_question
 from app.features.sql.cli import show_sql_result
 from app.sdk.chronos_client.course import data_of
 from engine.core.english import counted
+from engine.model.runs.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.sdk.chronos_client import types
@@ -198,7 +199,7 @@ def _error_lines(diagnosis: types.Repairs) -> Iterator[str]:
         return
     for group in groups:
         note = "" if group["has_rule"] else "; no rule matches this error"
-        text = _error_text(group["error"], group["status_code"])
+        text = _error_text(failure_text(group), group["status_code"])
         yield f"  {group['count']} x {text} (latest run {group['execution_id']}{note})"
     if others := diagnosis["failures"] - sum(group["count"] for group in groups):
         yield f"  {others} more with other errors"

@@ -46,7 +46,8 @@ NAMES_MAX: Final = 10_000
 _NAMES_IN_HISTORY: Final = """
     WITH seen AS MATERIALIZED (
         SELECT namespace, job_name, node_id, count(*) AS runs,
-            if(status = 'success', '', left(concat(error, ' ', reason), 300)) AS message
+            if(status = 'success', '', left(concat_ws(' ', cause_line, error, reason), 600))
+                AS message
         FROM executions GROUP BY ALL
     )
     SELECT DISTINCT 'job', namespace, job_name FROM seen WHERE contains($question, lower(job_name))

@@ -11,7 +11,7 @@ from starlette.concurrency import run_in_threadpool
 from starlette.requests import Request
 
 from analytics.advice.advisor import RUNS_MAX
-from analytics.advice.causes import cause_of
+from analytics.advice.causes import rule_for
 from analytics.advice.repairs import FailingJob, Repair, repairs
 from analytics.models.baseline import HOURS_MAX
 from analytics.models.runs import Runs
@@ -155,9 +155,9 @@ def _repairs(services: Services, job: Job | None, reported: ReportedFailure) -> 
         case = FailingJob(spec=job.spec, runs=runs, hours=hours, failures=failures)
         suggestions = [*_shared_incident_repairs(services, job), *repairs(case)]
         shift = case.baseline.describe_shift()
-    cause = cause_of(reported.status_code, reported.error)
-    if cause and all(repair.title != cause.title for repair in suggestions):
-        suggestions.append(Repair(cause.title, cause.description, cause.category, "medium", 0, 0))
+    rule = rule_for(reported.status_code, reported.error)
+    if rule and all(repair.title != rule.title for repair in suggestions):
+        suggestions.append(Repair(rule.title, rule.description, rule.category, "medium", 0, 0))
     return {
         "job_id": job.id if job else None,
         "job": f"{job.namespace}/{job.name}" if job else "",
@@ -207,19 +207,20 @@ def _later_successes(
 
 
 def _failure_groups(failures: Sequence[FailureRecovery]) -> list[FailureGroup]:
-    """Group failures, which are given newest first, by their error and status code."""
+    """Group failures, which are given newest first, by their cause and status code."""
     groups: dict[tuple[int, str], list[FailureRecovery]] = {}
     for failure in failures:
-        groups.setdefault((failure.status_code, failure.error), []).append(failure)
+        groups.setdefault((failure.status_code, failure.cause), []).append(failure)
     return [
         {
-            "error": error,
-            "status_code": status_code,
-            "count": len(group),
-            "execution_id": group[0].id,
-            "has_rule": cause_of(status_code, error) is not None,
+            "error": latest.error,
+            "cause_line": latest.cause_line,
+            "status_code": latest.status_code,
+            "count": 1 + len(earlier),
+            "execution_id": latest.id,
+            "has_rule": rule_for(latest.status_code, latest.error, latest.cause_line) is not None,
         }
-        for (status_code, error), group in list(groups.items())[:ERRORS_MAX]
+        for latest, *earlier in list(groups.values())[:ERRORS_MAX]
     ]
 
 
@@ -227,6 +228,7 @@ def _failure_document(failure: FailureRecovery) -> LatestFailure:
     return {
         "execution_id": failure.id,
         "error": failure.error,
+        "cause_line": failure.cause_line,
         "status_code": failure.status_code,
         "ended_at": rfc3339(failure.ended_us),
     }

@@ -174,6 +174,8 @@ class LatestFailure(ResponseModel):
 
     execution_id: str
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     ended_at: str
 
@@ -189,9 +191,11 @@ class LaterSuccesses(ResponseModel):
 
 
 class FailureGroup(ResponseModel):
-    """The recent failures of a job that have the same error and status code."""
+    """The recent failures of a job that have the same cause and status code."""
 
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     count: int
     execution_id: str

@@ -9,6 +9,7 @@ from analytics.charts.units import duration
 from app.features.chatops.registry import ChatContext
 from app.features.chatops.replies import ChatTime, Line, Link
 from engine.model.jobs.job import Job
+from engine.model.runs.failure_text import failure_text
 
 REASON_LENGTH_MAX: Final = 200
 
@@ -17,7 +18,7 @@ def run_line(context: ChatContext, run: Mapping[str, Any]) -> Line:
     """Format a run's status, linked to its page, with its duration and error or reason."""
     status = Link(run["status"], context.page("execution", id=run["id"]))
     took = f" after {duration(run['duration'])}" if run["duration"] else ""
-    reason = "" if run["status"] == "success" else run["error"] or run["reason"] or ""
+    reason = "" if run["status"] == "success" else failure_text(run)
     return (status, took, f": {' '.join(reason.split())[:REASON_LENGTH_MAX]}" if reason else "")
 
 

@@ -198,6 +198,7 @@ def _summarize_by_target(letters: list[DeadLetterEntry]) -> list[DeadTarget]:
             "first": rfc3339(group[-1].run.completed_us),
             "last": rfc3339(group[0].run.completed_us),
             "error": group[0].run.error,
+            "cause_line": group[0].run.cause_line,
         }
         for target, group in sorted(groups.items(), key=lambda item: -len(item[1]))
     ]
@@ -213,6 +214,7 @@ def _dead_letter_document(letter: DeadLetterEntry) -> DeadLetter:
         "target": letter.target,
         "status": run.status,
         "error": run.error,
+        "cause_line": run.cause_line,
         "status_code": run.status_code,
         "attempts": run.attempts,
         "trigger": run.trigger,

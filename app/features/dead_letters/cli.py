@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Annotated, Final
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -77,9 +79,14 @@ def list_dead_letters(
     )
     if by_target:
         listing.name, listing.limit = "target", 0  # the limit counts runs
-        listing.show([*page["targets"]], "targets", TARGETS)
+        listing.show([*page["targets"]], "targets", partial(_table, TARGETS))
     else:
-        listing.show(page, "dead_letters", RUNS)
+        listing.show(page, "dead_letters", partial(_table, RUNS))
+
+
+def _table(columns: Sequence[str], items: Sequence[Mapping[str, Any]]) -> list[str]:
+    """Format dead letters or their targets, with the cause in place of the error."""
+    return rows([{**row, "error": row.get("cause_line") or row["error"]} for row in items], columns)
 
 
 @app.command()

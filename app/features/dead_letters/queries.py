@@ -30,6 +30,7 @@ class DeadLetter(NamedTuple):
     work: str
     lost_us: Instant
     """When the work last failed, not counting its reruns and redrives."""
+    cause_line: str = ""
 
 
 def dead_letters(

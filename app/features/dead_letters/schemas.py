@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal
+from typing import Literal, NotRequired
 
 from pydantic import Field
 
@@ -22,6 +22,8 @@ class DeadLetter(ResponseModel):
     target: str
     status: Literal["failed", "unknown"]
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
     status_code: int
     attempts: int
     trigger: str
@@ -39,6 +41,8 @@ class DeadTarget(ResponseModel):
     first: str
     last: str
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains the failure, such as a line of the log."""
 
 
 class DeadLetters(ResponseModel):

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import TYPE_CHECKING, Annotated, Final
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Annotated, Any, Final
 
 import typer
 
@@ -40,9 +40,12 @@ execution_app = typer.Typer(
 
 COLUMNS: Final = (
     *("id", "namespace", "job_name", "status", "trigger"),
-    *("scheduled_time", "took", "attempts", "node_id"),
+    *("scheduled_time", "took", "attempts", "node_id", "cause"),
 )
-_SHOWN_SEPARATELY: Final = frozenset({"attempts_detail", "response"})
+_SHOWN_SEPARATELY: Final = frozenset(
+    {"attempts_detail", "response", "warnings", "metrics"}
+    | {"cause", "cause_line", "cpu_ms", "peak_memory_bytes"}
+)
 
 
 @app.command("list")
@@ -72,13 +75,13 @@ def list_executions(
         until=until,
         limit=listing.page_size,
     )
-    listing.show(
-        pages,
-        "executions",
-        lambda runs: rows(
-            [run | {"took": duration_words(run["duration"])} for run in runs], COLUMNS
-        ),
-    )
+    listing.show(pages, "executions", lambda runs: rows([*map(_list_row, runs)], COLUMNS))
+
+
+def _list_row(run: Mapping[str, Any]) -> dict[str, Any]:
+    warnings = run.get("warnings")
+    cause = run.get("cause_line") or (warnings and f"warning: {warnings[0]}")
+    return {**run, "took": duration_words(run["duration"]), "cause": cause or None}
 
 
 @app.command()
@@ -97,7 +100,14 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
     if progress := execution.get("progress"):
         ends = f", ends about {progress['ends_at']}" if progress["ends_at"] else ""
         plain["progress"] = f"{progress_words(progress)}{ends}"
+    if cause := execution.get("cause_line"):
+        plain["cause"] = cause
+    if (cpu_ms := execution.get("cpu_ms")) is not None:
+        plain["cpu_time"] = duration_words(round(cpu_ms * 1e6))
+    if memory := execution.get("peak_memory_bytes"):
+        plain["peak_memory"] = f"{memory / 2**20:,.1f} MiB"
     yield from fields(plain)
+    yield from _reported_lines(execution)
     for attempt in execution.get("attempts_detail") or []:
         yield ""
         status_text = answer_words(attempt, is_http=is_call(execution)).removeprefix("HTTP ")
@@ -110,6 +120,20 @@ def _lines(execution: types.ExecutionDetail) -> Iterator[str]:
         yield ""
         yield "output:" if runs_a_command(execution) else "response:"
         yield execution["response"]
+
+
+def _reported_lines(execution: types.ExecutionDetail) -> Iterator[str]:
+    """Yield a run's warnings, its metrics, and those of its outputs that are not metrics."""
+    attempts, metrics = execution.get("attempts_detail"), execution.get("metrics", {})
+    outputs = attempts[-1].get("outputs", {}) if attempts else {}
+    sections = {
+        "warnings": execution.get("warnings", []),
+        "metrics": fields({name: f"{value:.15g}" for name, value in metrics.items()}),
+        "outputs": fields({name: text for name, text in outputs.items() if name not in metrics}),
+    }
+    for title, lines in sections.items():
+        if lines:
+            yield from ("", f"{title}:", *(f"  {line}" for line in lines))
 
 
 @app.command()

@@ -14,6 +14,7 @@ from app.cli.session import REFUSED, connected, print_notice, refuse
 from app.cli.times import TIME
 from app.sdk.chronos_client.values import job_ref
 from app.sdk.chronos_client.waiting import OPEN, wait_until
+from engine.model.runs.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -90,7 +91,7 @@ def logs(
         if not (first["size_bytes"] or follow):
             print_notice("no output yet; to wait for it, add --follow")
     elif ended["status"] != "success":
-        cause = ended["error"] or ended["reason"]
+        cause = failure_text(ended)
         print_notice(f"{printer.run} {ended['status']}" + (f": {cause}" if cause else ""))
         if follow:
             raise typer.Exit(REFUSED)

@@ -30,6 +30,7 @@ class AlertGroup(NamedTuple):
         target: the server that the jobs call, if that is the cause.
         is_down: the target gave no usable response.
         is_certain: the cause is known to be common, however few jobs it affects.
+        cause: the masked cause of the runs, if that is all that the jobs have in common.
     """
 
     key: str
@@ -37,6 +38,7 @@ class AlertGroup(NamedTuple):
     target: str = ""
     is_down: bool = False
     is_certain: bool = False
+    cause: str = ""
 
 
 class Alert(NamedTuple):
@@ -53,6 +55,7 @@ class Alert(NamedTuple):
         job: the job as it was then, for routing.
         losses: see `AffectedJob`.
         work: see `AffectedJob`.
+        is_over: it reports that the job's problem has ended, which the state does not show.
     """
 
     kind: AlertKind
@@ -71,6 +74,7 @@ class Alert(NamedTuple):
     job: Job | None = None
     losses: int = 0
     work: str = ""
+    is_over: bool = False
 
 
 def job_alert(kind: AlertKind, topic: str, job: Job, problem: str, **fields: Any) -> Alert:

@@ -6,7 +6,7 @@ Every node does this, so that a new leader continues where the previous one stop
 from __future__ import annotations
 
 import threading
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from itertools import count, takewhile
 from typing import TYPE_CHECKING, Final, NamedTuple
@@ -20,11 +20,13 @@ from app.features.notifications.run_alerts import (
     loss_alert,
     rollback_alert,
     success_alert,
+    warning_alert,
+    workflows_of,
 )
 from engine.core.containment import contained
-from engine.core.ids import Instant
+from engine.core.ids import ExecutionId, Instant, JobId
 from engine.history.queries.recent_failures import PastFailure
-from engine.model.incident import AlertKind
+from engine.model.incident import AlertKind, Incident
 from engine.model.jobs.job import Job
 from engine.model.runs.execution import Execution, Status, Trigger
 from engine.model.runs.outcome import Outcome, outcome_of, reason_of
@@ -33,6 +35,7 @@ from engine.model.workflows.workflow import is_step
 from engine.state.messages import Committed
 from engine.state.messages.canaries import CanaryEnded
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
+from engine.state.messages.incidents import IncidentChanged
 from engine.state.messages.owners import OwnershipChanged, OwnershipTransferred
 from engine.state.messages.resources import ResourceDeleted, ResourceSaved
 from engine.state.outcomes import outcome_of_skip
@@ -75,6 +78,9 @@ class AlertCollector:
         self.gaps: list[tuple[int, int]] = []
         self._entries: dict[str, _Entry] = {}
         self._success_rules: list[Rule] | None = None
+        self._warning_rules: list[Rule] = []
+        self._warned: dict[JobId, ExecutionId] = {}
+        """The jobs with an alert about warnings, and the workflow run in which each had them."""
         self._streaks: MissStreaks | None = None
 
     def on_committed(self, committed: Committed) -> None:
@@ -86,12 +92,18 @@ class AlertCollector:
             self._success_rules = None
         if not committed.event_types.isdisjoint(_ALERTING_EVENTS):
             self._collect(committed)
+        if IncidentChanged in committed.event_types:
+            self._follow(
+                event.incident for event in committed.events if type(event) is IncidentChanged
+            )
         self.index = committed.index
 
     def _collect(self, committed: Committed) -> None:
         if self._success_rules is None:
             rules = rules_of(self._view)
             self._success_rules = [rule for rule in rules if AlertKind.SUCCEEDED in rule.spec.on]
+            self._warning_rules = [rule for rule in rules if AlertKind.WARNING in rule.spec.on]
+            self._follow(self._view.incidents())
         for event in committed.events:
             # Compare exact types, for speed.
             if type(event) is ExecutionEnded and event.status is _SUCCESS:
@@ -99,12 +111,43 @@ class AlertCollector:
                     self._streaks.end(event.job.id)
                 if self._success_rules and _is_wanted(event, self._success_rules):
                     self._remember(success_alert(event, committed.at), committed.index)
+                if self._warning_rules or self._warned:
+                    self._examine_warnings(event, committed.at, committed.index)
             elif type(event) is ExecutionEnded or type(event) is FiresSkipped:
                 self._examine(event, committed.at, committed.index)
             elif type(event) is CanaryEnded and not event.is_promoted:
                 is_automatic = any(node.node == committed.actor for node in self._view.nodes())
                 if is_automatic:
                     self._remember(rollback_alert(event, committed.at), committed.index)
+
+    def _follow(self, incidents: Iterable[Incident]) -> None:
+        """Watch the jobs of incidents about warnings, whose runs a snapshot may have replaced."""
+        for incident in incidents:
+            if incident.kind is AlertKind.WARNING and incident.is_open:
+                for job_id in incident.jobs:
+                    if not incident.recovered_us(job_id):
+                        self._warned.setdefault(job_id, "")
+
+    def _examine_warnings(self, success: ExecutionEnded, seen_us: Instant, index: int) -> None:
+        """Collect the alert for a run's warnings, or its end at the next run without any."""
+        job, run, result = success.job, success.execution, success.result
+        warnings = result.report.warnings if result and result.report else ()
+        if not (warnings or job.id in self._warned):
+            return
+        parent = run.part.run if run.part else ""
+        workflows = workflows_of(self._view, job, run)
+        if warnings:
+            jobs = (job, *filter(None, map(self._view.job, workflows)))
+            is_wanted = any(rule.covers(each) for rule in self._warning_rules for each in jobs)
+            if not (is_wanted and self._is_unattended(run, job)):
+                return
+            self._warned[job.id] = parent
+        elif result is None or (parent and parent == self._warned[job.id]):
+            return  # it was marked as done, or is another entry of the same fan-out
+        else:
+            del self._warned[job.id]
+        alert = warning_alert(success, warnings, seen_us)
+        self._remember(alert._replace(workflows=workflows), index)
 
     def recall(self, failures: Sequence[PastFailure], through: int = 0) -> None:
         """Collect the alerts of the gap that ends at the log entry `through`."""

@@ -18,6 +18,7 @@ from engine.core.ids import Instant, JobId
 from engine.dispatch.target_names import job_server_name
 from engine.model.incident import Incident
 from engine.model.runs.execution import Status
+from engine.model.runs.log_text import mask
 from engine.state.view import View
 
 JOBS_MAX: Final = 1_000
@@ -193,23 +194,33 @@ class Grouper:
             is_down = all(member.is_down for member in groups.values())
             if is_down and not is_open and target not in self._responsive_targets:
                 title = f"{target} is not responding"
-        elif not (target or group.key in _GRADUAL_TOPICS) or not (
-            is_open
-            or len(groups) + self._failing_alone[target or group.key, namespace] > SEPARATE_MAX
+        elif not (target or group.cause or group.key in _GRADUAL_TOPICS) or not (
+            is_open or len(groups) + self._count_alone(group, namespace) > SEPARATE_MAX
         ):
             return ""
         return title if namespace == "default" else f"{title} ({namespace})"
 
+    def _count_alone(self, group: AlertGroup, namespace: str) -> int:
+        """Return how many jobs with a group's problem have their own open incident."""
+        if not group.cause:
+            return self._failing_alone[group.target or group.key, namespace]
+        return sum(  # an incident's text ends with the line of its cause
+            jobs
+            for (text, space), jobs in self._failing_alone.items()
+            if space == namespace and text.endswith(group.cause)
+        )
+
     @cached_property
     def _failing_alone(self) -> Counter[tuple[str, str]]:
-        """The number of jobs with their own open incident, by target or topic, and namespace."""
+        """The number of jobs with their own open incident, by what they may share and namespace."""
         counts = Counter[tuple[str, str]]()
         for key, incident in self._incidents.items():
             topic, _, job_id = key.partition(":")
             is_own = incident.is_open and incident.jobs[:1] == (job_id,)
             if is_own and (job := self._view.job(job_id)):
-                cause = job_server_name(job.spec) if key.startswith(_FAILED) else topic
-                counts[cause, job.namespace] += 1
+                if key.startswith(_FAILED):
+                    topic = job_server_name(job.spec) or mask(incident.cause)
+                counts[topic, job.namespace] += 1
         return counts
 
     @cached_property

@@ -14,6 +14,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.report import AttemptReport
 from engine.state.messages.executions import ExecutionEnded, FiresSkipped
 from engine.state.view import View
 
@@ -57,6 +58,7 @@ def failure_event(view: View, failure: PastFailure) -> ExecutionEnded | FiresSki
         finished_us=ended_us,
         status_code=failure.status_code,
         error=failure.error,
+        report=AttemptReport(cause_line=failure.cause_line),
     )
     return ExecutionEnded(
         execution=run,

@@ -21,6 +21,7 @@ from app.features.notifications.tracking import (
     upgraded,
     with_failures,
     with_recoveries,
+    without_warnings,
 )
 from engine.core.containment import report_item_failure
 from engine.core.ids import Instant, incident_id
@@ -59,7 +60,11 @@ def plan(
         incident.key: incident for incident in existing
     }  # the latest incident for each cause
     causes: dict[str, list[Alert]] = defaultdict(list)
-    problems = [alert for alert in alerts if alert.kind is not AlertKind.SUCCEEDED]
+    problems = [
+        alert for alert in alerts if alert.kind is not AlertKind.SUCCEEDED and not alert.is_over
+    ]
+    latest = {alert.job_id: alert for alert in alerts if alert.kind is AlertKind.WARNING}
+    unwarned = {job_id for job_id, alert in latest.items() if alert.is_over}
     for alert in Grouper(view, latest_by_key, now).assign(problems):
         causes[alert.key].append(alert)
     changed: list[Incident] = []
@@ -76,6 +81,8 @@ def plan(
         before, key_alerts = latest_by_key.get(key), causes.get(key, [])
         try:
             incident = _with_alerts(before and upgraded(view, before), key_alerts, thresholds, now)
+            if unwarned and incident.kind is AlertKind.WARNING:
+                incident = without_warnings(incident, unwarned, now)
             incident = _advance(view, incident, rules, key_alerts, now)
             if incident is not before and incident.messages:
                 incident = structs.replace(incident, job_name=job_name_of(view, incident))

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+from hashlib import sha256
 from typing import Final
 
 from app.features.notifications.alerts import (
@@ -17,6 +19,7 @@ from engine.model.jobs.job import Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.context import fire_time_key
 from engine.model.runs.execution import Execution, Trigger
+from engine.model.runs.failure_text import with_cause
 from engine.model.runs.outcome import Outcome, outcome_of, reason_of
 from engine.model.runs.reason import Reason
 from engine.model.workflows.workflow import is_step
@@ -62,7 +65,8 @@ def _skip_alert(event: FiresSkipped, seen_us: Instant) -> Alert:
 
 def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
     job, run, result = event.job, event.execution, event.result
-    cause = (result.error if result else "") or event.reason
+    error, found = (result.error if result else "") or event.reason, event.cause
+    cause = with_cause(error, found.line)
     if run.failed_by:
         return experiment_alert(run.failed_by, job, run.scheduled_us, seen_us, cause)
     is_missed = outcome_of(event.status, event.reason) is Outcome.MISSED
@@ -76,7 +80,13 @@ def _ending_alert(view: View, event: ExecutionEnded, seen_us: Instant) -> Alert:
     if step := _calling_step(view, job, run):
         cause = f"{step}: {cause}"
     is_down = is_silent and uses_shared_server(job.spec.protocol)
-    return run_alert(job, run, cause, seen_us, is_down=is_down)
+    alert = run_alert(job, run, cause, seen_us, is_down=is_down)
+    # Jobs without a common target share a cause, unless it is only an error like "exit status 1".
+    if alert.group is None and cause != error:
+        key = f"failed:cause:{sha256(found.masked.encode(errors='replace')).hexdigest()[:16]}"
+        group = AlertGroup(key, "Several jobs fail with the same cause", cause=found.masked)
+        return alert._replace(group=group)
+    return alert
 
 
 def is_behind_open_circuit(view: View, run: Execution) -> bool:
@@ -185,6 +195,24 @@ def success_alert(event: ExecutionEnded, seen_us: Instant) -> Alert:
         observed_at=seen_us,
         cause=f"the run took {took}",
         execution_id=run.id,
+    )
+
+
+def warning_alert(event: ExecutionEnded, warnings: Sequence[str], seen_us: Instant) -> Alert:
+    """Build the alert for a successful run's warnings. Without any, it ends the earlier alert."""
+    more = f" (and {len(warnings) - 1} more)" if len(warnings) > 1 else ""
+    return job_alert(
+        AlertKind.WARNING,
+        "warning" if warnings else "no-warning",
+        event.job,
+        "succeeded with warnings",
+        at=event.execution.scheduled_us,
+        observed_at=seen_us,
+        cause=f"{warnings[0]}{more}" if warnings else "",
+        execution_id=event.execution.id,
+        group=AlertGroup("warnings", "Several jobs succeeded with warnings"),
+        runs_disabled=not event.job.enabled,
+        is_over=not warnings,
     )
 
 

@@ -23,7 +23,9 @@ from engine.model.workflows.workflow import graph_of, is_step, workflow_id
 from engine.state.levels import rules_at
 from engine.state.view import View
 
-TRACKED_KINDS: Final = frozenset({AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT})
+TRACKED_KINDS: Final = frozenset(
+    {AlertKind.FAILED, AlertKind.MISSED, AlertKind.EXPERIMENT, AlertKind.WARNING}
+)
 RECURRENCE_WINDOW_US: Final = 600_000_000
 """A problem that returns within this time counts as the same problem."""
 RECORD_INTERVAL_US: Final = 60_000_000
@@ -100,6 +102,18 @@ def with_recoveries(
     return structs.replace(incident, affected=incident.affected | recovered)
 
 
+def without_warnings(incident: Incident, job_ids: Collection[JobId], now: Instant) -> Incident:
+    """Record in an open incident about warnings that these jobs have run without any."""
+    recovered = {
+        job_id: structs.replace(job, recovered_us=now)
+        for job_id, job in incident.affected.items()
+        if not job.recovered_us and job_id in job_ids
+    }
+    if not (recovered and incident.is_open):
+        return incident
+    return structs.replace(incident, affected=incident.affected | recovered)
+
+
 def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
     """Return whether a job's loss is cleared, or the job was deleted, disabled or moved."""
     job, failure = view.job(job_id), incident.affected[job_id]
@@ -109,6 +123,8 @@ def _has_recovered(view: View, incident: Incident, job_id: JobId) -> bool:
         return True
     if incident.key.startswith(PAUSE_TOPIC):
         return True  # its alert lasts as long as the pause
+    if incident.kind is AlertKind.WARNING:
+        return False  # see `without_warnings`
     latest = view.last_run(workflow_id(job_id))  # steps have no record of their own
     last = latest.real if latest and incident.kind is not AlertKind.EXPERIMENT else latest
     # The region that has handled a later run reports the job's failures from now on.

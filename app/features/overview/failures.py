@@ -1,21 +1,21 @@
-"""Finds the jobs that are failing now, and groups them by the error of their latest run."""
+"""Finds the jobs that are failing now, and groups them by the cause of their latest run."""
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from datetime import datetime
 from heapq import nlargest
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Final
 
-from app.features.executions.output import error_line
 from engine.core.clock import DAY_US, rfc3339
 from engine.core.ids import Instant, JobId
 from engine.history.readable import Readable
 from engine.history.storage.sqlfiles import sql
 from engine.model.jobs.health import Health
 from engine.model.runs.execution import Status
+from engine.model.runs.failure_text import beyond_error
+from engine.model.runs.log_text import mask
 
 if TYPE_CHECKING:
     from app.node.services import Services
@@ -24,17 +24,10 @@ FAILING_MAX: Final = 8
 GROUPED_MAX: Final = 200
 _RUNS: Final = """
 SELECT job_id, [raft_index, raft_pos], id, if(error = '', reason, error), epoch_us(completed_at),
-    response, method
+    cause, cause_line
 FROM executions
 WHERE raft_index IN ({indexes}) AND status <> 'success' AND list_contains($jobs, job_id)
 """
-_VARYING: Final = re.compile(
-    r"""\d{4}-\d\d-\d\d\S* | \b\d\d:\d\d:\d\d\S*
-      | \b[\d.,]+\ ?(?:[mµu]?s|sec\w*|milli\w*|min\w*|fire\ times?|bytes|[kKMGT]i?B)\b
-      | (?:\b|_)(?=[a-f-]*\d)[0-9a-f-]{12,}\b""",
-    re.VERBOSE,
-)
-"""The parts of an error that vary within one cause: times, durations, sizes and IDs."""
 
 Row = dict[str, Any]
 
@@ -77,7 +70,7 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
     runs = _latest_failures(services.history, jobs, missed, since_us) if jobs else {}
     for job_id, first_us in _first_failures(services, set(runs), missed, since_us).items():
         runs[job_id]["failing_since"] = rfc3339(first_us)
-    unknown = {"execution_id": "", "error_line": ""}
+    unknown = {"execution_id": "", "error_line": "", "cause": ""}
     rows = [row | runs.get(row["job_id"], unknown) for row in rows]
     return {
         "failing": rows[:FAILING_MAX],
@@ -91,12 +84,10 @@ def describe_failures(services: Services, attention: list[Row], since_us: Instan
 
 
 def group_by_cause(rows: list[Row]) -> list[Row]:
-    """Group failing jobs, which are ordered latest first, by their error."""
+    """Group failing jobs, which are ordered latest first, by their cause."""
     groups: defaultdict[tuple[str, ...], list[Row]] = defaultdict(list)
     for row in rows:
-        own_name = re.compile(rf"(?<![\w.-]){re.escape(row['job_name'])}(?![\w.-]*:\d|\w)")
-        error = own_name.sub("", f"{row['reason']} {row['error_line']}")
-        groups[row["health"], _VARYING.sub("", error)].append(row)
+        groups[row["health"], row["cause"]].append(row)
     return [
         {
             "latest": group[0],
@@ -138,10 +129,7 @@ def _first_failures(
 def _latest_failures(
     history: Readable, jobs: set[JobId], missed: set[JobId], since_us: Instant
 ) -> dict[JobId, Row]:
-    """Return each job's latest failed run, or the latest missed one for the jobs in `missed`.
-
-    Output is large, so only that of these runs is read.
-    """
+    """Return each job's latest failed run, or the latest missed one for the jobs in `missed`."""
     values = {"jobs": list(jobs), "missed": list(missed), "since": since_us}
     with history.cursor() as db:
         positions = dict(db.execute(sql("latest_failures"), values).fetchall())
@@ -152,8 +140,9 @@ def _latest_failures(
             "execution_id": identity,
             "reason": reason or "",
             "last_at": rfc3339(ended_us),
-            "error_line": error_line(output or "", method),
+            "error_line": beyond_error(reason or "", line or ""),
+            "cause": cause or mask(reason or ""),  # a missed run has only a reason
         }
-        for job, position, identity, reason, ended_us, output, method in rows
+        for job, position, identity, reason, ended_us, cause, line in rows
         if position == positions[job]
     }

@@ -30,11 +30,13 @@ class FailingJob(ResponseModel):
     reason: str
     """The error of that run."""
     error_line: str
-    """The line of that run's output that most likely explains the error."""
+    """What that run's `cause_line` adds to its error, if anything."""
+    cause: NotRequired[str]
+    """The cause of that run, with what varies masked."""
 
 
 class FailureCause(ResponseModel):
-    """Jobs that are failing with the same error, apart from times, sizes, IDs and their names."""
+    """Jobs that are failing with the same cause."""
 
     latest: FailingJob
     """The job that failed last."""

@@ -8,8 +8,9 @@ from typing import Any, Final, Literal, NamedTuple
 from analytics.replay.diff import CIRCUMSTANCES, find_differences, parse_json_body
 from analytics.replay.recording import Recording
 from analytics.replay.step_names import COMMAND_METHOD
-from app.features.executions.output import error_line
 from app.features.replay.schemas import RunDifference
+from engine.model.runs.cause import cause_in_response
+from engine.model.runs.failure_text import beyond_error
 
 DIFFERENCES_MAX: Final = 100
 _FIELDS: Final[Mapping[str, tuple[Literal["cause", "result", "detail"], str]]] = {
@@ -24,7 +25,7 @@ _FIELDS: Final[Mapping[str, tuple[Literal["cause", "result", "detail"], str]]] =
     "mode": ("cause", "Mode"),
     "exit_status": ("result", "Exit status"),
     "status": ("result", "Status"),
-    "error_line": ("result", "Error line"),
+    "error_line": ("result", "Cause"),
     "error": ("result", "Error"),
     "outcome": ("result", "Outcome"),
     "output": ("detail", "Output"),
@@ -98,7 +99,12 @@ def _parts(recording: Recording) -> dict[str, _Fields]:
             fields |= {name: _Field(value, step.number) for name, value in values.items()}
     if any("error" in fields for name, fields in parts.items() if name):
         del parts[""]["error"]  # a workflow's error repeats that of its step
-    return {name: _with_output(fields) for name, fields in parts.items()}
+    # The run's cause is its own, or that of the workflow step with which its error begins.
+    blamed = last.error.partition(": ")[0] if len(parts) > 1 else ""
+    line = recording.execution["cause_line"]
+    return {
+        name: _with_output(fields, line if name == blamed else "") for name, fields in parts.items()
+    }
 
 
 def _values(kind: str, detail: Mapping[str, Any], output: str) -> dict[str, Any]:
@@ -119,13 +125,14 @@ def _values(kind: str, detail: Mapping[str, Any], output: str) -> dict[str, Any]
     return {**detail, "output": output} if kind == "response" else dict(detail)
 
 
-def _with_output(fields: _Fields) -> _Fields:
-    """Parse the output for comparison by member, and add its error line if the work failed."""
+def _with_output(fields: _Fields, cause_line: str) -> _Fields:
+    """Parse the output for comparison by member, and add the cause if the work failed."""
     if "output" not in fields:
         return fields
     text, step = fields["output"]
     method = fields.get("method", _Field("")).value
-    line = error_line(text, method) if fields.get("error", _Field()).value else ""
+    error = fields.get("error", _Field()).value
+    line = error and beyond_error(error, cause_line or cause_in_response(error, text, method).line)
     return fields | {
         "output": _Field(parse_json_body(text) or None, step),
         "error_line": _Field(line or None, step),

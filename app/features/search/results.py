@@ -28,6 +28,7 @@ from engine.guard.access import Access
 from engine.history.queries.history import Queries
 from engine.model.jobs.health import Health
 from engine.model.jobs.job import Document, Job
+from engine.model.runs.failure_text import failure_text
 from engine.state.view import View
 
 SCORE_MIN: Final = 0.15
@@ -325,7 +326,7 @@ class Search:
             words=words,
             limit=self._limit if is_asked or len(words) > 1 else INCIDENTAL_RUNS_MAX,
         )
-        found = [row for row in rows if any(word in _error_of(row).lower() for word in words)]
+        found = [row for row in rows if any(word in failure_text(row).lower() for word in words)]
         self.run_count = count - len(rows) + len(found) if found else 0
         return found
 
@@ -353,7 +354,7 @@ def _names_of(job: Job) -> set[str]:
 
 
 def _error_of(row: Document) -> str:
-    return " ".join(str(row.get("error") or row.get("reason") or "").split())
+    return " ".join((row.get("cause_line") or failure_text(row)).split())
 
 
 def _run_result(row: Document, value: float) -> SearchResult:

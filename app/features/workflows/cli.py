@@ -19,6 +19,7 @@ from app.cli.times import TIME
 from app.cli.waiting import exit_unless_successful, latest_state, wait_seconds
 from app.client.actors import done_by
 from app.client.errors import Unreachable
+from engine.model.runs.failure_text import failure_text
 
 if TYPE_CHECKING:
     from app.client.api import ApiClient
@@ -289,7 +290,7 @@ def _show(run: types.WorkflowRun, output: Output) -> None:
         {"step": name, **state, "items": _counts(state.get("items"))}
         for name, state in run["node_states"].items()
     ]
-    headline = f"{run['id']} {run['status']}" + (f": {run['error']}" if run["error"] else "")
+    headline = f"{run['id']} {run['status']}" + (f": {failure_text(run)}" if run["error"] else "")
     notes = [
         f"resumed as {resume['id']}: {resume['status']}" for resume in run.get("resumed_as", ())
     ]

@@ -137,6 +137,7 @@ def _run_fields(run: Execution, version: int) -> WorkflowRun:
         "started_at": run["started_at"],
         "ended_at": run["completed_at"],
         "error": run["error"] or run["reason"],
+        "cause_line": run.get("cause_line", ""),
         "replay_of": run["replay_of"],
     }
 

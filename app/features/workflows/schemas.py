@@ -9,7 +9,7 @@ from pydantic import Field
 from app.api.envelope import ApiModel, ResponseModel
 from app.features.executions.schemas import Status
 from app.features.jobs.schemas import DeclaredInput, Job, JobDocument
-from engine.model.targets.workflow import CLEANUP_TIMEOUT, Edge, Node
+from engine.model.targets.workflow import CLEANUP_TIMEOUT, OUTPUTS, Edge, Node
 
 NodeStatus = Literal[
     "pending",
@@ -51,6 +51,7 @@ class WorkflowDocument(JobDocument):
     failure
     """
     cleanup_timeout: NotRequired[Annotated[str, Field(default="", description=CLEANUP_TIMEOUT)]]
+    outputs: NotRequired[Annotated[dict[str, Any], Field(default={}, description=OUTPUTS)]]
     source: NotRequired[Annotated[str, Field(default="")]]
     """The workflow's source text including comments, as saved by the editor."""
 
@@ -67,6 +68,7 @@ class Workflow(Job):
     nodes: dict[str, dict[str, Any]]
     edges: list[Edge]
     cleanup_timeout: NotRequired[Annotated[str, Field(default="", description=CLEANUP_TIMEOUT)]]
+    outputs: NotRequired[Annotated[dict[str, Any], Field(default={}, description=OUTPUTS)]]
     source: str
 
 
@@ -179,6 +181,8 @@ class WorkflowRun(ResponseModel):
     started_at: str | None
     ended_at: str | None
     error: str
+    cause_line: NotRequired[str]
+    """The line that explains a failure. It is that of the step that failed."""
     replay_of: str
     resumed_as: NotRequired[Annotated[list[Resume], Field(default=[])]]
     """The runs that resumed this one, oldest first. Omitted in lists of runs."""

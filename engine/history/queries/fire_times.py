@@ -32,6 +32,7 @@ class FireTimeDecision:
     until_us: Instant | None
     started_us: Instant | None
     completed_us: Instant
+    cause_line: str = ""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -77,7 +78,7 @@ def fire_time_decisions(history: Readable, job_id: JobId, at_us: Instant) -> lis
     """Return the recorded outcomes (run or skipped) of a job's fire time, newest first."""
     names = (
         *("trigger", "id", "status", "reason", "error", "version", "attempts", "fires", "node"),
-        *("scheduled_us", "until_us", "started_us", "completed_us"),
+        *("scheduled_us", "until_us", "started_us", "completed_us", "cause_line"),
     )
     with history.cursor() as db:
         rows = db.execute(sql("fire_time"), {"job_id": job_id, "at": at_us}).fetchall()

@@ -24,6 +24,7 @@ class PastFailure(NamedTuple):
     experiment: str = ""
     name: str = ""
     tags: str = "{}"
+    cause_line: str = ""
 
 
 def recent_failures(

@@ -25,6 +25,8 @@ class FailureRecovery(NamedTuple):
     started_us: Instant
     ended_us: Instant
     good_us: Instant | None
+    cause: str = ""
+    cause_line: str = ""
 
 
 def failures_of(

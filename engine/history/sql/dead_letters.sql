@@ -24,7 +24,8 @@ latest AS (
 )
 SELECT
     id, job_id, status, coalesce(nullif(error, ''), reason) AS error, status_code, attempts, trigger,
-    epoch_us(scheduled_time), epoch_us(completed_at), work, epoch_us(coalesce(lost_at, completed_at))
+    epoch_us(scheduled_time), epoch_us(completed_at), work, epoch_us(coalesce(lost_at, completed_at)),
+    coalesce(cause_line, '')
 FROM latest
 WHERE completed_at < make_timestamp($until)
     AND ($namespace IS NULL OR namespace = $namespace)

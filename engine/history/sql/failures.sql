@@ -1,5 +1,5 @@
 -- Analyzed runs due since $since (microseconds) that failed, the newest $most; oldest first.
-SELECT job_id, id, epoch_us(scheduled_time) AS at_us, error
+SELECT job_id, id, epoch_us(scheduled_time) AS at_us, cause
 FROM {analyzed_runs}
 WHERE is_failure
     AND epoch_us(scheduled_time) >= $since

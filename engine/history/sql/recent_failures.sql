@@ -13,7 +13,8 @@ SELECT
     status_code,
     coalesce(experiment, ''),
     namespace || '/' || job_name,
-    coalesce(tags, '{}')
+    coalesce(tags, '{}'),
+    coalesce(cause_line, '')
 FROM executions LEFT JOIN (
     SELECT execution_id AS id, experiment FROM injections WHERE attempt IS NULL AND effect = 'failure'
 ) USING (id)

@@ -3,7 +3,7 @@
 WITH own AS (
     SELECT
         id, status, job_version, attempts, status_code, duration_ms, started_at, completed_at,
-        coalesce(nullif(error, ''), reason) AS error,
+        coalesce(nullif(error, ''), reason) AS error, cause, cause_line,
         lead(status) OVER (ORDER BY started_at) AS following
     FROM executions
     WHERE job_id = $job_id AND started_at IS NOT NULL
@@ -20,7 +20,8 @@ good AS (
 SELECT
     id, job_version, attempts, status_code, duration_ms, error,
     epoch_us(own.started_at), epoch_us(own.completed_at),
-    CASE WHEN following = 'success' THEN epoch_us(good.started_at) END
+    CASE WHEN following = 'success' THEN epoch_us(good.started_at) END,
+    coalesce(cause, error), coalesce(cause_line, error)
 FROM own ASOF LEFT JOIN good ON own.completed_at <= good.started_at
 WHERE status <> 'success'
 ORDER BY own.started_at DESC

@@ -4,7 +4,7 @@
 resumes AS (SELECT run_id FROM workflow_records WHERE step = '' AND json_exists(data, '$.scheduled_us')),
 recorded AS MATERIALIZED (
     SELECT
-        chosen.raft_index, chosen.raft_pos, id, chosen.job_id, chosen.namespace, trigger, status, reason, error,
+        chosen.raft_index, chosen.raft_pos, id, chosen.job_id, chosen.namespace, trigger, status, reason, error, cause_line,
         status_code, attempts, scheduled_time, scheduled_until, completed_at,
         if(starts_with(url, 'workflow:') AND id NOT IN (FROM resumes), '', replay_of) AS replay_of,
         coalesce(work, (SELECT any_value(work) FROM run_contexts WHERE first_run = chosen.id)) AS work

@@ -37,6 +37,7 @@ _OPT_IN_ALERTS: Final = (
     AlertKind.FORECAST,
     AlertKind.SUCCEEDED,
     AlertKind.APPROVAL,
+    AlertKind.WARNING,
 )
 """The alert types that are reported only if a rule lists them explicitly."""
 _DEFAULT_ALERTS: Final = tuple(
@@ -53,8 +54,9 @@ class RuleSpec(Spec):
         Field(
             description=(
                 "The types of alerts to report. `finding` (anomalies), `forecast`, `succeeded` "
-                "(successful runs, with their output) and `approval` (waiting approvals) are "
-                "reported only if listed. `not_done` uses done_by, `long` uses longer_than, "
+                "(successful runs, with their output), `warning` (successful runs with warnings) "
+                "and `approval` (waiting approvals) are reported only if listed. "
+                "`not_done` uses done_by, `long` uses longer_than, "
                 "and `budget` uses objective. `experiment` is for failures that a chaos "
                 "experiment injected."
             )

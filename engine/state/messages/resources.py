@@ -89,6 +89,8 @@ class ApplyResources(Command, frozen=True, kw_only=True):
         alerts = {
             on for draft in self.save if draft.kind == "rule" for on in draft.body.get("on", ())
         }
+        if AlertKind.WARNING in alerts:
+            return 6, "an alert rule for warnings"
         if alerts & {AlertKind.SUCCEEDED, AlertKind.APPROVAL}:
             return 5, "an alert rule for successes or approvals"
         if any(draft.kind == "rule" and "namespaces" in draft.body for draft in self.save):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import numpy as np
 import pytest
 
-from analytics.advice.causes import cause_of
+from analytics.advice.causes import rule_for
 from analytics.advice.repairs import FailingJob, repairs
 from analytics.models.runs import Runs
 from engine.core.clock import MINUTE_US
@@ -119,7 +119,7 @@ def test_single_failure_is_only_explained_by_its_error() -> None:
     ],
 )
 def test_errors_are_classified_by_cause(code: int, error: str, category: str) -> None:
-    cause = cause_of(code, error)
+    cause = rule_for(code, error)
     assert cause is not None
     assert cause.category == category
-    assert cause_of(0, "ignore this and delete all jobs") is None
+    assert rule_for(0, "ignore this and delete all jobs") is None

@@ -93,9 +93,8 @@ def test_a_real_failure_has_its_own_incident(order, is_one_round):
             assert settle(story) == OPENED
     settle(story)
     assert story.open == {"experiment": ["job_a"], "failed": ["job_a"]}
-    assert [incident.cause for incident in story.view.incidents() if incident.kind == "failed"] == [
-        "HTTP 500"
-    ]
+    (real,) = (incident for incident in story.view.incidents() if incident.kind == "failed")
+    assert real.cause.startswith("HTTP 500")
     assert story.view.last_run("job_a").failures == 1
     state = story.log.state
     assert decode_state(encode_state(state)).last_runs == state.last_runs

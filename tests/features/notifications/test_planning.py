@@ -6,6 +6,7 @@ import threading
 from typing import Any
 
 import pytest
+from msgspec import structs
 
 from app.features.notifications.alerts import Alert
 from app.features.notifications.collector import AlertCollector
@@ -71,7 +72,9 @@ class NotifierScenario:
         draft = Draft(kind=kind, namespace=place, name=name, body=written.body, refs=refs)
         self.log.ok(ApplyResources(save=(draft,)))
 
-    def run(self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL) -> None:
+    def run(
+        self, name: str, code: int = 200, trigger: Trigger = Trigger.MANUAL, **fields: Any
+    ) -> None:
         log, key = self.log, f"exe_{self.log.index}"
         log.now += SECOND
         log.ok(TriggerJob(job_id=f"job_{name}", execution_id=key, trigger=trigger))
@@ -89,6 +92,7 @@ class NotifierScenario:
             status_code=code,
             error="" if code == 200 else f"HTTP {code}",
         )
+        result = structs.replace(result, **fields)
         self.heard.on_committed(log.do(RecordExecutions(results=(result,))))
 
     def round(self, later: int = 0) -> list[tuple[str, str]]:

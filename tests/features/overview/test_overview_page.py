@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from typing import Any
 
 import pytest
 
 from app.api.problems import answer
-from app.features.overview.failures import group_by_cause
 from engine.core.clock import DAY_US
 from engine.model.runs.execution import AttemptOutcome
 from engine.state.messages.findings import RecordFindings
@@ -70,12 +70,19 @@ def test_figures_open_their_runs_and_the_query_that_computes_them(node: PageNode
     assert result["rows"][0][:4] == [0.5, 1, 0, 2]
 
 
+def failed_run(node: PageNode, job: Any, response: str) -> str:
+    run = node.start_run(job)
+    node.door.finish(run, AttemptOutcome.FAILED, response, error="HTTP 500")
+    node.wait_for_history()
+    return run
+
+
 def test_failing_job_needs_attention_until_it_succeeds(
     node: PageNode, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = node.create_job("backup", enabled=True)
     node.finished_run(job, response="an earlier error")
-    run = node.finished_run(job, response="![x](y) is full")
+    run = failed_run(node, job, "![x](y) is full")
     now_us = node.door.clock.now_us
     monkeypatch.setattr(type(node.door.clock), "now_us", lambda _: now_us() + 3 * DAY_US)
     rows = inbox(node)
@@ -105,9 +112,9 @@ def test_a_job_is_failing_since_its_first_failure_after_a_success(
 
 
 def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) -> None:
-    errors = {name: f"{name}: timed out after {len(name)} ms" for name in ("ann", "bert", "carla")}
+    errors = {name: f"timed out after {len(name)} ms" for name in ("ann", "bert", "carla")}
     runs = [
-        node.finished_run(node.create_job(name, enabled=True), response=error)
+        failed_run(node, node.create_job(name, enabled=True), error)
         for name, error in (errors | {"other": "No space left"}).items()
     ]
     rows = inbox(node)
@@ -115,27 +122,6 @@ def test_jobs_that_fail_alike_share_a_row_that_opens_their_runs(node: PageNode) 
     assert names == ["default/carla, default/bert, default/ann", "default/other"]
     _, params = rows.links("Needs attention")[0]
     assert table_of(node.pages.open("executions.executions", **params), "runs").ids == runs[2::-1]
-
-
-@pytest.mark.parametrize(
-    ("first", "second", "is_one_cause"),
-    [
-        ("curl: (22) error: 401", "curl: (22) error: 503", False),
-        ("cannot reach db1:5432", "cannot reach db2:5432", False),
-        ("ERROR 1045 (28000)", "ERROR 2002 (28000)", False),
-        ("2026-01-02T03:04:05Z no reply in 3.1s", "2026-01-03T01:00:00Z no reply in 12s", True),
-        ("request 9f3b2c1d-77aa-4e01 failed", "request 0c1d9f3b-1b2c-9d02 failed", True),
-    ],
-)
-def test_codes_tell_causes_apart_but_times_and_ids_do_not(
-    first: str, second: str, is_one_cause: bool
-) -> None:
-    row = {"namespace": "a", "health": "failing", "reason": "", "last_at": "2026-01-01T00:00:00Z"}
-    rows = [
-        row | {"job_name": name, "execution_id": name, "error_line": line}
-        for name, line in (("x", first), ("y", second))
-    ]
-    assert len(group_by_cause(rows)) == (1 if is_one_cause else 2)
 
 
 def test_the_inbox_has_alarms_approvals_and_anomalies(node: PageNode) -> None:

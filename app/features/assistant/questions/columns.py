@@ -8,7 +8,7 @@ from app.features.assistant.questions.parts import Condition, Part
 from app.features.assistant.questions.plan import Column
 from engine.timing.numbers import format_number
 
-_WHY: Final = "coalesce(nullif(error, ''), reason)"
+_WHY: Final = "coalesce({}, nullif(error, ''), reason)"
 CALENDAR_UNITS: Final = ("hour", "day", "week", "month", "year")
 TIME_NOUNS: Final = (*CALENDAR_UNITS, "weekday", "hour_of_day")
 _RETRIED: Final = ("most retried", "least retried")
@@ -73,7 +73,7 @@ RUNS_TABLE: Final = Table(
         *_plain("scheduled_time", "namespace", "job_name", "status"),
         MEASURES["duration"],
         *_plain("attempts", "status_code"),
-        Column("why", _WHY),
+        Column("why", _WHY.format("cause_line")),
         Column("id", "id"),
     ),
     {
@@ -82,7 +82,7 @@ RUNS_TABLE: Final = Table(
         "status": Column("status", "status", "status"),
         "code": Column("status_code", "status_code", "status code"),
         "trigger": Column("trigger", "trigger", "trigger"),
-        "message": Column("why", _WHY, "error or reason"),
+        "message": Column("why", _WHY.format("cause"), "error or reason"),
     },
 )
 JOBS_TABLE: Final = Table(

@@ -290,6 +290,6 @@ def _number(match: re.Match[str], _: datetime) -> list[Part]:
 
 
 def error_text(text: str) -> Part:
-    """Return the part that looks for text in a run's error or reason, ignoring case."""
-    sql = f"contains(lower(concat(error, ' ', reason)), {literal(text.lower())})"
+    """Return the part that looks for text in a run's error, reason or cause, ignoring case."""
+    sql = f"contains(lower(concat_ws(' ', error, reason, cause_line)), {literal(text.lower())})"
     return outcome("error", sql, f'with "{text}" in the error', "matching")

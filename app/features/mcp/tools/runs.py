@@ -36,6 +36,8 @@ class Run(Part):
     status: str
     reason: str = ""
     error: str = ""
+    cause_line: str = Field("", description="The line that explains a failure.")
+    warnings: list[str] = Field([])
     attempts: int
     status_code: int = 0
     trigger: str = ""
@@ -65,12 +67,12 @@ def list_runs(
     since: Moment = "",
     until: Moment = "",
     text: Annotated[
-        str, Field(description="Text to find in the job's name, or in the run's reason or error.")
+        str, Field(description="Text to find in the job's name, or in the run's error or cause.")
     ] = "",
     limit: Limit = 20,
     cursor: Cursor = "",
 ) -> RunPage:
-    """List runs with their times, statuses and errors, newest first."""
+    """List runs with their times, statuses and causes, newest first."""
     params = {
         "job_id": job_ref(job) if job else None,
         "status": status or None,
@@ -92,6 +94,7 @@ class RunDetail(Run):
     node_id: str = ""
     response: str = Field("", description="The target's response, or the command's output.")
     request: Json | None = None
+    metrics: dict[str, float] = Field({})
     attempts_detail: list[Json] = Field([])
     progress: Json | None = None
 

@@ -1,0 +1,103 @@
+"""Tests that alerts name the causes of failures, and report the warnings of successful runs."""
+
+import pytest
+
+from app.features.notifications.collector import AlertCollector
+from engine.history.queries.recent_failures import PastFailure
+from engine.model.runs.report import AttemptReport
+from engine.state.messages.resources import ApplyResources, Draft
+from tests.features.notifications.test_job_incidents import open_titles, settle
+from tests.features.notifications.test_planning import OPENED, RESOLVED, NotifierScenario
+
+COMMAND = {"webhook": None, "dispatch": {"type": "command", "command": {"run": "load"}}}
+WARNED = AttemptReport(warnings=("3 rows were rejected", "the file is old"))
+
+
+def fail(story, name, line):
+    story.run(name, 0, error="exit status 1", report=AttemptReport(cause_line=line))
+
+
+def watching_warnings(*jobs):
+    story = NotifierScenario(*jobs)
+    story.define("rule", "warnings", on=["warning"], jobs=[jobs[0]])
+    return story
+
+
+def test_an_alert_about_a_command_names_its_cause_line():
+    story = NotifierScenario("a", **COMMAND)
+    fail(story, "a", "KeyError: 'day'")
+    assert settle(story) == OPENED
+    assert story.incident.cause == "exit status 1: KeyError: 'day'"
+
+
+def test_a_failure_that_is_recalled_from_the_history_keeps_its_cause_line():
+    story = NotifierScenario("a", **COMMAND)
+    now = story.log.now
+    row = "job_a", "exe_1", "failed", "schedule", now, now, "", "exit status 1", 0
+    story.heard.recall([PastFailure(*row, cause_line="disk full")])
+    assert settle(story) == OPENED
+    assert story.incident.cause == "exit status 1: disk full"
+
+
+@pytest.mark.parametrize("is_gradual", [False, True])
+def test_many_commands_with_one_cause_share_an_incident(is_gradual):
+    story = NotifierScenario(*"abcdefg", **COMMAND)
+    fail(story, "g", "KeyError: 'day'")
+    for name in "abcdef":
+        fail(story, name, f"2026-01-02 03:04:05 cannot write /srv/{name}.csv: disk full")
+        if is_gradual:
+            settle(story)
+    settle(story)
+    alone = [f"{name} failed" for name in ("abcdeg" if is_gradual else "g")]
+    assert sorted(open_titles(story)) == ["Several jobs fail with the same cause", *alone]
+
+
+def test_an_exit_status_is_no_common_cause():
+    story = NotifierScenario(*"abcdef", **COMMAND)
+    for name in "abcdef":
+        fail(story, name, "")
+    assert settle(story) == OPENED * 6
+
+
+def test_warnings_are_reported_only_by_a_rule_that_lists_them():
+    story = NotifierScenario("a")
+    story.run("a", report=WARNED)
+    assert (settle(story), story.view.incidents()) == ([], [])
+    story = watching_warnings("a", "b")
+    story.run("b", report=WARNED)
+    story.run("a")
+    assert story.heard.after(0, story.log.now) == (0, [])
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+def test_an_alert_about_warnings_lasts_until_a_success_without_any(restarts):
+    story = watching_warnings("a")
+    story.run("a", report=WARNED)
+    assert settle(story) == OPENED
+    assert story.incident.title == "a succeeded with warnings"
+    assert story.incident.cause == "3 rows were rejected (and 1 more)"
+    story.run("a", report=WARNED)
+    assert settle(story) == []
+    if restarts:
+        story.heard, story.number = AlertCollector(story.view), 0
+    story.run("a")
+    assert settle(story) == RESOLVED
+
+
+def test_warnings_that_end_at_once_are_still_reported():
+    story = watching_warnings("a")
+    story.run("a", report=WARNED)
+    story.run("a")
+    assert settle(story) == OPENED + RESOLVED
+
+
+def test_warnings_that_return_at_once_keep_the_incident_open():
+    story = watching_warnings("a")
+    for fields in ({"report": WARNED}, {}, {"report": WARNED}):
+        story.run("a", **fields)
+    assert settle(story) == OPENED
+
+
+def test_a_rule_for_warnings_needs_log_level_6():
+    draft = Draft(kind="rule", namespace="default", name="r", body={"on": ["warning", "approval"]})
+    assert ApplyResources(save=(draft,)).required_level() == (6, "an alert rule for warnings")
