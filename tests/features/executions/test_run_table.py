@@ -27,7 +27,8 @@ def runs(node: PageNode, **params: str) -> Table:
 
 def test_search_finds_the_error_line_that_is_shown(node: PageNode) -> None:
     job = node.create_job("dump", namespace="search")
-    failed = node.finished_run(job, response='{"message": "No space left on device"}')
+    failed, response = node.start_run(job), '{"message": "No space left on device"}'
+    node.door.finish(failed, AttemptOutcome.FAILED, response, error="HTTP 500")
     colored = node.finished_run(job, response="\x1b[31mERROR\x1b[0m: Größe")
     assert runs(node, executions_q="ERROR: Größe").ids == [colored]
     node.finished_run(job, AttemptOutcome.SUCCESS, response="no space left, but never mind")
