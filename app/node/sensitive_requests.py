@@ -6,17 +6,21 @@ import asyncio
 from typing import Final
 
 import msgspec
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.secrets.redactor import redact_data, redact_result
+from engine.logs.store import LogStore
 from engine.model.credentials.redaction import HIDDEN
 from engine.model.jobs.job import Job
 from engine.model.runs.change import job_with_change, opened_change
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution
 from engine.model.runs.masking import aligned, concealed_texts, paths_below, redacted_value
+from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked
-from engine.model.workflows.step_output import NestedTooDeeply, parse_output
+from engine.model.workflows.step_output import NestedTooDeeply, parse_output, typed_output
+from engine.model.workflows.workflow import graph_of
+from engine.scheduler.named_outputs import bundled, masked_outputs
 from engine.state.view import View
 
 SEARCHED_MAX: Final = 200
@@ -37,28 +41,72 @@ def request_to_send(view: View, run: Execution, job: Job) -> Request:
 
 
 def protected_result(view: View, request: Request, result: AttemptResult) -> AttemptResult:
-    """Redact a result. A step's output is encrypted instead, because later steps need all of it."""
+    """Redact a result. A step's outputs are encrypted instead, because later steps need them."""
     run, texts = request.execution, request.sensitive
-    is_output = request.stores_output and result.outcome is AttemptOutcome.SUCCESS
-    parent = view.execution(run.part.run) if run.part and is_output and not result.lease else None
-    if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
+    if not request.stores_output or result.lease:
         return redact_result(result, texts)
-    output = result.output or result.response
-    stored, found = stored_output(view, workflow, run.part.node, output, run.part.item, texts)
+    is_success, named = result.outcome is AttemptOutcome.SUCCESS, _named_outputs(result, texts)
+    parent = view.execution(run.part.run) if run.part else None
+    if run.part is None or parent is None or (workflow := view.sent_by(parent)) is None:
+        result = redact_result(result, texts)
+        if is_success and named and result.output and view.rules().records_attempt_reports:
+            # A step that is repeated on its own passes its outputs to a later resume.
+            return structs.replace(result, output=bundled(named, result.output, None))
+        return result
+    step, graph, output = run.part.node, graph_of(workflow), result.output or result.response
+    stored, found = output, list[str]()
+    if is_success:
+        stored, found = stored_output(view, workflow, step, output, run.part.item, texts)
+    if graph.reads_named_outputs and view.rules().records_attempt_reports:
+        named = masked_outputs(view, workflow, step, named)
+        found += [text for value in named.values() for text in concealed_texts(*value)]
+        result = _with_shown_outputs(result, named)
+        whole = stored if step in graph.read_whole else None
+        stored = bundled(named, whole, view.sealer(workflow.id))
     if stored == output and not texts:
         return result
     result = redact_result(result, (*texts, *found[:SEARCHED_MAX]))
     response = HIDDEN if len(found) > SEARCHED_MAX else result.response
-    return structs.replace(result, output=stored, response=response)
+    return structs.replace(result, output=stored if is_success else UNSET, response=response)
 
 
-async def reported_result(view: View, request: Request, result: AttemptResult) -> AttemptResult:
+def _named_outputs(result: AttemptResult, sent: tuple[str, ...]) -> dict[str, Masked]:
+    """Return an attempt's named outputs, given the sensitive texts of its request."""
+    values = {}
+    for name, text in (result.report or NO_REPORT).outputs.items():
+        value = typed_output(text)
+        values[name] = Masked(value, aligned(value, typed_output(redact_data(text, sent))))
+    return values
+
+
+def _with_shown_outputs(result: AttemptResult, named: dict[str, Masked]) -> AttemptResult:
+    """Replace the sensitive outputs in a result's report, however short they are."""
+    hidden = [(name, HIDDEN, name) for name, value in named.items() if value.is_sensitive]
+    if not (hidden and result.report):
+        return result
+    return structs.replace(result, report=result.report.with_values(hidden))
+
+
+async def reported_result(
+    view: View, request: Request, result: AttemptResult, logs: LogStore | None = None
+) -> AttemptResult:
     """Check and redact a result that a worker or a target has reported through the API."""
     if request.checks_response:
         from engine.dispatch.response_check import checked_result  # few jobs need it
 
-        result = await asyncio.to_thread(checked_result, request, result)
+        result = await asyncio.to_thread(checked_result, request, result, logs)
     return protected_result(view, request, result)
+
+
+def marked_output(view: View, workflow: Job, step: str, output: str) -> str:
+    """Return the stored form of an output that a user supplies. An object is also `outputs`."""
+    stored, value = stored_output(view, workflow, step, output)[0], typed_output(output)
+    graph = graph_of(workflow)
+    if not (graph.reads_named_outputs and isinstance(value, dict)):
+        return stored
+    named = {name: Masked(member, member) for name, member in value.items()}
+    whole = stored if step in graph.read_whole else None
+    return bundled(masked_outputs(view, workflow, step, named), whole, view.sealer(workflow.id))
 
 
 def stored_output(

@@ -19,6 +19,7 @@ from engine.model.kinds import ValidatedResource
 from engine.model.kinds.policy import EXECUTION, JOB, PolicySpec
 from engine.model.kinds.retention import RetentionSpec
 from engine.model.resource import NAMESPACE
+from engine.model.runs.inputs import field_that_reads_steps
 from engine.model.workflows.workflow_warnings import workflow_warnings
 from engine.state.view import View
 
@@ -112,9 +113,22 @@ class Policies:
         Raises:
             PolicyViolationError: lists every violated rule.
         """
+        saved_specs = {f"{spec.namespace}/{spec.name}": spec for spec, _ in jobs}
+
+        def find(name: str) -> JobSpec | None:
+            """Return a job's definition, unless the caller might not be allowed to see it."""
+            job = self._view.job(name) if name.startswith(f"{spec.namespace}/") else None
+            return saved_specs.get(name) or (job.spec if job else None)
+
         for spec, _ in jobs:
+            if not spec.is_workflow and (field := field_that_reads_steps(spec)):
+                message = (
+                    f"{spec.name}: only workflows pass outputs, so `steps` has no value in this "
+                    "job's own runs; make both jobs steps of a workflow, or declare an input"
+                )
+                add_warning("job", (spec.namespace, spec.name), field, message)
             if spec.is_workflow:
-                for problem in workflow_warnings(spec):
+                for problem in workflow_warnings(spec, find):
                     warn(spec, problem)
             elif headers := spec.webhook.headers:
                 for name in ignored_headers(headers, has_body=bool(spec.webhook.body)):

@@ -8,6 +8,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
+from msgspec import UNSET
+
 from engine.core.clock import Clock
 from engine.dispatch.dispatcher import Request
 from engine.dispatch.http.prepared import BODY_SHOWN
@@ -15,18 +17,21 @@ from engine.dispatch.response_capture import text_response, with_response
 from engine.model.credentials.redaction import redacted_body, redacted_headers
 from engine.model.runs.attempt_trace import Step, attempt_trace_json
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import NO_REPORT
 
 
 class Reply(NamedTuple):
     """The response of a target. `detail` is recorded in the trace.
 
     `output` is the encoded value for later workflow steps. By default it is the whole of `text`.
+    `rows` is the number of rows that a statement changed or returned, which becomes a metric.
     """
 
     text: str | bytes = ""
     status_code: int = 0
     detail: Mapping[str, Any] = MappingProxyType({})
     output: str = ""
+    rows: int | None = None
 
 
 EMPTY_REPLY: Final = Reply()
@@ -108,7 +113,7 @@ class AttemptProgress:
     ) -> AttemptResult:
         """Return the attempt's result. An empty `error` means success."""
         took_us = self._elapsed_us() if self._took_us is None else self._took_us
-        execution = self._request.execution
+        execution, rows = self._request.execution, reply.rows
         outcome = outcome or (AttemptOutcome.FAILED if error else AttemptOutcome.SUCCESS)
         truncated = reply.text[: self._output_max]
         text = truncated if isinstance(truncated, str) else truncated.decode(errors="replace")
@@ -124,6 +129,7 @@ class AttemptProgress:
             trace=self._trace(reply, error, took_us),
             reached=self.reached,
             retry_after_us=None if is_final else wait_us,
+            report=UNSET if rows is None else NO_REPORT.with_metrics([("rows", str(rows))]),
         )
         if execution.captures_output:
             whole = text_response(reply.text, reply.output, reply.detail.get("headers"))

@@ -23,8 +23,8 @@ OVER_LIMIT: Final = unavailable(f"exceeds the limit of {limits.RESPONSE.amount}"
 
 
 def with_capture(request: Request, *, has_plugin: bool = False) -> Request:
-    """Make an attempt capture its whole response if a condition or a plugin will check it."""
-    if not (has_plugin or request.job.spec.success_condition):
+    """Make an attempt capture its whole response if a condition, metric or plugin reads it."""
+    if not (has_plugin or request.job.spec.success_condition or request.job.spec.metrics):
         return request
     return structs.replace(
         request,

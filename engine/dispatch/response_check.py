@@ -1,4 +1,4 @@
-"""Checks a whole response: first with the job's plugins, and then with its success condition."""
+"""Checks a whole response: the job's plugins, then its metrics, then its success condition."""
 
 from __future__ import annotations
 
@@ -14,24 +14,37 @@ from engine.core.containment import describe_error, report_item_failure
 from engine.dispatch.dispatcher import STEP_RESPONSE_MAX, Request, TargetRejection, WorkerLimits
 from engine.dispatch.hooks import DispatchHooks
 from engine.dispatch.response_capture import LOG_PROTOCOLS
+from engine.dispatch.response_metrics import with_job_metrics
 from engine.dispatch.secrets.redactor import redact_result
+from engine.logs.store import LogStore
 from engine.model.jobs.success_condition import condition_error
 from engine.model.runs.attempt_trace import with_final_error
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
+from engine.model.runs.report import NO_REPORT
 from engine.model.workflows.step_output import unavailable
 
 THREADS: Final = 4
 _NOT_CAPTURED: Final = WholeResponse(output=unavailable("was not provided by the protocol"))
 
 
-def checked_result(request: Request, result: AttemptResult) -> AttemptResult:
-    """Apply the job's success condition, and drop the whole response. This may be slow."""
+def checked_result(
+    request: Request, result: AttemptResult, logs: LogStore | None = None
+) -> AttemptResult:
+    """Apply the job's metrics and success condition, and drop the whole response. May be slow."""
     spec, whole = request.job.spec, result.whole or _NOT_CAPTURED
     result = structs.replace(result, whole=UNSET)
+    if spec.metrics and not result.lease:
+        try:
+            result = with_job_metrics(spec, result, whole, logs)
+        except Exception as error:  # such as data that the CEL library rejects
+            warning = f"the job's metrics cannot be evaluated: {describe_error(error)}"
+            result = structs.replace(
+                result, report=(result.report or NO_REPORT).with_warnings(warning)
+            )
     if not spec.success_condition or result.outcome is not AttemptOutcome.SUCCESS or result.lease:
         return result
     try:
-        reason = condition_error(spec, result.status_code, whole)
+        reason = condition_error(spec, result.status_code, whole, result.report or NO_REPORT)
     except Exception as error:  # such as data that the CEL library rejects
         reason = f"the success condition cannot be evaluated: {describe_error(error)}"
     return structs.replace(_failed(result, reason), is_definite=True) if reason else result
@@ -69,7 +82,7 @@ class ResponseChecker:
         then: Callable[[AttemptResult], None],
     ) -> None:
         """Call `then` once, in another thread, with the attempt's final result."""
-        threads = self._threads[request.job.namespace]
+        threads, logs = self._threads[request.job.namespace], self._limits.logs
         shown_max = self._limits.response_bytes_max
         if request.execution.part or request.stores_output:
             shown_max = max(shown_max, STEP_RESPONSE_MAX)
@@ -81,16 +94,18 @@ class ResponseChecker:
 
         def finish(judged: AttemptResult) -> None:
             with suppress(RuntimeError):  # the checker has been closed
-                threads.submit(lambda: then(checked_result(request, shortened(judged))))
+                threads.submit(lambda: then(checked_result(request, shortened(judged), logs)))
 
         def start() -> None:
             try:
                 if not self._hooks.judges(request):
-                    then(checked_result(request, redact_result(shortened(result), secrets)))
+                    then(checked_result(request, redact_result(shortened(result), secrets), logs))
                     return
                 redacted = redact_result(shortened(result), (*secrets, *request.sensitive))
                 # Plugins do not see the step's output, in which later steps need sensitive values.
-                self._hooks.judge(request, structs.replace(redacted, output=result.output), finish)
+                outputs = redact_result(result, secrets).report
+                redacted = structs.replace(redacted, output=result.output, report=outputs)
+                self._hooks.judge(request, redacted, finish)
             except Exception as error:
                 report_item_failure("job", request.job.id, error)
                 reason = f"the response could not be checked: {describe_error(error)}"

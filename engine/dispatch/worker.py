@@ -75,6 +75,7 @@ OVERRUN_US = 5_000_000
 ABORT_S = 5.0
 
 _condition_of = attrgetter("job.spec.success_condition")
+_metrics_of = attrgetter("job.spec.metrics")
 
 
 class _Dispatchers(dict[str, Dispatcher]):
@@ -304,7 +305,7 @@ class Worker:
 
     def _accept_requests(self, requests: Sequence[Request]) -> None:
         has_hooks, direct = self._hooks.has_hooks(), []
-        if not has_hooks and not any(map(_condition_of, requests)):
+        if not (has_hooks or any(map(_condition_of, requests)) or any(map(_metrics_of, requests))):
             self._enqueue(requests)
             return
         for request in requests:

@@ -72,7 +72,7 @@ def workflow_variables(view: View, progress: Progress) -> Variables:
     lists = {
         name: replace(items, outputs=items.outputs.copy()) for name, items in progress.items.items()
     }
-    steps = partial(StepValues, progress.steps, lists)
+    steps = partial(StepValues, graph_of(workflow), progress.steps, lists)
     variables.values["steps"] = steps(lambda stored: sealer.open(stored).value)
     outputs = chain(
         (step.output for step in progress.steps.values()),

@@ -25,6 +25,7 @@ from engine.model.expressions.expression import Work, as_text
 from engine.model.jobs.job import Concurrency, Job
 from engine.model.jobs.selectors import governing_workflows
 from engine.model.runs.execution import Change
+from engine.model.runs.report import NO_REPORT
 from engine.model.runs.sealed import Masked, Sealer
 from engine.model.targets.workflow import (
     Approval,
@@ -43,6 +44,7 @@ from engine.model.workflows.workflow import (
     step_job,
     step_job_id,
 )
+from engine.scheduler.named_outputs import run_outputs
 from engine.scheduler.preparation import allowed_change
 from engine.scheduler.run_values import entry_variables, masked_input, workflow_variables
 from engine.scheduler.turns import Turns
@@ -50,7 +52,13 @@ from engine.scheduler.variables import Variables, combined
 from engine.state.broadcast import matching_workers
 from engine.state.flow_progress import Progress
 from engine.state.flows import Items
-from engine.state.messages.workflows import AdvanceWorkflows, InternalStepResult, Spread, StepStart
+from engine.state.messages.workflows import (
+    AdvanceWorkflows,
+    InternalStepResult,
+    RunOutputs,
+    Spread,
+    StepStart,
+)
 from engine.state.view import View
 from engine.timing.moments import parse_moment
 
@@ -116,6 +124,7 @@ def plan_workflows(
         settled=tuple(step for plan in plans for step in plan.settled),
         going=tuple(step for plan in plans for step in plan.starting),
         over=tuple(plan.run for plan in plans if plan.is_over),
+        outputs={plan.run: plan.outputs for plan in plans if plan.outputs} or msgspec.UNSET,
     )
     return WorkflowPlan(
         command,
@@ -145,7 +154,8 @@ class _RunPlan:
         self._policies = policies
         self.run = progress.run.id
         self.namespace = progress.workflow.namespace
-        self.is_over = progress.is_over
+        self.is_over = False
+        self.outputs: RunOutputs | None = None
         self.spreads: list[Spread] = []
         self.settled: list[InternalStepResult] = []
         self.starting: list[StepStart] = []
@@ -157,6 +167,8 @@ class _RunPlan:
     def make(self, room: int) -> int:
         """Plan the ready steps, starting at most `room` of them, and return how many start."""
         self._deadline_us = self._monotonic_us() + SLICE_US
+        if self._progress.is_over:
+            self._finish()
         for name, due_us in self._progress.waits.items():
             try:
                 if due_us and due_us <= self._now:
@@ -179,6 +191,17 @@ class _RunPlan:
             except Exception as error:
                 self._fail_step(name, error)
         return len(self.starting)
+
+    def _finish(self) -> None:
+        """End the run with the outputs that its workflow declares."""
+        self.is_over = True
+        try:
+            if self._graph.workflow.outputs:
+                self.outputs = run_outputs(self._view, self._progress)
+        except Exception as error:
+            report_item_failure("run", self.run, error)
+            warning = f"the outputs cannot be evaluated: {describe_error(error)}"
+            self.outputs = RunOutputs(report=NO_REPORT.with_warnings(warning))
 
     def _is_slice_over(self) -> bool:
         """Return whether this run has used up its planning time; it always makes some progress."""

@@ -41,6 +41,7 @@ _FIELD_LEVELS: Final = {
     "success_condition": 5,
     "inputs": 5,
     "schedule_inputs": 5,
+    "metrics": 6,
 }
 """The log format level that introduced each job field. Default values need no level."""
 _LEVEL_3_WEBHOOK_FIELDS: Final = ("connection", "retry_codes", "follow_redirects", "signing_keys")
@@ -85,6 +86,12 @@ def level_needed_by(spec: JobSpec) -> tuple[int, str]:
         requirements.append((5, "the field undoes of a workflow step"))
     if spec.steps and spec.target and _has_step_with(spec.target, "success_condition"):
         requirements.append((5, "the field success_condition of a workflow step"))
+    if any(step.metrics for step in spec.steps.values()):
+        requirements.append((6, "the field metrics of a workflow step"))
+    if (spec.success_condition or spec.steps) and any(map(_checks_reported_values, spec.parts)):
+        requirements.append((6, "a success condition that reads metrics or outputs"))
+    if spec.is_workflow and spec.target and _uses_named_outputs(spec.target):
+        requirements.append((6, "named outputs of a workflow or its steps"))
     if spec.is_workflow and spec.target and _has_long_each(spec.target):
         requirements.append((5, f"an each expression of more than {_OLDER_EACH_MAX:,} characters"))
     if any(step.semaphores for step in spec.steps.values()):
@@ -131,6 +138,19 @@ def _has_computed_credential(spec: JobSpec) -> bool:
     from engine.model.targets.shell_command import holds_secret  # few jobs get here
 
     return any(holds_secret(name, str(value)) for name, value in env.items())
+
+
+def _checks_reported_values(spec: JobSpec) -> bool:
+    from engine.model.expressions.expression import variable_names  # few jobs get here
+
+    return not variable_names(spec.success_condition).isdisjoint(("metrics", "outputs"))
+
+
+def _uses_named_outputs(workflow: Target) -> bool:
+    from engine.model.workflows.workflow import graph_of_target  # few jobs get here
+
+    graph = graph_of_target(workflow)
+    return graph.reads_named_outputs or bool(graph.workflow.outputs)
 
 
 def _has_max_wait(spec: JobSpec) -> bool:

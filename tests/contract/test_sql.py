@@ -111,7 +111,12 @@ def test_null_and_booleans_are_bound_as_such(bench: DispatchHarness, database: D
 
 
 def test_a_write_reports_its_row_count(bench: DispatchHarness, database: Database) -> None:
-    assert bench.one(database.good()).response == "1 row"
+    result = bench.one(database.good())
+    assert (result.response, result.report.metrics) == ("1 row", {"rows": 1})
+
+
+def test_a_query_reports_its_row_count(bench: DispatchHarness, database: Database) -> None:
+    assert bench.one(database.job("SELECT 1 UNION SELECT 2")).report.metrics == {"rows": 2}
 
 
 def test_run_variables_and_parameters_are_bound_as_values(

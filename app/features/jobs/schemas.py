@@ -180,6 +180,9 @@ class JobDocument(ResponseModel):
     """Whether to keep or delete the job once it has no future fire times or unfinished runs."""
     success_condition: NotRequired[Annotated[str, Field(default="")]]
     """A CEL expression that the response must meet, such as `response.json.ok`."""
+    metrics: NotRequired[Annotated[dict[str, str | dict[str, str]], Field(default={})]]
+    """Metrics to take from each response, by name. Each is a CEL expression, such as
+    `response.json.count`, or `{pattern: REGEX}` with one group that matches the number."""
     pause_after_failures: NotRequired[Annotated[int, Field(default=0)]]
     """Pause the job after this many consecutive failed runs. 0 means never."""
     anomaly_sensitivity: NotRequired[

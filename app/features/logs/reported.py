@@ -25,7 +25,7 @@ class ReportedLogs:
 
     def __init__(self, node: NodeContext):
         self._node = node
-        self._store = node.dispatch.logs
+        self.store = node.dispatch.logs
         self._latest: OrderedDict[LogId, tuple[int, int]] = OrderedDict()
         """The hash of a run's `said` and the size of its log, after this node's last text."""
 
@@ -54,7 +54,7 @@ class ReportedLogs:
 
     def _write(self, log_id: LogId, size: int | None, text: str, end: bytes) -> int:
         """Return the log's new size. An error costs this text, but never the report."""
-        store, data = self._store, text.encode(errors="replace")
+        store, data = self.store, text.encode(errors="replace")
         if size is None and (reader := store.open(log_id)):
             with reader:
                 size = reader.size

@@ -75,7 +75,8 @@ class TargetReports:
                     result.report or NO_REPORT, log=await self._logs.finish(run, text)
                 )
                 result = structs.replace(result, report=report)
-        return await self._batcher.take(await reported_result(self._view, request, result))
+        result = await reported_result(self._view, request, result, self._logs.store)
+        return await self._batcher.take(result)
 
     async def log(self, report: AttemptOutput, token: str) -> bool:
         """Redact and record text for an attempt's log, in the same way as `complete`."""

@@ -22,5 +22,10 @@ def worker_service(node: NodeContext) -> WorkerService:
         await node.get(ReportedLogs).append(run, text)
 
     return WorkerService(
-        node.gate.proposer, node.view, node.clock, dispatch.opener.secret, append_to_log
+        node.gate.proposer,
+        node.view,
+        node.clock,
+        dispatch.opener.secret,
+        append_to_log,
+        dispatch.logs,
     )

@@ -35,6 +35,7 @@ from engine.dispatch.secrets.substitution import (
 )
 from engine.guard.caller import access_of
 from engine.guard.need import target_needs
+from engine.logs.store import LogStore
 from engine.model.credentials.references import uses_level_4_syntax
 from engine.model.jobs.job import Guarantee
 from engine.model.runs.execution import AttemptOutcome, AttemptResult, Execution, Status
@@ -75,6 +76,7 @@ class WorkerService:
         clock: the node's clock.
         open_secret: returns the secrets that commands refer to.
         append_to_log: receives the output of workers that do not upload logs.
+        logs: the logs on this node, in which the patterns of metrics are searched.
     """
 
     def __init__(
@@ -84,7 +86,9 @@ class WorkerService:
         clock: Clock,
         open_secret: OpenSecret,
         append_to_log: Callable[[Execution, str], Awaitable[None]] | None = None,
+        logs: LogStore | None = None,
     ):
+        self._logs = logs
         self._proposer = proposer
         self._view = view
         self._clock = clock
@@ -318,7 +322,7 @@ class WorkerService:
         # The worker's clock may report more time than has passed since the assignment.
         took_us = max(0, min(ended.took_us, self._clock.now_us() - started_us))
         result = result_of_run(request, order, order.command, ended.ran, started_us, took_us)
-        return await reported_result(self._view, request, result)
+        return await reported_result(self._view, request, result, self._logs)
 
     async def dismiss(self, name: str, session: str, actor: str) -> None:
         """Remove a worker that is shutting down, so that its remaining attempts are retried.

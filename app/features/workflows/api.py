@@ -48,7 +48,7 @@ from app.features.workflows.schemas import (
     Workflows,
 )
 from app.features.workflows.worker_results import open_results
-from app.node.sensitive_requests import stored_output
+from app.node.sensitive_requests import marked_output
 from app.node.services import Services
 from app.writes.refused import Refused
 from engine.core import limits
@@ -353,7 +353,7 @@ async def mark_step_done(
     output = "" if body.output is None else value_output(body.output)
     if output == TOO_LARGE:
         raise invalid("output", "is too large", "store the data elsewhere and give its location")
-    output, _ = stored_output(services_of(request).view, _find(request, ref), node, output)
+    output = marked_output(services_of(request).view, _find(request, ref), node, output)
     mark = StepMark(note=body.note, output=output)
     return await _mark_step(request, ref, run, node, key, mark, force=body.force)
 

@@ -20,7 +20,7 @@ _COMPARISON_OR_STRING: Final = re.compile(
 )
 _OUTPUT_OR_STRING: Final = re.compile(
     r"""(?<![\w.])steps(?:\.[A-Za-z_]\w*|\["[\w-]+"\]|\['[\w-]+'\])"""
-    rf"\.output(?:\[\d{{1,9}}\])?(?![\w.\[])|{_STRING}"
+    rf"\.output(?:s\.[A-Za-z_]\w*)?(?:\[\d{{1,9}}\])?(?![\w.\[])|{_STRING}"
 )
 _NUMERIC_BEFORE: Final = re.compile(r"(?:[-*/]|(?<![\w.])[\d.]+\s*(?:\+|[<>]=?|[=!]=))\s*$")
 _NUMERIC_AFTER: Final = re.compile(r"\s*(?:[-*]|/(?!/)|(?:\+|[<>]=?|[=!]=)\s*-?\d)")
@@ -53,9 +53,11 @@ def with_numeric_operands(text: str, look_up: Callable[[str], Any]) -> str:
     """
     rewritten = text
     for use in reversed([*_OUTPUT_OR_STRING.finditer(text)]):
-        if use["quote"] or not _is_preserved_number(look_up(use[0])):
-            continue
         start, end = use.span()
+        if use["quote"] or text.endswith("has(", 0, start):
+            continue
+        if not _is_preserved_number(look_up(use[0])):
+            continue
         if not (_NUMERIC_BEFORE.search(text[:start]) or _NUMERIC_AFTER.match(text, end)):
             return text
         rewritten = f"{text[:start]}dyn(double({use[0]})){rewritten[end:]}"

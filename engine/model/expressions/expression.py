@@ -22,6 +22,7 @@ from urllib.parse import quote, unquote
 import msgspec
 
 from engine.core import limits
+from engine.model.credentials.redaction import HIDDEN
 from engine.model.expressions.errors import ExpressionError, MissingValue, OverBudget
 
 if TYPE_CHECKING:
@@ -100,7 +101,10 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
         CelUnavailable: this node cannot evaluate it.
     """
     path, select = _analyze(text, names)
-    value = _look_up(path, known) if path else _compute(text, names, known, select)
+    try:
+        value = _look_up(path, known) if path else _compute(text, names, known, select)
+    except MissingValue as error:
+        raise MissingValue(f"{error}{_output_hint(text, known)}") from None
     # Even a path can fill the memory, if it is repeated often enough.
     if isinstance(value, str | list | dict) and (work := current_work.get()):
         work.size += len(value if isinstance(value, str) else _encode(value))
@@ -109,13 +113,31 @@ def evaluate(text: str, known: Mapping[str, Any], names: tuple[str, ...] = NAMES
     return value
 
 
+def _output_hint(text: str, known: Mapping[str, Any]) -> str:
+    """Explain why a step's output lacks a field that an expression reads, if that is the case."""
+    for path in referenced_paths(text):
+        match path:
+            case ["steps", str(step), "output" | "outputs" as field, str(key), *_]:
+                value = known.get("steps", {}).get(step, {}).get(field)
+            case _:
+                continue
+        if field == "outputs" and isinstance(value, dict) and key not in value:
+            return f"; step {step} reported the outputs: {', '.join(value)[:200] or 'none'}"
+        if field == "output" and isinstance(value, str) and value != HIDDEN:
+            return (
+                f"; the output of step {step} is text, not JSON. A command can append {key}=VALUE "
+                f"to the file $CHRONOS_OUTPUT, which later steps read as outputs.{key}"
+            )
+    return ""
+
+
 def _compute(text: str, names: tuple[str, ...], known: Mapping[str, Any], select: Select) -> Any:
     _check_length(text)
     source = text
     if ".output" in text and "steps" in names:
         from engine.model.expressions.compatibility import with_numeric_operands
 
-        with suppress(ExpressionError):  # an output is missing, which the expression may test for
+        with suppress(ExpressionError):  # an output is unavailable, which evaluation reports
             numeric = with_numeric_operands(text, partial(_value_at, known))
             if numeric != text:
                 check(numeric, names)
@@ -130,7 +152,10 @@ def _compute(text: str, names: tuple[str, ...], known: Mapping[str, Any], select
 def _value_at(variables: Mapping[str, Any], text: str) -> Any:
     path = _PATH.fullmatch(text)
     assert path is not None
-    return _look_up(path, variables)
+    try:
+        return _look_up(path, variables)
+    except MissingValue:  # the expression may test for it
+        return None
 
 
 def _check_length(text: str) -> None:

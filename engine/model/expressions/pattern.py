@@ -68,6 +68,16 @@ def pattern(text: str) -> Pattern:
     return Pattern(text)
 
 
+def group_count(text: str) -> int:
+    r"""Return the number of capturing groups in a pattern.
+
+    >>> group_count(r"\((?:a|[(])(\d+)(?P<unit>.)")
+    2
+    """
+    starts = (part.end() for part in _PART.finditer(text) if part[0] == "(")
+    return sum(text.startswith(("?P<", "?<"), at) or not text.startswith("?", at) for at in starts)
+
+
 def pattern_weight(text: str) -> int:
     """Return the number of parts in a pattern once its repetitions are expanded.
 

@@ -172,6 +172,10 @@ def parse_job(
         from engine.model.jobs.inputs_document import with_declared_inputs  # few jobs have any
 
         spec = with_declared_inputs(reader, spec)
+    if (metrics := reader.take("metrics")) not in (None, {}):
+        from engine.model.jobs.metrics import read_metrics  # few jobs have any
+
+        spec = structs.replace(spec, metrics=read_metrics(metrics, spec, reader))
     if spec.success_condition:
         from engine.model.jobs.success_condition import check_condition  # few jobs have one
 
@@ -188,6 +192,12 @@ def parse_job(
     if problems:
         raise InvalidDocument(problems)
     return spec, enabled
+
+
+def _metrics_document(spec: JobSpec) -> dict[str, Any]:
+    return {
+        metric.name: metric.expression or {"pattern": metric.pattern} for metric in spec.metrics
+    }
 
 
 def _with_steps(
@@ -435,6 +445,7 @@ def job_document(
         **({"schedule_inputs": spec.schedule_inputs} if spec.schedule_inputs else {}),
         **({"pause_after_failures": limit} if (limit := spec.pause_after_failures) else {}),
         **({"success_condition": spec.success_condition} if spec.success_condition else {}),
+        **({"metrics": _metrics_document(spec)} if spec.metrics else {}),
         "dependencies": dependencies_document(spec.dependencies, spec.namespace),
         "region_config": region_config_document(spec.region_config),
         "window": format_duration(spec.window_us),

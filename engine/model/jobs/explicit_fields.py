@@ -92,6 +92,7 @@ FIELDS: Final = (
     _field("schedule_inputs"),
     _field("pause_after_failures"),
     _field("success_condition"),
+    _field("metrics"),
 )
 _values: Final[Callable[[JobSpec], tuple[Any, ...]]] = attrgetter(
     *(field.attribute for field in FIELDS)

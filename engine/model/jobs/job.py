@@ -212,6 +212,14 @@ lack the marker, because they may have specified a policy.
 """
 
 
+class MetricSource(Value, frozen=True, kw_only=True):
+    """Where a job's metric comes from: a CEL expression over the response, or else a pattern."""
+
+    name: str
+    expression: str = ""
+    pattern: str = ""
+
+
 class JobSpec(Value, frozen=True, kw_only=True):
     """A validated job definition, shared by the REST API, YAML files, CLI and console.
 
@@ -237,6 +245,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
         schedule_inputs: input values by the schedule expression that they apply to.
         pause_after_failures: how many consecutive failed runs pause the job; 0 means never.
         success_condition: a CEL expression that a response must meet, if any.
+        metrics: the metrics to take from each response, ordered by name.
     """
 
     name: str
@@ -277,6 +286,7 @@ class JobSpec(Value, frozen=True, kw_only=True):
     schedule_inputs: dict[str, dict[str, Any]] = field(default_factory=dict)
     pause_after_failures: int = 0
     success_condition: str = ""
+    metrics: tuple[MetricSource, ...] = ()
 
     @property
     def declared_inputs(self) -> tuple[Input, ...]:

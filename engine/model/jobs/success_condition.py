@@ -13,11 +13,13 @@ from engine.model.expressions.errors import CelUnavailable, ExpressionError
 from engine.model.expressions.expression import Work, check, evaluate, referenced_paths
 from engine.model.jobs.job import HEARTBEAT, WORKFLOW, JobSpec
 from engine.model.runs.execution import WholeResponse
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.model.validation.reader import Reader, one_of
-from engine.model.workflows.step_output import output_text
+from engine.model.workflows.step_output import output_text, typed_output
 
 FIELD: Final = "success_condition"
-_NAMES: Final = ("response",)
+RESPONSE_NAMES: Final = ("response",)
+_NAMES: Final = (*RESPONSE_NAMES, "metrics", "outputs")
 _RESPONSE_FIELDS: Final = ("status", "headers", "body", "json")
 _STRING: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*\"""")
 _WITHOUT_RESPONSE: Final = (
@@ -33,42 +35,76 @@ def has_response(protocol: str) -> bool:
 
 def check_condition(spec: JobSpec, reader: Reader) -> None:
     """Report the problems of a job's success condition to the reader of its document."""
+    check_has_response(spec, FIELD, reader)
+    check_expression(spec.success_condition, _NAMES, FIELD, reader, "response.json.ok")
+
+
+def check_has_response(spec: JobSpec, field: str, reader: Reader) -> None:
+    """Report a field that reads the response of a job that gets none."""
     if not has_response(spec.protocol):
         hint = "set it on a step" if spec.is_workflow else "remove it"
-        reader.add_problem(FIELD, f"a {spec.protocol} job has no response to check", hint)
+        reader.add_problem(field, f"a {spec.protocol} job has no response to check", hint)
     if spec.target and spec.protocol == "nats" and spec.target.options.get("delivery") != "request":
-        reader.add_problem(FIELD, "a published message has no response", "set delivery to request")
+        reader.add_problem(field, "a published message has no response", "set delivery to request")
+
+
+def check_expression(
+    text: str, names: tuple[str, ...], field: str, reader: Reader, example: str
+) -> None:
+    """Report the problems of an expression over a response."""
     try:
-        check(spec.success_condition, _NAMES)
+        check(text, names)
     except ExpressionError as error:
-        reader.add_problem(FIELD, str(error), "a CEL expression, such as response.json.ok")
-    for name in sorted(_used_fields(spec.success_condition).difference(_RESPONSE_FIELDS)):
-        reader.add_problem(FIELD, f"a response has no {name}", one_of(name, _RESPONSE_FIELDS))
+        reader.add_problem(field, str(error), f"a CEL expression, such as {example}")
+    for name in sorted(_used_fields(text).difference(_RESPONSE_FIELDS)):
+        reader.add_problem(field, f"a response has no {name}", one_of(name, _RESPONSE_FIELDS))
 
 
-def condition_error(spec: JobSpec, status: int, response: WholeResponse) -> str:
+def condition_error(
+    spec: JobSpec, status: int, response: WholeResponse, report: AttemptReport = NO_REPORT
+) -> str:
     """Return why a response does not meet its job's success condition, or "" if it does."""
     condition = spec.success_condition
-    if spec.calls_a_url:
-        status = status or HTTPStatus.OK.value  # a callback has no status of its own
-    content, missing = _content(response, _used_fields(condition))
-    if missing:
-        return f"the success condition cannot be evaluated: the response {missing}"
-    variables = {"response": {"status": status, "headers": response.headers, **content}}
+    outputs = {name: typed_output(text) for name, text in report.outputs.items()}
+    metrics = {
+        name: outputs[name] if type(outputs.get(name)) is int else number
+        for name, number in report.metrics.items()
+    }
     try:
-        with Work(spec.namespace):
-            value = evaluate(condition, variables, _NAMES)
-    except (ExpressionError, CelUnavailable) as error:
-        note = "; the response is not JSON" if content.get("json", "") is None else ""
-        return f"the success condition cannot be evaluated: {error}{note}"
+        reported = {"metrics": metrics, "outputs": outputs}
+        value = response_value(condition, spec, status, response, reported)
+    except ExpressionError as error:
+        return f"the success condition cannot be evaluated: {error}"
     if not isinstance(value, bool):
         return f"the success condition must be true or false, but is {json.dumps(value):.60}"
     return "" if value else f"the success condition is false: {condition}"
 
 
-def _used_fields(condition: str) -> set[str]:
-    """Return the fields of `response` that a condition may read."""
-    paths = referenced_paths(_STRING.sub("_", condition), _NAMES)
+def response_value(
+    text: str, spec: JobSpec, status: int, response: WholeResponse, variables: dict[str, Any]
+) -> Any:
+    """Evaluate an expression over `response` and further variables.
+
+    Raises:
+        ExpressionError: it cannot be evaluated.
+    """
+    if spec.calls_a_url:
+        status = status or HTTPStatus.OK.value  # a callback has no status of its own
+    content, missing = _content(response, _used_fields(text))
+    if missing:
+        raise ExpressionError(f"the response {missing}")
+    known = {"response": {"status": status, "headers": response.headers, **content}, **variables}
+    try:
+        with Work(spec.namespace):
+            return evaluate(text, known, tuple(known))
+    except (ExpressionError, CelUnavailable) as error:
+        note = "; the response is not JSON" if content.get("json", "") is None else ""
+        raise ExpressionError(f"{error}{note}") from None
+
+
+def _used_fields(text: str) -> set[str]:
+    """Return the fields of `response` that an expression may read."""
+    paths = referenced_paths(_STRING.sub("_", text), RESPONSE_NAMES)
     return {str(name) for path in paths for name in path[1:2] or _RESPONSE_FIELDS}
 
 

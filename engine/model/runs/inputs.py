@@ -77,6 +77,14 @@ def variables_read(spec: JobSpec) -> set[str]:
     return {name for expression in expressions for name in variable_names(expression)}
 
 
+def field_that_reads_steps(spec: JobSpec) -> str:
+    """Return the first field of a job's request with an expression over `steps`, or ""."""
+    for field, text in _texts(spec):
+        if MARK in text and any("steps" in variable_names(found) for found in expressions_in(text)):
+            return f"dispatch.{spec.protocol}.{field}" if spec.target else f"webhook.{field}"
+    return ""
+
+
 def evaluates_expressions(spec: JobSpec, stored: JobSpec | None) -> bool:
     """Return `has_expressions` for a new version. An unchanged request keeps its meaning."""
     if spec.is_workflow:  # its steps always evaluate theirs, but older nodes lack these values

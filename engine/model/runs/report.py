@@ -89,8 +89,8 @@ class AttemptReport(Value, frozen=True, kw_only=True):
         numbers, warnings = [], []
         for name, text in values:
             source = f"the metric {name[:70]!r}"
-            if name.lower() == WARNING:
-                warnings.append(f"{source} was ignored, because that name is reserved")
+            if problem := name_problem(name):
+                warnings.append(f"{source} was ignored, because {problem}")
             elif _NUMBER.fullmatch(text) and len(text) <= NUMBER_CHARS_MAX:
                 numbers.append((name, text, source))
             else:
@@ -126,14 +126,24 @@ class AttemptReport(Value, frozen=True, kw_only=True):
 NO_REPORT: Final = AttemptReport()
 
 
-def _problem(name: str, text: str, outputs: dict[str, str]) -> str:
-    """Return why a value cannot be added to the outputs, or "" if it can."""
+def name_problem(name: str) -> str:
+    """Return why no output or metric can have a name, or "" if one can."""
     if not NAME.fullmatch(name):
         return "a name has up to 64 letters, digits, `_`, `.` and `-`, and begins with a letter"
     if name in BUILT_IN_METRICS:
         return f"Chronos measures {name} itself"
+    return "that name is reserved for warnings" if name.lower() == WARNING else ""
+
+
+def _problem(name: str, text: str, outputs: dict[str, str]) -> str:
+    """Return why a value cannot be added to the outputs, or "" if it can."""
+    if problem := name_problem(name):
+        return problem
     if _NOT_FINITE.fullmatch(text) or (_NUMBER.fullmatch(text) and math.isinf(float(text))):
         return "its number is not finite"
     if name not in outputs and len(outputs) >= limits.REPORTED_VALUES.maximum:
         return f"it {limits.REPORTED_VALUES.reason}"
+    others = sum(len(value) for other, value in outputs.items() if other != name)
+    if others + len(text) > limits.OUTPUT_FILE.maximum:
+        return f"the outputs of an attempt are limited to {limits.OUTPUT_FILE.amount} in total"
     return ""

@@ -41,6 +41,8 @@ def sensitive_paths(
         definitions["steps"] = {
             name: node["config"] for name, node in nodes.items() if node["type"] == "transform"
         }
+        for name, written in spec.target.options.get("outputs", {}).items():
+            waiting += _sources(written, ()) if is_credential_name(name) else ()
         for name, node in nodes.items():
             for path in _step_paths(spec, name, node, paths_of_job):
                 is_entry = path[0] == "item"

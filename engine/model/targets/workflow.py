@@ -36,6 +36,10 @@ CLEANUP_TIMEOUT: Final = (
     "If set, a run that is cancelled or times out first runs its compensations and the "
     "steps after `complete` edges, for at most this long."
 )
+OUTPUTS: Final = (
+    "The outputs of a workflow run, by name. Strings may contain expressions over its steps. "
+    "Numbers become metrics."
+)
 
 When: TypeAlias = Literal["success", "failure", "complete", "true", "false"]
 Join: TypeAlias = Literal["all_success", "all_complete", "any_success", "any_complete"]
@@ -133,6 +137,10 @@ class Node(Checked):
             description="A CEL expression that the response must meet, such as response.json.ok."
         ),
     ] = ""
+    metrics: Annotated[
+        dict[str, Any] | None,
+        Field(description="The metrics to take from the step's response, as for a job."),
+    ] = None
     guarantee: Annotated[
         str,
         Field(
@@ -331,8 +339,12 @@ class WorkflowSteps(Options):
             ),
         ),
     ] = ()
-    # It is not stored unless it is set, because nodes below level 4 would reject it.
+    # These two are not stored unless they are set, because older nodes would reject them.
     cleanup_timeout: Annotated[Duration, Field(description=CLEANUP_TIMEOUT, exclude_if=not_)] = ""
+    outputs: Annotated[
+        dict[str, Any],
+        Field(max_length=limits.REPORTED_VALUES.maximum, description=OUTPUTS, exclude_if=not_),
+    ] = Field(default_factory=dict)
     source: Annotated[
         str,
         Field(
@@ -345,6 +357,11 @@ class WorkflowSteps(Options):
     def address(self) -> str:
         """The number of steps in the workflow, as `workflow:N`."""
         return f"workflow:{len(self.nodes)}"
+
+    @property
+    def output_expressions(self) -> list[str]:
+        """The expressions in the workflow's own outputs."""
+        return [found for _, text in texts_in(self.outputs) for found in expressions_in(text)]
 
     @field_validator("cleanup_timeout")
     @classmethod

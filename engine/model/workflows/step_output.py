@@ -3,23 +3,46 @@
 The string is the value as JSON, or plain text that is not valid JSON. An output that could not be
 captured whole is stored as a marker with the reason. The step that produced it still succeeds,
 because its work is done and must not be repeated. Any step that refers to it fails.
+
+If the workflow reads `steps.NAME.outputs`, the string is a `Bundle` of the output and the named
+outputs. Retries, resumes and fan-outs therefore carry both without knowing about it.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any, Final
 
 import msgspec
 
 from engine.core import limits
-from engine.model.runs.sealed import SEALED, shown_value
+from engine.model.runs.sealed import SEALED, shown_inputs, shown_value
 
 _MARKER: Final = "$chronos.unavailable"
+_NAMED: Final = "$chronos.outputs"
 
 
 class NestedTooDeeply(ValueError):
     """A workflow step's output has more than `limits.VALUE_DEPTH` levels of arrays and objects."""
+
+
+class Bundle(msgspec.Struct, frozen=True, omit_defaults=True):
+    """A step's named outputs in their stored form, and its encoded `output` if that is read."""
+
+    named: dict[str, Any] = msgspec.field(name=_NAMED)
+    output: str | None = None
+
+    def encoded(self) -> str:
+        return msgspec.json.encode(self).decode()
+
+
+def bundle_in(value: Any) -> Bundle | None:
+    """Return the bundle that a parsed output is, or None if it is a plain output."""
+    if type(value) is dict and _NAMED in value:
+        with suppress(msgspec.ValidationError):
+            return msgspec.convert(value, Bundle)
+    return None
 
 
 def value_output(value: Any) -> str:
@@ -111,20 +134,36 @@ def parse_output(output: str) -> Any:
     return value
 
 
+def typed_output(text: str) -> Any:
+    """Return the value of a named output, which follows the same rules as a step's whole output."""
+    try:
+        return parse_output(text_output(text))
+    except NestedTooDeeply:
+        return text
+
+
 def read_sealed(output: Any, read: Callable[[Any], Any]) -> Any:
     """Apply `read` to a parsed output, or to each entry of a fan-out, which may be encrypted."""
     return [*map(read, output)] if type(output) is list else read(output)
 
 
 def shown_output(output: str) -> str:
-    """Return a stored output as users see it."""
-    if SEALED not in output:
+    """Return a stored output as users see it. A step that has only named outputs shows those."""
+    if SEALED not in output and _NAMED not in output:
         return output
     try:
-        shown = read_sealed(parse_output(output), shown_value)
+        shown = read_sealed(parse_output(output), _shown_entry)
     except NestedTooDeeply:
         return output
     return shown if isinstance(shown, str) else msgspec.json.encode(shown).decode()
+
+
+def _shown_entry(stored: Any) -> Any:
+    if (bundle := bundle_in(stored)) is None:
+        return shown_value(stored)
+    if bundle.output is None:
+        return shown_inputs(bundle.named)
+    return read_sealed(parse_output(bundle.output), shown_value)
 
 
 def depth_of(value: Any) -> int:

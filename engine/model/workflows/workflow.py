@@ -12,6 +12,7 @@ import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from enum import StrEnum
+from itertools import chain
 from typing import Final, NamedTuple
 
 from msgspec import UNSET, UnsetType, structs
@@ -35,6 +36,12 @@ _DYNAMIC_REFERENCE: Final = re.compile(
     r"|\[[^\[\]]*\]\s*\.\s*(?:status|error)\b))"
 )
 """Matches a use of `steps` that may read any output, after string literals are emptied."""
+_STEP: Final = r"(?<![\w.])steps\s*(?:\.\s*\w+|\[(?:[^\[\]]|\[[^\[\]]*\])*\])\s*"
+_NAMED_OUTPUTS: Final = re.compile(rf"""{_STEP}(?:\.\s*outputs\b|\[\s*["']outputs["'])""")
+_WITHOUT_OUTPUT: Final = re.compile(
+    r"""(?<![\w.])steps(?:\.\w+|\[["'][\w-]+["']\])\.(?:outputs(?:\.\w+)?|status|error)\b"""
+)
+"""Matches a use of a step that certainly does not read its `output`."""
 
 
 class StepStatus(StrEnum):
@@ -82,6 +89,9 @@ class Graph:
         before: the predecessors of each step.
         after: the successors of each step.
         read: the steps whose output other steps read.
+        read_whole: those of them of which `output` may be read, and not only `outputs`.
+        reads_named_outputs: whether any expression reads the `outputs` of a step.
+        is_dynamic: whether any expression computes which step it reads.
         dynamic_readers: the steps that compute which output they read, as in `steps[item]`.
         undoing: the compensating step for each step that has one.
         cleanup: the steps that still run after a cancel or timeout, given a `cleanup_timeout`.
@@ -92,8 +102,11 @@ class Graph:
         "before",
         "cleanup",
         "dynamic_readers",
+        "is_dynamic",
         "nodes",
         "read",
+        "read_whole",
+        "reads_named_outputs",
         "undoing",
         "workflow",
     )
@@ -107,8 +120,15 @@ class Graph:
             before[edge.target_node].append(AdjacentStep(edge.source_node, edge.condition))
             after[edge.source_node].append(AdjacentStep(edge.target_node, edge.condition))
         self.before, self.after = dict(before), dict(after)
-        self.read = _referenced_steps(workflow.nodes)
-        self.dynamic_readers = {name for name, node in self.nodes.items() if _is_dynamic(node)}
+        by_step = {name: [*expressions_of(node)] for name, node in self.nodes.items()}
+        expressions = "\n".join(chain(*by_step.values(), workflow.output_expressions))
+        self.read = _referenced_steps(self.nodes, expressions)
+        self.reads_named_outputs = bool(_NAMED_OUTPUTS.search(expressions))
+        self.dynamic_readers = {name for name, texts in by_step.items() if _is_dynamic(texts)}
+        self.is_dynamic = bool(self.dynamic_readers) or _is_dynamic(workflow.output_expressions)
+        self.read_whole = frozenset(self.nodes) if self.is_dynamic else self.read
+        if self.reads_named_outputs and not self.is_dynamic:
+            self.read_whole = _referenced_steps(self.read, _WITHOUT_OUTPUT.sub("", expressions))
         self.undoing = {
             node.compensates: name for name, node in workflow.nodes.items() if node.compensates
         }
@@ -148,11 +168,8 @@ class Graph:
         )
 
 
-def _referenced_steps(nodes: Mapping[str, Node]) -> frozenset[str]:
+def _referenced_steps(nodes: Iterable[str], expressions: str) -> frozenset[str]:
     """Return the steps whose ID appears anywhere in an expression of the workflow."""
-    expressions = "\n".join(
-        expression for node in nodes.values() for expression in expressions_of(node)
-    )
     return (
         frozenset(name for name in nodes if name in expressions)
         if "steps" in expressions
@@ -160,8 +177,8 @@ def _referenced_steps(nodes: Mapping[str, Node]) -> frozenset[str]:
     )
 
 
-def _is_dynamic(node: Node) -> bool:
-    return any(_DYNAMIC_REFERENCE.search(_STRING.sub("''", text)) for text in expressions_of(node))
+def _is_dynamic(expressions: Iterable[str]) -> bool:
+    return any(_DYNAMIC_REFERENCE.search(_STRING.sub("''", text)) for text in expressions)
 
 
 _graphs: dict[JobId, tuple[Target, Graph]] = {}
@@ -175,12 +192,17 @@ def graph_of(job: Job) -> Graph:
     cached = _graphs.get(key)
     if cached is not None and cached[0] is target:
         return cached[1]
-    options = options_of(target)
-    assert isinstance(options, WorkflowSteps)
     if len(_graphs) >= GRAPH_CACHE_SIZE:
         _graphs.clear()
-    _graphs[key] = target, Graph(options)
+    _graphs[key] = target, graph_of_target(target)
     return _graphs[key][1]
+
+
+def graph_of_target(target: Target) -> Graph:
+    """Build the step graph of a workflow's target."""
+    options = options_of(target)
+    assert isinstance(options, WorkflowSteps)
+    return Graph(options)
 
 
 def jobs_run_by(spec: JobSpec) -> frozenset[str]:

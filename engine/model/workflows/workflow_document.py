@@ -17,6 +17,8 @@ from engine.core.errors import InvalidDocument, Problem
 from engine.model.credentials.literal_secrets import secret_fields
 from engine.model.credentials.redaction import is_sensitive
 from engine.model.credentials.references import SECRETS
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import check, expressions_in
 from engine.model.jobs.job import (
     COMMAND,
     HEARTBEAT,
@@ -29,9 +31,11 @@ from engine.model.jobs.job import (
 )
 from engine.model.jobs.target_document import TYPES
 from engine.model.runs.inputs import MARK, expression_problems, has_run_facts
+from engine.model.runs.report import name_problem
 from engine.model.targets.workflow import CONFIGS, Node, WorkflowSteps
 from engine.model.validation.checked import problems_of
 from engine.model.validation.reader import one_of
+from engine.model.validation.texts import texts_in
 from engine.timing.parse import MANUALLY
 
 KIND: Final = "workflow"
@@ -45,6 +49,7 @@ STEP_JOB_FIELDS: Final = (
     "semaphores",
     "on_full",
     "success_condition",
+    "metrics",
 )
 _NON_STEP_PROTOCOLS: Final = ("report", HEARTBEAT, WORKFLOW)
 """Protocols that a step cannot use directly. It can run a job that uses them."""
@@ -116,9 +121,9 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
     Raises:
         InvalidDocument: lists the problems of all steps, each with its field.
     """
-    nodes = WorkflowSteps.model_validate(target.options).nodes
-    steps, problems = {}, []
-    for name, node in nodes.items():
+    options = WorkflowSteps.model_validate(target.options)
+    steps, problems = {}, [*_output_problems(options.outputs)]
+    for name, node in options.nodes.items():
         try:
             if node.every_worker:
                 _check_broadcast(node)
@@ -135,6 +140,22 @@ def read_steps(workflow: JobSpec, target: Target, read: ReadJob) -> dict[str, Jo
     if problems:
         raise InvalidDocument(problems)
     return steps
+
+
+def _output_problems(outputs: Mapping[str, Any]) -> Iterator[Problem]:
+    """Validate the names and expressions of a workflow's own outputs."""
+    for name, written in outputs.items():
+        field = f"outputs.{name[:70]}"
+        if problem := name_problem(name):
+            yield Problem(field, f"is not a valid name: {problem}", "choose another name")
+        if isinstance(written, str) and written.startswith(("steps.", "steps[")):
+            yield Problem(field, "would be literal text", "write an expression as ${{ ... }}")
+        for _, text in texts_in(written):
+            for expression in expressions_in(text):
+                try:
+                    check(expression)
+                except ExpressionError as error:
+                    yield Problem(field, str(error))
 
 
 def _check_broadcast(node: Node) -> None:

@@ -2,23 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from graphlib import TopologicalSorter
+from itertools import chain
 from typing import Final
 
 from engine.core.durations import format_duration, parse_duration
 from engine.core.errors import Problem
 from engine.model.credentials.literal_secrets import job_literal_secrets
+from engine.model.expressions.expression import referenced_paths
 from engine.model.jobs.job import Guarantee, JobSpec
 from engine.model.targets import options_of
-from engine.model.targets.workflow import Node, WorkflowSteps
+from engine.model.targets.workflow import Node, WorkflowSteps, expressions_of
 from engine.model.workflows.workflow import Graph, job_run_by
 
 STEPS_SHOWN: Final = 5
 
 
-def workflow_warnings(spec: JobSpec) -> list[Problem]:
-    """Return the warnings for a workflow. Other jobs have none."""
+def workflow_warnings(
+    spec: JobSpec, find: Callable[[str], JobSpec | None] = lambda _: None
+) -> list[Problem]:
+    """Return the warnings for a workflow, given a lookup of jobs by `namespace/name`."""
     steps = options_of(spec.target) if spec.is_workflow and spec.target else None
     if not isinstance(steps, WorkflowSteps):
         return []
@@ -29,7 +33,29 @@ def workflow_warnings(spec: JobSpec) -> list[Problem]:
         *_guarantee_not_inherited(spec, graph),
         *_cleanup_without_undoes(graph),
         *_literal_secrets(spec),
+        *_undeclared_outputs(spec, graph, find),
     ]
+
+
+def _undeclared_outputs(
+    spec: JobSpec, graph: Graph, find: Callable[[str], JobSpec | None]
+) -> Iterator[Problem]:
+    """Warn about expressions that read an output which a sub-workflow does not declare."""
+    texts = chain(*map(expressions_of, graph.nodes.values()), graph.workflow.output_expressions)
+    for path in (path for text in texts for path in referenced_paths(text)):
+        match path:
+            case ["steps", str(step), "output" | "outputs", *keys] if step in graph.nodes:
+                other = find(name) if (name := job_run_by(spec, step)) else None
+            case _:
+                continue
+        if other is None or other.target is None or not other.is_workflow:
+            continue
+        declared = other.target.options.get("outputs", {})
+        key = keys[0] if keys and isinstance(keys[0], str) else ""
+        if not declared or (key and key not in declared):
+            missing = f"output {key}" if declared else "outputs"
+            reason = f"the output of step {step} is read, but {name} declares no {missing}"
+            yield Problem(f"nodes.{step}", reason, "add it to the field outputs of that workflow")
 
 
 def _literal_secrets(spec: JobSpec) -> Iterator[Problem]:

@@ -5,11 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import ExecutionId, Instant, JobId
+from engine.core.value import Value
 from engine.guard.delegation import step_output_needs
 from engine.guard.need import Need, StateLookup, needs_on_job
 from engine.model.jobs.job import Document, Job
 from engine.model.runs.execution import AttemptOutcome, Change, Execution, Part
+from engine.model.runs.report import AttemptReport
 from engine.model.workflows.checkpoint import Checkpoint, StepMark
 from engine.model.workflows.workflow import StepStatus
 from engine.state.event_documents import EventContext, job_identity, summary
@@ -46,6 +50,13 @@ class InternalStepResult(NamedTuple):
     due_us: Instant = 0
 
 
+class RunOutputs(Value, frozen=True, kw_only=True):
+    """The outputs that a workflow declares: for the history, and encoded for a parent workflow."""
+
+    report: AttemptReport
+    output: str = ""
+
+
 class AdvanceWorkflows(Command, frozen=True, kw_only=True):
     """Advance workflow runs by the steps that the leader of `epoch` found ready."""
 
@@ -64,6 +75,8 @@ class AdvanceWorkflows(Command, frozen=True, kw_only=True):
 
     The state machine checks them again.
     """
+    outputs: dict[ExecutionId, RunOutputs] | UnsetType = UNSET
+    """The outputs of the runs in `over`. Only workflows of log format level 6 declare any."""
 
 
 class AnswerStep(Command, frozen=True, kw_only=True):

@@ -55,7 +55,7 @@ def begin_flow(state: State, execution: Execution, workflow: Job) -> None:
     flow = state.flows.setdefault(execution.id, Flow())
     graph, at = graph_of(workflow), execution.attempt_started_us
     if state.rules.captures_step_outputs:
-        flow.keeps_all_outputs = bool(graph.dynamic_readers)
+        flow.keeps_all_outputs = graph.is_dynamic
     if flow.steps:
         prepare_retry(flow, graph, state.rules)
     elif execution.is_repeat and state.rules.records_repairs:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from engine.core import limits
 from engine.core.ids import step_execution_id
@@ -31,6 +31,7 @@ from engine.state.messages.workflows import (
     EntriesAbandoned,
     FlowUndone,
     InternalStepResult,
+    RunOutputs,
     StepBegun,
     StepSettled,
     StepSpread,
@@ -82,7 +83,7 @@ def advance(state: State, command: AdvanceWorkflows, context: Context) -> Decisi
     for going in command.going:
         begun += yield from _start_step(state, going, context)
     for run in command.over:
-        yield from _finish_run(state, run, context)
+        yield from _finish_run(state, run, (command.outputs or {}).get(run), context)
     if command.deadlocked and context.rules.resolves_deadlocks:
         yield from resolve_deadlocks(state, context)
     return Accepted(value=begun)
@@ -189,7 +190,9 @@ def _is_too_deep(state: State, run: Execution) -> bool:
     return len(state.lineage(run)) - 1 > limits.NESTED_WORKFLOWS.maximum
 
 
-def _finish_run(state: State, run: str, context: Context) -> Generator[Event, None, None]:
+def _finish_run(
+    state: State, run: str, outputs: RunOutputs | None, context: Context
+) -> Generator[Event, None, None]:
     """End a workflow run that has no open steps, after undoing what must be undone."""
     flow, execution = state.flows.get(run), state.executions.get(run)
     if flow is None or flow.open or execution is None or execution.status is not Status.RUNNING:
@@ -221,6 +224,8 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
         error=error,
         reached=False,
     )
+    if outputs is not None:
+        result = _with_outputs(result, outputs)
     may_still_run = flow.unconfirmed and outcome is not AttemptOutcome.SUCCESS
     if may_still_run and _ends_in_doubt(state, execution):
         result = structs.replace(result, error=f"{flow.unconfirmed}: {UNCONFIRMED_SUFFIX}")
@@ -229,6 +234,13 @@ def _finish_run(state: State, run: str, context: Context) -> Generator[Event, No
     if failed and not flow.abort and (line := flow.steps[failed[0]].cause_line):
         result = structs.replace(result, report=AttemptReport(cause_line=line))
     yield from finish_attempt(state, execution, result, context)
+
+
+def _with_outputs(result: AttemptResult, outputs: RunOutputs) -> AttemptResult:
+    """Add a workflow's outputs. That some are missing after a failure needs no warning."""
+    if result.outcome is AttemptOutcome.SUCCESS:
+        return structs.replace(result, report=outputs.report, output=outputs.output or UNSET)
+    return structs.replace(result, report=structs.replace(outputs.report, warnings=()))
 
 
 def _ends_in_doubt(state: State, run: Execution) -> bool:

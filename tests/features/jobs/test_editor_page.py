@@ -254,3 +254,13 @@ def test_anomaly_sensitivity_is_set_and_reset(node: PageNode) -> None:
         (select,) = (box for box in app.selectbox if box.label == "Anomaly sensitivity")
         press(select.set_value(level).run(), "Save")
         assert node.client.jobs.read(job_id).get("anomaly_sensitivity", "normal") == level
+
+
+def test_saving_the_form_keeps_the_jobs_metrics(node: PageNode) -> None:
+    metrics = {"files": {"pattern": r"files: (\d+)"}, "rows": "response.json.rows"}
+    job_id = node.create_job("counted", metrics=metrics)["id"]
+    app = node.pages.open("jobs.editor", id=job_id)
+    assert "cannot show" not in texts(app)
+    press(field(app, "Schedule").set_value("@weekly").run(), "Save")
+    saved = node.client.jobs.read(job_id)
+    assert (saved["schedule"], saved["metrics"]) == ("@weekly", metrics)

@@ -105,3 +105,79 @@ def test_a_number_that_stays_text_can_be_used_in_arithmetic(node):
     nodes = {"price": script("echo 10.50")} | readers
     steps = final_steps(node, *start(node, "prices", nodes, [f"price -> {n}" for n in readers]))
     assert [steps[name]["output"] for name in readers] == [True, 21.0, "$10.50"]
+
+
+def reporting(*lines):
+    return script(
+        "echo working; " + "; ".join(f'echo {line} >> "$CHRONOS_OUTPUT"' for line in lines)
+    )
+
+
+@pytest.mark.slow
+def test_named_outputs_reach_later_steps_parents_and_resumes(node, tmp_path):
+    outputs = {"rows": "${{ steps.a.outputs.rows }}", "lost": "${{ steps.a.outputs.other }}"}
+    child = {"name": "child", "nodes": {"a": reporting("rows=5")}, "outputs": outputs}
+    node.request("POST", "/api/v1/workflows", json=child)
+    plain = {"name": "plain", "schedule": "@manually", "metrics": {"n": {"pattern": r"n: (\S+)"}}}
+    command = {"type": "command", "command": {"run": "seq 9000; echo n: 1,200 >&2; seq 9000"}}
+    node.request("POST", "/api/v1/jobs", json=plain | {"dispatch": command})
+    fan = reporting("n=$ITEM")
+    fan["config"]["env"] = {"ITEM": "${{ item }}"}
+    sources = {
+        "load": reporting("rows=12", "ratio=0.50"),
+        "fan": fan | {"each": "[1, 2]"},
+        "none": fan | {"each": "[]"},
+        "sub": {"type": "sub_workflow", "config": {"workflow": "child"}},
+        "job": {"type": "job", "config": {"job": "plain"}},
+    }
+    use = expression(
+        "[steps.load.outputs.rows + 1, steps.load.outputs.ratio > 0.4, steps.fan.outputs.n,"
+        " steps.fan.output, steps.none.outputs.n, steps.sub.outputs.rows, steps.sub.output.rows,"
+        " steps.job.outputs.n, has(steps.load.outputs.other)]"
+    )
+    nodes = sources | {"use": use, "gate": script(f"test -e {tmp_path}/open"), "reuse": use}
+    edges = [*(f"{name} -> use" for name in sources), "use -> gate", "gate -> reuse"]
+    path, run = start(node, "named", nodes, edges)
+    steps = final_steps(node, path, run)
+    expected = [13, True, [1, 2], ["working"] * 2, [], 5, 5, 1200, False]
+    assert steps["use"]["output"] == expected, [step["error"] for step in steps.values()]
+    assert steps["load"]["output"] == {"rows": 12, "ratio": "0.50"}
+    sub_run = node.request("GET", f"/api/v1/executions/{steps['sub']['execution_id']}")
+    assert sub_run["metrics"] == {"rows": 5}
+    assert "step a reported the outputs: rows" in sub_run["warnings"][0]
+
+    (tmp_path / "open").touch()
+    restarted = node.request("POST", f"{path}/runs/{run}/restart")["id"]
+    assert final_steps(node, path, restarted)["reuse"]["output"] == expected
+
+
+@pytest.mark.slow
+def test_a_named_output_that_is_used_as_a_credential_is_not_shown(node, tmp_path):
+    use = script(f'echo "$API_TOKEN" > {tmp_path}/received')
+    use["config"]["env"] = {"API_TOKEN": "${{ steps.login.outputs.code }}"}
+    nodes = {"login": reporting("code=$((7000 + 391))", "rows=2"), "use": use}
+    path, run = start(node, "credential", nodes, ["login -> use"])
+    steps = final_steps(node, path, run)
+    assert (tmp_path / "received").read_text() == "7391\n"
+    assert steps["login"]["output"] == {"code": "***", "rows": 2}
+    login = node.request("GET", f"/api/v1/executions/{steps['login']['execution_id']}")
+    assert login["attempts_detail"][0]["outputs"] == {"code": "***", "rows": "2"}
+    assert login["metrics"] == {"rows": 2}
+
+
+@pytest.mark.slow
+def test_a_field_of_text_points_to_the_output_file_and_a_mark_supplies_outputs(node):
+    nodes = {
+        "a": script("echo loading; echo {}"),
+        "path": expression("steps.a.output.rows"),
+        "cel": expression("steps.a.output.rows > 0"),
+    }
+    steps = final_steps(node, *start(node, "text", nodes, ["a -> path", "a -> cel"]))
+    assert all("$CHRONOS_OUTPUT" in steps[name]["error"] for name in ("path", "cel")), steps
+
+    nodes = {"a": script("false"), "use": expression("steps.a.outputs.rows")}
+    path, run = start(node, "marked", nodes, ["a -> use"])
+    final_steps(node, path, run)
+    mark = {"note": "done by hand", "output": {"rows": 3}}
+    resumed = node.request("POST", f"{path}/runs/{run}/nodes/a/mark-done", json=mark)["id"]
+    assert final_steps(node, path, resumed)["use"]["output"] == 3

@@ -86,6 +86,7 @@ def _unsupported(job: Job) -> list[str]:
         "${{ ... }}": spec.has_expressions,
         "semaphores": spec.semaphores,
         "success_condition": spec.success_condition,
+        "metrics": spec.metrics,
         "region_config": spec.region_config,
     }
     return [

@@ -75,7 +75,7 @@ class ResultTable:
             for cells in lines
         )
         text = "\n".join([format_row_count(self._count), first, rule, *row_lines])
-        return Reply(text, detail={"rows": self._count})
+        return Reply(text, detail={"rows": self._count}, rows=self._count)
 
 
 class Notices:
@@ -104,4 +104,5 @@ def format_row_count(count: int) -> str:
 
 def row_count_reply(count: int) -> Reply:
     """Return the reply for a statement that changed `count` rows and returned none."""
-    return Reply(format_row_count(count), detail={"rows": count}, output=count_output(count))
+    text = format_row_count(count)
+    return Reply(text, detail={"rows": count}, output=count_output(count), rows=count)

@@ -1,0 +1,109 @@
+"""Takes the metrics that a job defines from an attempt's response and log."""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from typing import Final
+
+from msgspec import UNSET, structs
+
+from engine.dispatch.response_capture import LOG_PROTOCOLS
+from engine.logs.store import LogId, LogStore
+from engine.model.expressions.errors import ExpressionError
+from engine.model.jobs.job import JobSpec
+from engine.model.jobs.success_condition import response_value
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
+from engine.model.runs.report import NO_REPORT
+from engine.model.workflows.step_output import output_text
+
+SEARCHED_BYTES_MAX: Final = 64 << 20
+"""How much of the end of a log is searched. The attempt's timeout runs meanwhile."""
+LINE_CHARS_MAX: Final = 10_000
+"""In a longer line, the first match counts, because finding all can take quadratic time."""
+_ANSI: Final = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
+_GROUPED: Final = re.compile(
+    r"[+-]?\d{1,3}(?:([,'_ \xa0\u202f])\d{3}(?:\1\d{3})*(?:\.\d+)?|(\.)\d{3}(?:\.\d{3})+)"
+)
+
+
+def with_job_metrics(
+    spec: JobSpec, result: AttemptResult, whole: WholeResponse, logs: LogStore | None
+) -> AttemptResult:
+    """Add a job's metrics to a result. Those that a success lacks become warnings."""
+    patterns = {metric.name: metric.pattern for metric in spec.metrics if metric.pattern}
+    found, problems = dict[str, str](), dict.fromkeys(patterns, "no line matches its pattern")
+    for text in _searched_texts(spec, result, whole, logs) if patterns else ():
+        for name, pattern in patterns.items():
+            try:
+                if (group := last_match(pattern, text)) is not None:
+                    found[name] = _ungrouped(group.strip())
+            except ValueError as error:  # RE2 rejects a few patterns that pass validation
+                problems[name] = str(error)
+    for metric in spec.metrics:
+        if metric.expression:
+            try:
+                value = response_value(metric.expression, spec, result.status_code, whole, {})
+                found[metric.name] = value.strip() if isinstance(value, str) else json.dumps(value)
+            except ExpressionError as error:
+                problems[metric.name] = str(error)
+    before, missing = result.report or NO_REPORT, sorted(problems.keys() - found.keys())
+    warnings = (f"the metric {name!r} is missing: {problems[name]}" for name in missing)
+    report = before.with_metrics(found.items()).with_warnings(*warnings)
+    if result.outcome is not AttemptOutcome.SUCCESS:
+        report = structs.replace(report, warnings=before.warnings)
+    return structs.replace(result, report=UNSET if report == NO_REPORT else report)
+
+
+def _searched_texts(
+    spec: JobSpec, result: AttemptResult, whole: WholeResponse, logs: LogStore | None
+) -> Iterator[str]:
+    """Yield the texts in which patterns are searched. A match in a later one takes precedence."""
+    yield whole.body or result.response
+    if spec.protocol in LOG_PROTOCOLS:
+        yield output_text(whole.output)[0]
+    if logs is None or not (result.report and result.report.log):
+        return
+    with suppress(OSError):
+        if (log := logs.open(LogId(result.execution_id, result.attempt))) is None:
+            return
+        with log:
+            start = log.size - SEARCHED_BYTES_MAX
+            # A copy that is still arriving may lack the last match.
+            frames = [frame for frame in log.frames if log.is_finished and frame.offset >= start]
+            for block in log.blocks_of(frames):
+                yield block.text.decode(errors="replace")
+
+
+def last_match(pattern: str, text: str) -> str | None:
+    r"""Return the group of a pattern's last match in the lines of a text, without their colours.
+
+    >>> last_match(r"(\d+) rows", "1 rows\n20 rows, 35 rows\ndone"), last_match("^(a)", "ba")
+    ('35', None)
+    """
+    import pyarrow as pa  # large, and needed only for patterns
+    import pyarrow.compute as pc
+
+    from engine.history.storage.columns import arrow_array
+
+    texts = arrow_array([_ANSI.sub("", text).replace("\r", "\n")], "VARCHAR", pa.string())
+    lines = pc.split_pattern(texts, "\n").flatten()
+    if not len(lines := lines.filter(pc.match_substring_regex(lines, pattern))):
+        return None
+    line = lines[-1:]
+    if len(line.to_pylist()[0]) > LINE_CHARS_MAX:
+        pattern = f"(?:{pattern}).*"
+    marked: str = pc.replace_substring_regex(line, pattern, "\n\\1\n").to_pylist()[0]
+    return marked.split("\n")[-2]
+
+
+def _ungrouped(text: str) -> str:
+    """Remove the thousands separators from a number.
+
+    >>> [*map(_ungrouped, ("1,234.5", "1 234", "1.234.567", "1.234", "1,5"))]
+    ['1234.5', '1234', '1234567', '1.234', '1,5']
+    """
+    match = _GROUPED.fullmatch(text)
+    return text.replace(match[1] or match[2], "") if match else text

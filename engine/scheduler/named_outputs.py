@@ -1,0 +1,72 @@
+"""Prepares named outputs for their readers: later steps, and the history of a workflow run."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+
+import msgspec
+
+from engine.core.errors import InvalidDocument
+from engine.model.credentials.redaction import HIDDEN
+from engine.model.expressions.errors import ExpressionError
+from engine.model.expressions.expression import Work, as_text
+from engine.model.jobs.job import Job
+from engine.model.runs.masking import Path, is_credential_name, paths_below
+from engine.model.runs.report import NO_REPORT
+from engine.model.runs.sealed import Masked, Sealer
+from engine.model.workflows.step_output import Bundle
+from engine.model.workflows.workflow import graph_of
+from engine.scheduler.run_values import workflow_variables
+from engine.scheduler.variables import combined
+from engine.state.flow_progress import Progress
+from engine.state.messages.workflows import RunOutputs
+from engine.state.view import View
+
+
+def masked_outputs(
+    view: View, workflow: Job, step: str, values: Mapping[str, Masked]
+) -> dict[str, Masked]:
+    """Redact those named outputs of a step that its workflow uses in a credential."""
+    return _masked(values, paths_below(view.sensitive_paths(workflow), "steps", step, "outputs"))
+
+
+def _masked(values: Mapping[str, Masked], paths: Collection[Path]) -> dict[str, Masked]:
+    return {
+        name: Masked(given.value, HIDDEN) if paths_below(paths, name) else given
+        for name, given in values.items()
+    }
+
+
+def bundled(values: Mapping[str, Masked], output: str | None, sealer: Sealer | None) -> str:
+    """Return a step's stored output with its named outputs. Without a sealer, they are redacted."""
+    named = {name: sealer.seal(value) if sealer else value.shown for name, value in values.items()}
+    return Bundle(named, output).encoded()
+
+
+def run_outputs(view: View, progress: Progress) -> RunOutputs:
+    """Evaluate the outputs that a workflow declares. One that fails becomes a warning."""
+    values, warnings = dict[str, Masked](), []
+    for name, written in graph_of(progress.workflow).workflow.outputs.items():
+        try:
+            with Work(progress.workflow.namespace):
+                value = workflow_variables(view, progress).resolve(written)
+        except (ExpressionError, InvalidDocument) as error:
+            warnings.append(f"the output {name!r} is missing: {error}")
+            continue
+        values[name] = Masked(value.value, HIDDEN) if is_credential_name(name) else value
+    part, sealer = progress.run.part, None
+    parent = view.execution(part.run) if part else None
+    if part and parent and (workflow := view.sent_by(parent)):
+        paths = paths_below(view.sensitive_paths(workflow), "steps", part.node, "output")
+        paths = paths_below(paths, part.item) if part.item >= 0 else paths
+        values = masked_outputs(view, workflow, part.node, _masked(values, paths))
+        sealer = view.sealer(workflow.id)
+    report = NO_REPORT.with_warnings(*warnings).with_values(
+        (name, as_text(value.shown), f"the output {name!r}") for name, value in values.items()
+    )
+    if not progress.run.captures_output:
+        return RunOutputs(report=report)
+    values = {name: values[name] for name in report.outputs}
+    whole = sealer.seal(combined(values)) if sealer else combined(values).shown
+    output = bundled(values, msgspec.json.encode(whole).decode(), sealer)
+    return RunOutputs(report=report, output=output)

@@ -1,0 +1,114 @@
+"""Tests for the metrics that a job takes from a response, and for conditions that read them."""
+
+import pytest
+
+from engine.core.clock import SystemClock
+from engine.core.errors import InvalidDocument
+from engine.dispatch.dispatcher import Request
+from engine.dispatch.response_check import checked_result
+from engine.logs.frames import END, Stream, encode_text
+from engine.logs.store import LogId, LogStore
+from engine.model.jobs.document import job_document, parse_job
+from engine.model.jobs.job import unsaved_job
+from engine.model.runs.execution import AttemptOutcome, AttemptResult, WholeResponse
+from engine.model.runs.report import NO_REPORT, AttemptReport, LogSummary
+from engine.state.features import level_needed_by
+
+COMMAND = {"type": "command", "command": {"run": "true"}}
+FILES = {"n": {"pattern": r"files: (\S+)"}}
+
+
+def spec(**fields):
+    return parse_job({"name": "a", "schedule": "@daily", "dispatch": COMMAND} | fields)[0]
+
+
+def checked(body, report=NO_REPORT, logs=None, outcome="success", **fields):
+    result = AttemptResult(
+        execution_id="exe_01",
+        attempt=1,
+        outcome=AttemptOutcome(outcome),
+        started_us=0,
+        finished_us=0,
+        whole=WholeResponse(body=body),
+        report=report,
+    )
+    request = Request(execution=None, job=unsaved_job(spec(**fields), enabled=True))
+    return checked_result(request, result, logs)
+
+
+@pytest.mark.parametrize(
+    ("metrics", "body", "expected"),
+    [
+        (FILES, "files: 1\rfiles: 2 files: \x1b[1m1,204\x1b[0m\r\ndone", 1204),
+        (FILES, "files: 7 " + "x" * 20_000, 7),
+        (FILES, "", "no line matches"),
+        (FILES, "files: many", "'many' is not a number"),
+        (FILES, "files: 1,5", "'1,5' is not a number"),
+        ({"n": "size(response.json.items)"}, '{"items": []}', 0),
+        ({"n": "response.json.n"}, '{"n": "1.50"}', 1.5),
+        ({"n": "response.json.n"}, '{"n": true}', "'true' is not a number"),
+        ({"n": "response.json.n"}, "<html>", "is not JSON"),
+    ],
+    ids=range(9),
+)
+def test_a_metric_is_a_number_or_a_warning(metrics, body, expected):
+    result = checked(body, metrics=metrics)
+    assert result.outcome is AttemptOutcome.SUCCESS
+    if isinstance(expected, str):
+        assert expected in result.report.warnings[0]
+    else:
+        assert (result.report.metrics, result.report.warnings) == ({"n": expected}, ())
+
+
+def test_a_failure_gets_no_warning_about_its_metrics():
+    assert not checked("", outcome="failed", metrics=FILES).report
+
+
+@pytest.mark.parametrize(("end", "expected"), [(END, 2), (b"", 1)])
+def test_a_complete_log_is_searched(tmp_path, end, expected):
+    logs, text = LogStore(tmp_path, SystemClock()), b"files: 1\nfiles: 2\n" + b"more\n" * 300_000
+    logs.append(LogId("exe_01", 1), encode_text(text, 1, Stream.STDERR) + end)
+    report = AttemptReport(log=LogSummary(size_bytes=len(text)))
+    assert checked("files: 1", report, logs, metrics=FILES).report.metrics == {"n": expected}
+
+
+@pytest.mark.parametrize(
+    ("condition", "error"),
+    [
+        ("metrics.n + 1 == 1 && metrics.ratio < 1 && outputs.table == 'orders'", ""),
+        ("metrics.n > 0", "is false"),
+        ("metrics.rows > 0", "rows"),
+    ],
+)
+def test_a_condition_reads_metrics_which_are_kept_if_it_fails(condition, error):
+    report = NO_REPORT.with_output_file("table=orders\nratio=0.50")
+    result = checked("files: 0", report, metrics=FILES, success_condition=condition)
+    assert error in result.error if error else not result.error
+    assert result.report.metrics == {"n": 0, "ratio": 0.5}
+
+
+@pytest.mark.parametrize(
+    ("metrics", "reason"),
+    [
+        (["n"], "does not map"),
+        ({"cpu_ms": "1"}, "measures cpu_ms itself"),
+        ({"n": "metrics.n"}, "undeclared reference"),
+        ({"n": {"regex": "(a)"}}, "neither"),
+        ({"n": {"pattern": r"\d+"}}, "exactly one group"),
+        ({"n": {"pattern": r"(?<=a)(\d+)"}}, "not a supported"),
+    ],
+)
+def test_an_unusable_metric_is_refused(metrics, reason):
+    with pytest.raises(InvalidDocument, match=reason):
+        spec(metrics=metrics)
+
+
+def test_metrics_are_returned_as_written_and_need_level_6():
+    metrics = FILES | {"size": "size(response.body)"}
+    assert job_document(unsaved_job(spec(metrics=metrics), enabled=True))["metrics"] == metrics
+    step = {"type": "script", "config": {"run": "true"}}
+    for fields in ({"metrics": metrics}, {"success_condition": "metrics.n > 0"}):
+        workflow = {"type": "workflow", "workflow": {"nodes": {"a": step | fields}}}
+        assert (
+            level_needed_by(spec(**fields))[0] == level_needed_by(spec(dispatch=workflow))[0] == 6
+        )
