@@ -16,7 +16,14 @@ from app.api.envelope import Envelope, documents
 from app.api.problems import Refusal, Reply, answer, invalid, not_found
 from app.api.routing import ApiRouter, check
 from app.auth.scoped.capabilities import may_ping
-from app.features.heartbeats.pings_api import RUN_MAX, parse_ping_signal, take_ping
+from app.features.heartbeats.pings_api import (
+    RUN_MAX,
+    Metrics,
+    Warnings,
+    parse_ping_signal,
+    ping_report,
+    take_ping,
+)
 from app.features.heartbeats.schemas import HeartbeatPinged
 from app.writes.refused import Refused, forbidden
 from engine.core.ids import new_request_id
@@ -64,6 +71,8 @@ async def ping_heartbeat(
     timezone: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "UTC",
     grace: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
     longest: Annotated[str, Query(description=_CREATE_ONLY_DESCRIPTION)] = "1h",
+    metric: Metrics = None,
+    warning: Warnings = None,
 ) -> Reply[HeartbeatPinged]:
     """Ping a heartbeat job by name. With `create`, create the job if it does not exist."""
     meaning = parse_ping_signal(signal.lower())
@@ -92,7 +101,9 @@ async def ping_heartbeat(
         raise Refusal("CONFLICT", f"{ref} is not a heartbeat job; choose another name")
     if not may_ping(services_of(request).access, job):  # the role is limited to other tags
         raise forbidden(actor_of(request), Need("job:trigger", namespace, job.spec.tags))
-    await take_ping(request, job, meaning, rid, actor_of(request))
+    await take_ping(
+        request, job, meaning, rid, actor_of(request), report=ping_report(metric, warning)
+    )
     services_of(request).attempts.note_call("ping", actor_of(request), namespace)
     return answer({"job_id": job.id, "created": created}, 201 if created else 200)
 

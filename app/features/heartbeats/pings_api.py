@@ -13,6 +13,7 @@ from uuid import UUID
 
 from fastapi import APIRouter, Query
 from fastapi.routing import APIRoute
+from starlette.datastructures import QueryParams
 from starlette.requests import Request
 from starlette.responses import PlainTextResponse, Response
 from starlette.types import Receive, Scope, Send
@@ -21,6 +22,7 @@ from app.api.deps import node_services
 from app.api.middleware import header_value
 from app.features.heartbeats.writes import PingWrites
 from engine.model.jobs.job import Job
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.state.messages.pings import Signal
 from engine.state.rules.pings import RUN_OUTPUT_MAX
 
@@ -28,6 +30,7 @@ READ_MAX: Final = 1 << 20
 RUN_MAX: Final = 100
 EXIT_STATUS_MAX: Final = 255
 _SIGNALS: Final = {signal.value: signal for signal in Signal if signal is not Signal.OVERDUE}
+_NO_QUERY: Final = QueryParams()
 _TEXT: Final = {"text/plain": {"schema": {"type": "string"}}}
 _HEADERS: Final = {
     "Ping-Body-Limit": str(RUN_OUTPUT_MAX),
@@ -52,9 +55,23 @@ Run = Annotated[
         description="Run ID, used to distinguish overlapping runs of the external job.",
     ),
 ]
+Metrics = Annotated[
+    list[str] | None,
+    Query(description="A metric of the run as `name:value`, such as `count:0`. Can be repeated."),
+]
+Warnings = Annotated[
+    list[str] | None, Query(description="A warning to store with the run. Can be repeated.")
+]
 
 
-async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> Response:
+async def ping(
+    request: Request,
+    key: UUID,
+    signal: str = "",
+    rid: Run = "",
+    metric: Metrics = None,
+    warning: Warnings = None,
+) -> Response:
     """Record a ping from an external job.
 
     The signal is `success` (the default), `start`, `fail`, `log` or an exit status.
@@ -71,12 +88,18 @@ async def ping(request: Request, key: UUID, signal: str = "", rid: Run = "") -> 
         job = writes.find(str(key))
     if job is None:
         return PlainTextResponse("not found", 404, _HEADERS)
-    await take_ping(request, job, meaning, rid)
+    await take_ping(request, job, meaning, rid, report=ping_report(metric, warning))
     return PlainTextResponse("OK", headers=_HEADERS)
 
 
 async def take_ping(
-    request: Request, job: Job, meaning: tuple[Signal, int], rid: str, sender: str = ""
+    request: Request,
+    job: Job,
+    meaning: tuple[Signal, int],
+    rid: str,
+    sender: str = "",
+    *,
+    report: AttemptReport | None = None,
 ) -> None:
     """Record a ping with the request's body as its output. A ping URL has no `sender`."""
     signal, exit_status = meaning
@@ -92,7 +115,19 @@ async def take_ping(
             text=await _read_output(request) if _has_body(request.scope) else "",
             source=client[0] if client else "",
             sender=sender,
+            report=report,
         )
+    )
+
+
+def ping_report(metrics: list[str] | None, warnings: list[str] | None) -> AttemptReport | None:
+    """Return what a ping's parameters report. Like Cronitor, accept `name:1` and `name=1`."""
+    if not (metrics or warnings):
+        return None
+    pairs = (text.replace("=", ":", 1).partition(":") for text in metrics or ())
+    texts = (text.replace("\0", "").strip() for text in warnings or ())
+    return NO_REPORT.with_warnings(*filter(None, texts)).with_metrics(
+        (name.strip(), value.strip()) for name, _, value in pairs
     )
 
 
@@ -138,10 +173,17 @@ class PingRoute(APIRoute):
 
     async def _respond(self, scope: Scope, receive: Receive, send: Send) -> None:
         request = Request(scope, receive)
-        query = request.query_params if scope["query_string"] else {}
+        query = request.query_params if scope["query_string"] else _NO_QUERY
         path = request.path_params
         signal = path.get("signal", query.get("signal", ""))
-        response = await ping(request, path["key"], signal, query.get("rid", ""))
+        response = await ping(
+            request,
+            path["key"],
+            signal,
+            query.get("rid", ""),
+            query.getlist("metric"),
+            query.getlist("warning"),
+        )
         await response(scope, receive, send)
 
 

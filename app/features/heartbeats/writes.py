@@ -7,13 +7,14 @@ from collections.abc import Sequence
 from typing import Final
 
 import structlog
-from msgspec import structs
+from msgspec import UNSET, structs
 
 from app.writes.gate import Gate
 from app.writes.gathering import BATCH_DELAY_S, BATCH_MAX, RequestBatcher
 from app.writes.refused import Refused
 from engine.core.ids import JobId, job_id_from_ping_key, new_request_id, requested_execution_id
 from engine.model.jobs.job import Job
+from engine.model.runs.report import AttemptReport
 from engine.model.targets.heartbeat import accepts_key, heartbeat_of, key_of
 from engine.scheduler.pings import assign_fire_time
 from engine.state.messages.pings import Ping, RecordPings, Signal
@@ -83,6 +84,7 @@ class PingWrites:
         source: str = "",
         sender: str = "",
         at_us: int | None = None,
+        report: AttemptReport | None = None,
     ) -> None:
         """Record a ping that arrived at `at_us` or now, and return once it is committed.
 
@@ -102,6 +104,7 @@ class PingWrites:
             text=text,
             source=source,
             sent_by=str(sender) if sender and self._level.rules.has_run_contexts else "",
+            report=report if report and self._level.rules.records_attempt_reports else UNSET,
         )
         await self._batcher.take(ping)
 

@@ -222,6 +222,8 @@ class Execution(Record, frozen=True, kw_only=True):
     """The job version for which the run's inputs and `change` were evaluated."""
     hold: Reason | UnsetType = UNSET
     """Set while the run waits for a pause, a policy, a review or its preparation."""
+    report: AttemptReport | UnsetType = UNSET
+    """The metrics and warnings in the pings of an external run so far."""
 
     @property
     def full_context(self) -> RunContext:

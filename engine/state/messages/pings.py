@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from enum import StrEnum
 
+from msgspec import UNSET, UnsetType
+
 from engine.core.ids import ExecutionId, Instant, JobId
 from engine.core.value import Record
 from engine.model.jobs.job import Document
 from engine.model.runs.execution import Execution
+from engine.model.runs.report import AttemptReport
 from engine.state.event_documents import EventContext, summary
 from engine.state.messages import Command, Event
 from engine.state.messages.executions import Fire, Skip
@@ -34,6 +37,7 @@ class Ping(Record, frozen=True, kw_only=True):
         due_us: set if the fire time was only the deadline for the run. The run then counts as due
             when it arrived.
         sent_by: the user or API key that sent it; empty for a ping URL.
+        report: the metrics and warnings that it carries. It is set only from log format level 6 on.
     """
 
     job_id: JobId
@@ -48,6 +52,7 @@ class Ping(Record, frozen=True, kw_only=True):
     fire: Fire | None = None
     due_us: Instant = 0
     sent_by: str = ""
+    report: AttemptReport | UnsetType = UNSET
 
 
 class RecordPings(Command, frozen=True, kw_only=True):
@@ -60,6 +65,8 @@ class RecordPings(Command, frozen=True, kw_only=True):
     pings: tuple[Ping, ...]
 
     def required_level(self) -> tuple[int, str]:
+        if any(ping.report for ping in self.pings):
+            return 6, "metrics of pings"
         has_senders = any(ping.sent_by for ping in self.pings)
         return (5, "senders of pings") if has_senders else (self.LEVEL, self.FEATURE)
 

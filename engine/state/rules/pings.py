@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Generator
 from typing import Final
 
-from msgspec import structs
+from msgspec import UNSET, UnsetType, structs
 
 from engine.core.durations import format_duration
 from engine.core.ids import Instant, execution_id
@@ -26,6 +26,7 @@ from engine.model.runs.execution import (
     Status,
     Trigger,
 )
+from engine.model.runs.report import AttemptReport
 from engine.model.targets.heartbeat import UNREPORTED, heartbeat_of
 from engine.state.messages import Accepted, Event
 from engine.state.messages.executions import AttemptBegun, AttemptEnded
@@ -70,13 +71,14 @@ def _apply_ping(state: State, job: Job, ping: Ping, at: Instant) -> Generator[Ev
     if ping.signal is Signal.LOG:
         if run is not None:
             output = append_output(run.said, ping.text)
-            yield RunReported(execution=structs.replace(run, said=output), text=ping.text)
+            run = structs.replace(run, said=output, report=_report(run, ping))
+            yield RunReported(execution=run, text=ping.text)
     elif ping.signal is Signal.OVERDUE:
         if run is not None:
             yield from _end(job, run, ping, at)
     elif ping.signal is Signal.START:
         if run is not None and not ping.run:
-            lost = structs.replace(ping, signal=Signal.OVERDUE, text="")
+            lost = structs.replace(ping, signal=Signal.OVERDUE, text="", report=UNSET)
             yield from _end(job, run, lost, at, f"another run began, and {UNREPORTED}")
         if run is None or not ping.run:  # otherwise it is a duplicate ping
             yield from _begin(state, job, ping, at, started=True)
@@ -133,6 +135,7 @@ def _begin(
         epoch=EXTERNAL_EPOCH,
         node=ping.source,
         run=ping.run,
+        report=ping.report if started else UNSET,
     )
     yield AttemptBegun(execution=run, claimed=bool(claims), next_us=following)
     return run
@@ -154,9 +157,17 @@ def _end(
         error=error,
         response=append_output(run.said, ping.text),
         trace=attempt_trace_json(run, (), at - run.attempt_started_us, error),
+        report=_report(run, ping),
     )
     yield AttemptEnded(execution=run, job=job, result=result)
     yield end_execution(job, run, _STATUS[outcome], "", at, result)
+
+
+def _report(run: Execution, ping: Ping) -> AttemptReport | UnsetType:
+    """Return the metrics and warnings of a run's pings so far. The latest value counts."""
+    if not (run.report and ping.report):
+        return run.report or ping.report
+    return run.report.with_warnings(*ping.report.warnings).with_metrics(ping.report.outputs.items())
 
 
 def _evaluate_outcome(

@@ -216,3 +216,20 @@ async def test_a_ping_by_name_needs_permissions_in_the_namespace(tmp_path: Path)
         callers = ({}, viewer, stranger, operator, viewer, stranger)
         responses = [await client.post(f"{BY_NAME}?create=1", headers=key) for key in callers]
         assert [reply.status_code for reply in responses] == [401, 403, 403, 201, 403, 403]
+
+
+async def test_pings_carry_metrics_and_warnings(door: Door, client: httpx.AsyncClient) -> None:
+    job = await create_heartbeat(client)
+    for query in (
+        "/start?metric=count:9&metric=files=2",
+        "/log?warning=slow+disk",
+        "?metric=count:0&metric=size:big",
+    ):
+        assert (await client.get(job["ping"] + query)).text == "OK"
+    (listed,) = await runs(door, client, job)
+    run = (await client.get(f"/api/v1/executions/{listed['id']}")).json()["data"]
+    assert (run["status"], run["metrics"]) == ("success", {"count": 0, "files": 2})
+    assert run["warnings"] == [
+        "slow disk",
+        "the metric 'size' was ignored, because 'big' is not a number",
+    ]
