@@ -265,3 +265,31 @@ def test_the_test_clock_example_passes(monkeypatch: pytest.MonkeyPatch) -> None:
     with closing(module(monkeypatch, "jobs", "jobs.py").service):
         test = module(monkeypatch, "test_jobs", "test_jobs.py")
         test.test_the_books_are_closed_each_night()
+
+
+@pytest.mark.parametrize("patience_s", [0, PATIENCE_S])
+def test_a_function_reports_its_whole_log_its_outputs_and_its_traceback(
+    chronos: Client,
+    address: socket.socket,
+    billing: Service,
+    monkeypatch: pytest.MonkeyPatch,
+    patience_s: float,
+) -> None:
+    monkeypatch.setattr("chronos_client.asgi.PATIENCE_S", patience_s)
+    lines = [f"line {number} {'x' * 90}" for number in range(12_000)]
+
+    @billing.job(schedule="@yearly", retry_policy={"max_attempts": 1})
+    def load(run: Run) -> None:
+        for line in lines:
+            run.log(line)
+        run.output("rows", 0)
+        run.warn("the source is empty")
+        raise OSError("no line")
+
+    with asgi(ChronosMiddleware(FastAPI(), billing), address):
+        billing.register()
+        run = chronos.executions.read(chronos.jobs.trigger("default/load", wait="60s")["id"])
+    assert (run["status"], run["error"]) == ("failed", "OSError: no line")
+    assert (run["metrics"], run["warnings"]) == ({"rows": 0}, ["the source is empty"])
+    log = chronos.http.get(f"{chronos.nodes[0]}/api/v1/executions/{run['id']}/logs/download").text
+    assert log.splitlines()[: len(lines) + 1] == [*lines, "Traceback (most recent call last):"]

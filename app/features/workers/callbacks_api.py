@@ -5,8 +5,9 @@ Each request to a target includes a token that is valid for that attempt, so no 
 
 from __future__ import annotations
 
-from typing import Final
+from typing import Any, Final
 
+from msgspec import UNSET, UnsetType
 from starlette.datastructures import Headers
 from starlette.requests import Request
 
@@ -26,12 +27,16 @@ from app.node.services import Services
 from engine.core import limits
 from engine.core.errors import Problem
 from engine.dispatch.http.async_targets import TOKEN_HEADER
+from engine.model.expressions.expression import as_text
 from engine.model.runs.execution import AttemptOutcome, AttemptResult
+from engine.model.runs.report import NO_REPORT, AttemptReport
 from engine.state.messages.workers import AttemptOutput
 from engine.state.rules.pings import RUN_OUTPUT_MAX
 
 router = ApiRouter(prefix="/api/v1/executions", needs="", tags=["executions"])
 
+_REPORTED: Final = ("outputs", "warnings", "status_code")
+"""The fields that are not text. A bad value in them never costs the attempt its result."""
 _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.FAILED}
 
 
@@ -44,23 +49,25 @@ _OUTCOMES: Final = {"success": AttemptOutcome.SUCCESS, "failed": AttemptOutcome.
 async def complete_execution(request: Request, execution_id: str) -> Reply[Noted]:
     """Report that an asynchronous attempt has finished. An empty body means success."""
     services, attempt = node_services(request), _authenticate_attempt(request, execution_id)
-    report = await _read_report(request, "output", ("status", "error", "output"))
+    report = await _read_report(request, "output", ("status", "error", "output", *_REPORTED))
     status = report.get("status") or ("failed" if report.get("error") else "success")
     if status not in _OUTCOMES:
         raise invalid(
             "status", f"{str(status)[:60]!r} is not a valid attempt status", "success or failed"
         )
-    failed = status == "failed"
+    failed, code = status == "failed", report.get("status_code")
     result = AttemptResult(
         execution_id=execution_id,
         attempt=attempt.number,
         outcome=_OUTCOMES[status],
         started_us=0,
         finished_us=0,
+        status_code=code if type(code) is int and 100 <= code < 600 else 0,
         error=(report.get("error") or "the target reported a failure")[:RUN_OUTPUT_MAX]
         if failed
         else "",
         response=report.get("output", "")[-RUN_OUTPUT_MAX:],
+        report=_attempt_report(report.get("outputs"), report.get("warnings")),
     )
     reports = services.context.get(target_reports)
     if await reports.complete(result, report.get("output", ""), _token(request)):
@@ -120,7 +127,7 @@ def _authenticate_attempt(request: Request, execution_id: str) -> AttemptRef:
     return attempt
 
 
-async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, str]:
+async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -> dict[str, Any]:
     """Read a callback body: JSON with the allowed fields, or plain text for the field `alone`."""
     body = await body_of(request)
     if not body.strip():
@@ -131,9 +138,25 @@ async def _read_report(request: Request, alone: str, allowed: tuple[str, ...]) -
     for name, value in report.items():
         if name not in allowed:
             raise invalid(name, "is not a known field", f"one of {', '.join(allowed)}")
-        if not isinstance(value, str):
+        if name not in _REPORTED and not isinstance(value, str):
             raise invalid(name, "is not a string", "put the value in quotes")
     return report
+
+
+def _attempt_report(outputs: Any, warnings: Any) -> AttemptReport | UnsetType:
+    """Return the outputs and warnings of a completion."""
+    texts = [*filter(None, map(_text, warnings if isinstance(warnings, list) else [warnings]))]
+    if not isinstance(outputs, dict | None):
+        texts.append('outputs was ignored, because it is not an object such as {"rows": 12}')
+        outputs = None
+    report = NO_REPORT.with_warnings(*texts).with_values(
+        (name, _text(value), f"the output {name[:70]!r}") for name, value in (outputs or {}).items()
+    )
+    return UNSET if report == NO_REPORT else report
+
+
+def _text(value: Any) -> str:
+    return as_text(value).replace("\x00", "\ufffd")
 
 
 def _report_response(attempt: AttemptRef, status: str, *, repeated: bool = False) -> Reply[Noted]:

@@ -151,6 +151,13 @@ class Completion(ApiModel):
     output: str = Field(
         "", description="Output of the attempt. The end of it is stored with the run."
     )
+    outputs: dict[str, Any] = Field(
+        {}, description="Values by name, which later steps can read. Numbers become metrics."
+    )
+    warnings: list[str] = Field([], description="Warnings to store with the run.")
+    status_code: int = Field(
+        0, description="The HTTP status of the response, if the target reports before responding."
+    )
 
 
 class Words(ApiModel):

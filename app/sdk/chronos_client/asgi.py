@@ -51,7 +51,7 @@ class ChronosMiddleware:
             await self._pass(met, scope, body, send)
             return
         await asyncio.wait({asyncio.wrap_future(work)}, timeout=PATIENCE_S)
-        await _answer(send, met.answer())
+        await _answer(send, await asyncio.to_thread(met.answer))
 
     async def _pass(self, run: Run, scope: Scope, body: bytes, send: Send) -> None:
         """Execute a run through one of the application's own routes, and record its response."""

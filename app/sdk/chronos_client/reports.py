@@ -7,9 +7,12 @@ report that cannot be delivered is retried on the next node.
 from __future__ import annotations
 
 import atexit
+import json
 import logging
 import threading
 import time
+from collections import deque
+from collections.abc import Sequence
 from typing import Any, Final
 
 import httpx
@@ -18,12 +21,17 @@ from .client import Client
 from .course import Nodes, data_of
 from .errors import ApiError, TooMany, Unreachable
 from .memory import SAID_MAX, Memory
-from .run import Run
+from .run import Outcome, Run
 from .sending import send
 
 TICK_S: Final = 1.0
 BEAT_S: Final = 30.0
 TIMEOUT_S: Final = 10.0
+REQUEST_TIMEOUT_S: Final = 3.0
+"""The timeout of a report for which the response to Chronos's request waits."""
+REPORT_BYTES_MAX: Final = 800_000
+ERROR_MAX: Final = 10_000
+WARNINGS_MAX: Final = 100
 FAREWELL_S: Final = 10.0
 """How long an exiting process waits for its last reports to be sent."""
 _log = logging.getLogger("chronos_client")
@@ -92,30 +100,23 @@ class Reports:
             elif is_due:
                 self._runs[run] = time.monotonic()
             return
-        lines = run.take()
-        text = "\n".join(lines)[-SAID_MAX:]
-        document: dict[str, Any] = {}
-        if outcome is not None:
-            verb = "complete"
-            document["status"] = "success" if outcome.is_success else "failed"
-            document["output"] = "\n".join(filter(None, (text, outcome.output)))[-SAID_MAX:]
-            if outcome.error:
-                document["error"] = outcome.error
-        elif lines:
-            verb, document = "log", {"text": text}
-        elif is_due:
-            verb = "heartbeat"
-        else:
+        pieces = _pieces(run.take())
+        if not (outcome or pieces or is_due):
             return
         try:
-            self._send(run, verb, document)
+            if outcome is not None:
+                self._complete(run, pieces, outcome)
+            elif pieces:
+                self._send_log(run, pieces, TIMEOUT_S)
+            else:
+                self._send(run, "heartbeat", {}, TIMEOUT_S)
         except Unreachable as error:
-            run.put_back(lines)
+            run.put_back(tuple(pieces))
             _log.warning("cannot report run %s, will retry: %s", run.id, error)
             return
         except ApiError as error:
             if error.status >= 500 or isinstance(error, TooMany):
-                run.put_back(lines)
+                run.put_back(tuple(pieces))
                 return
             run.is_over = True
             _log.warning("run %s: %s", run.id, error)
@@ -124,7 +125,54 @@ class Reports:
         else:
             self._runs[run] = time.monotonic()
 
-    def _send(self, run: Run, verb: str, document: dict[str, Any]) -> None:
+    def complete_now(self, run: Run, lines: Sequence[str], outcome: Outcome, status: int) -> None:
+        """Report a run that is about to be answered. If this fails, the response counts."""
+        if not run.call.callback:
+            return
+        if not _fits(outcome.output):
+            _log.warning("run %s: its result is too large to send with its log and outputs", run.id)
+            return
+        pieces = _pieces(lines)
+        try:
+            document = self._completion(run, pieces, outcome, REQUEST_TIMEOUT_S)
+            # An older node refuses these fields, and then takes the response.
+            document |= _reported_values(run) | {"status_code": status}
+            self._send(run, "complete", document, REQUEST_TIMEOUT_S)
+        except (ApiError, Unreachable) as error:
+            _log.warning("cannot report the log and outputs of run %s: %s", run.id, error)
+
+    def _complete(self, run: Run, pieces: deque[str], outcome: Outcome) -> None:
+        """Report a run's result, without its outputs and warnings if the node refuses those."""
+        document = self._completion(run, pieces, outcome, TIMEOUT_S)
+        if run.outputs or run.warnings:
+            try:
+                self._send(run, "complete", document | _reported_values(run), TIMEOUT_S)
+            except ApiError as error:
+                if error.status not in (400, 413):
+                    raise
+                _log.warning("cannot report the outputs of run %s: %s", run.id, error)
+            else:
+                return
+        self._send(run, "complete", document, TIMEOUT_S)
+
+    def _completion(
+        self, run: Run, pieces: deque[str], outcome: Outcome, timeout_s: float
+    ) -> dict[str, Any]:
+        """Return the report of a run's result, after sending the log if that does not fit in it."""
+        output = "\n".join(filter(None, (*pieces, outcome.output)))
+        if not _fits(output):
+            self._send_log(run, pieces, timeout_s)
+            output = outcome.output if _fits(outcome.output) else outcome.output[-SAID_MAX:]
+        document = {"status": "success" if outcome.is_success else "failed", "output": output}
+        return document | ({"error": outcome.error[:ERROR_MAX]} if outcome.error else {})
+
+    def _send_log(self, run: Run, pieces: deque[str], timeout_s: float) -> None:
+        """Send the pieces of a log, and remove each one that has arrived."""
+        while pieces:
+            self._send(run, "log", {"text": pieces[0]}, timeout_s)
+            pieces.popleft()
+
+    def _send(self, run: Run, verb: str, document: dict[str, Any], timeout_s: float) -> None:
         """Send a report about a run, trying each node at most once.
 
         Raises:
@@ -136,8 +184,29 @@ class Reports:
         nodes = Nodes([callback_node, *self._client.nodes])
         options: dict[str, Any] = {
             "headers": {"X-Chronos-Token": run.call.token},
-            "timeout": TIMEOUT_S,
+            "timeout": timeout_s,
             "json": document,
         }
         retry_policy = nodes.each_once()
         data_of(send(self._client.http, nodes, retry_policy, "POST", f"{url.path}/{verb}", options))
+
+
+def _reported_values(run: Run) -> dict[str, Any]:
+    return {"outputs": dict(run.outputs), "warnings": [*dict.fromkeys(run.warnings)][:WARNINGS_MAX]}
+
+
+def _fits(text: str) -> bool:
+    """Return whether a text fits in one report, together with the other fields."""
+    return len(text) <= REPORT_BYTES_MAX and len(json.dumps(text)) <= REPORT_BYTES_MAX
+
+
+def _pieces(lines: Sequence[str]) -> deque[str]:
+    """Join log lines to pieces of up to `SAID_MAX` characters. Only a longer line is split."""
+    text, start, pieces = "\n".join(lines).encode(errors="replace").decode(), 0, deque[str]()
+    while start < len(text):
+        end = start + SAID_MAX
+        if end < len(text) and (newline := text.rfind("\n", start + 1, end + 1)) > 0:
+            end = newline
+        pieces.append(text[start:end])
+        start = end + text.startswith("\n", end)
+    return pieces

@@ -5,11 +5,13 @@ from __future__ import annotations
 import asyncio
 import json
 import threading
+import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from dataclasses import asdict, dataclass
 from datetime import datetime
+from numbers import Number
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
@@ -18,6 +20,8 @@ from .memory import Answer, Memory
 if TYPE_CHECKING:
     from .reports import Reports
 
+RESPONSE_KEPT: Final = 4096
+"""How many bytes of a response a node stores by default."""
 _CURRENT: Final[ContextVar[Run | None]] = ContextVar("chronos_run", default=None)
 
 
@@ -82,6 +86,9 @@ class Run:
             out.
         is_elsewhere: whether an earlier request is executing the run, so that this object only
             reports its result.
+        outputs: the values given to `output`, as text.
+        warnings: the texts given to `warn`.
+        traceback: that of the exception that failed the run, which is also in its log.
     """
 
     def __init__(self, call: Call, memory: Memory, reports: Reports, body: bytes = b""):
@@ -95,6 +102,9 @@ class Run:
         self._memory = memory
         self._reports = reports
         self.is_elsewhere = False
+        self.outputs: dict[str, str] = {}
+        self.warnings: list[str] = []
+        self.traceback = ""
         self._said: list[tuple[str, bool]] = []
         self._lock = threading.Lock()
 
@@ -115,9 +125,18 @@ class Run:
     # ---- logging and results --------------------------------------------------------------------
 
     def log(self, text: str) -> None:
-        """Append a line to the run's output."""
+        """Append a line to the run's log."""
         with self._lock:
             self._said.append((text, False))
+
+    def output(self, name: str, value: object) -> None:
+        """Report a value that later workflow steps can read. A number is also a metric."""
+        is_plain = isinstance(value, str | Number) and not isinstance(value, bool)
+        self.outputs[name] = str(value) if is_plain else json.dumps(value, default=str)
+
+    def warn(self, text: str) -> None:
+        """Add a warning to the run, which can still succeed."""
+        self.warnings.append(str(text))
 
     def progress(self, done: float, total: float = 0, note: str = "") -> None:
         """Report the run's progress. Of several updates within a second, the last is sent."""
@@ -151,14 +170,20 @@ class Run:
     def answer(self) -> Answer:
         """Return the HTTP response for Chronos: the run's result, or 202 if it is running.
 
-        After a 202 response, the result is reported in the background.
+        After a 202 response, the result is reported in the background. Outputs, warnings,
+        tracebacks and long logs do not fit in a response, so this first waits to report them.
         """
         outcome = self.outcome
         if outcome is None:
             self._reports.follow(self)  # safe even if the run has just ended
             return Answer(202)
-        lines = [*self.take(), outcome.error or outcome.output]
-        return Answer(200 if outcome.is_success else 500, "\n".join(filter(None, lines)))
+        lines, status = self.take(), 200 if outcome.is_success else 500
+        logged = [line for line in lines if line != self.traceback]
+        body = "\n".join(filter(None, (*logged, outcome.error or outcome.output)))
+        is_long = bool(logged) and len(body.encode(errors="replace")) > RESPONSE_KEPT
+        if is_long or self.traceback or self.outputs or self.warnings:
+            self._reports.complete_now(self, lines, outcome, status)
+        return Answer(status, body)
 
     def look(self) -> None:
         """Check the shared store for the result of a run that another request is executing."""
@@ -219,5 +244,7 @@ class Run:
     def _close(self, error: BaseException | None) -> None:
         if error is None:
             self.finish()
-        else:
+        elif self.outcome is None:
+            self.traceback = "".join(traceback.format_exception(error)).rstrip()
+            self.log(self.traceback)
             self.fail(f"{type(error).__name__}: {error}")

@@ -109,9 +109,8 @@ class Clock:
         self._service.do(function, run).result()
         assert run.outcome is not None
         started_at = datetime.fromisoformat(due["at"])
-        return Ran(
-            name, started_at, call.attempt, run.outcome.output, run.outcome.error, run.take()
-        )
+        said = tuple(line for line in run.take() if not run.traceback or line != run.traceback)
+        return Ran(name, started_at, call.attempt, run.outcome.output, run.outcome.error, said)
 
     def _ask(self, question: dict[str, Any]) -> dict[str, Any]:
         process = self._process

@@ -221,3 +221,28 @@ def test_django_view_is_called_once_and_needs_no_csrf_token(
         assert ask({})[0] == 401
         assert [ask(signed(body=b"!")) for _ in range(2)] == [(201, b"made")] * 2
     assert called == ["exe_1!"]
+
+
+@pytest.mark.parametrize("is_followed", [False, True])
+def test_an_older_node_still_gets_the_result(is_followed: bool) -> None:
+    accepted: list[Any] = []
+
+    def node(request: httpx.Request) -> httpx.Response:
+        if "outputs" in (document := json.loads(request.content)):
+            return httpx.Response(400, json={"error": {"code": "VALIDATION_ERROR", "message": "?"}})
+        accepted.append(document)
+        return httpx.Response(200, json={"success": True, "data": {}})
+
+    client = Client("http://127.0.0.1:9")
+    client.http = httpx.Client(transport=httpx.MockTransport(node))
+    service = Service("bank", key=SECRET, client=client, guards=["/own"])
+    run = service.receive("/own", signed() | {"x-chronos-callback": "http://127.0.0.1:9/run"}, b"")
+    assert isinstance(run, Run)
+    if is_followed:
+        assert run.answer().status == 202
+    run.output("rows", 1)
+    run.finish("paid")
+    if is_followed:
+        assert wait_for(lambda: accepted) == [{"status": "success", "output": "paid"}]
+    else:
+        assert (run.answer()[:2], accepted) == ((200, "paid"), [])
